@@ -40,7 +40,8 @@ const HELD_DELAY: Duration = Duration::from_secs(300);
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
 /// Restored objects that somebody has released can be deleted for this long.
 const RELEASE_LASTS: Duration = Duration::from_secs(600);
-/// The maximum number of namespaces whose restored objects wait for each other. Those of others wait until there is room.
+/// The maximum number of namespaces in [`Cascades::restored`]. If there are more, the restored objects of the others wait for
+/// another [`RESTORE_LASTS`].
 const RESTORED_MAX: usize = 1_000;
 /// The minimum time between two counts of restored objects, because each reads all nodes of the graph: 15 ms for a
 /// million.
@@ -89,7 +90,7 @@ pub(crate) struct Cascades {
     held: HashMap<Root, Held>,
     /// How many objects a cascade may have, because somebody has released it, by [`HeldCascade::key`].
     released: HashMap<Uid, usize>,
-    /// The namespaces with restored objects that wait.
+    /// The namespaces with restored objects that were not counted yet.
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
 }
@@ -106,9 +107,9 @@ enum Root {
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Restored {
-    /// When the first of them was checked.
+    /// When the first one was checked.
     since: Duration,
-    /// How often one of them was checked since they were last counted. There cannot be more new ones than this.
+    /// The number of checks since the last count. There cannot be more new objects than this.
     checks: usize,
 }
 
@@ -151,7 +152,9 @@ impl State {
                         format!("the cascade of {kind} {name} ({uid}) is held: it is too large")
                     }
                     Root::Restored(_) => {
-                        format!("{kind} {name} ({uid}) was gone before it, as after a restore")
+                        format!(
+                            "it waits with other restored objects: {kind} {name} ({uid}) was gone before it"
+                        )
                     }
                 };
                 return Some(Outcome::RetryAfter(delay, reason));
@@ -327,7 +330,8 @@ impl State {
 }
 
 impl Cascades {
-    /// Returns how long the restored objects of this namespace still wait, and whether the caller counts them now.
+    /// Records the check of a restored object. Returns how long the restored objects of its namespace still wait, and whether
+    /// the caller must count them now.
     fn check_restored(&mut self, namespace: &str, limit: usize, now: Duration) -> (Duration, bool) {
         let age = |it: &Restored| now.saturating_sub(it.since);
         // Objects can disappear while they wait. The next ones wait again.

@@ -2,7 +2,7 @@
 //!
 //! Once the owner is gone, nothing on the server says that its dependents were meant to stay. The graph may lack some
 //! of them, because a watch can be behind. So before the finalizer is removed, all kinds are listed, and the lists must
-//! show no dependent (O3). The lists are made between the read of the owner and the patch that names the version of
+//! show no dependent, except those that somebody keeps adding (O3). The lists are made between the read of the owner and the patch that names the version of
 //! this read: the user may have changed the policy and created dependents before.
 
 use std::sync::Arc;
@@ -20,17 +20,16 @@ use crate::{ApiResource, DeleteAttempt, ORPHAN_FINALIZER, Outcome, Reply, Reques
 /// The maximum number of dependents that are released at the same time. An owner may have a hundred thousand, and each
 /// release takes some hundred bytes.
 const RELEASES_MAX: usize = 1_000;
-/// How often one attempt releases dependents that have appeared meanwhile. After that, the item returns to the queue
+/// How often one attempt releases dependents that have appeared meanwhile. After that, the owner returns to the queue
 /// with back-off.
 const ROUNDS_MAX: u32 = 10;
-/// The number of these rounds before the first search. They only release dependents that the graph has.
+/// After this many rounds, the kinds are searched even if the graph has new dependents.
 const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
-/// The number of rounds after a search that has shown all dependents. Others were added during the deletion, and the owner
-/// no longer waits for them. Otherwise, anybody who adds references again and again could keep a cluster-scoped owner.
+/// After a search has shown all dependents, new ones are released in this many rounds. Then the owner no longer waits for
+/// them. Otherwise, anybody who adds references again and again could keep a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// The absent owners of a dependent with more owners than this are not removed before its release, because each of them
-/// has to be read.
-const DECIDED_OWNERS_MAX: usize = 16;
+/// The other owners of a dependent are not checked if there are more than this, because each of them may have to be read.
+const CHECKED_OWNERS_MAX: usize = 16;
 /// How often an owner with a malformed dependent is checked again. A check costs no request.
 const MALFORMED_RETRY: Duration = Duration::from_secs(10);
 
@@ -105,9 +104,8 @@ impl FoundDependents {
 pub struct OrphanAttempt {
     uid: Uid,
     rounds: u32,
-    /// The round in which a search has first shown all dependents. They were released, because the attempt would have
-    /// ended otherwise.
-    found_all_in: Option<u32>,
+    /// The round in which a search has first shown all dependents. If one of them is not released, the attempt ends.
+    complete_round: Option<u32>,
     /// Dependents of this round that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
     /// Dependents that are being released or were released, with the version that the graph had.
@@ -129,7 +127,7 @@ impl OrphanAttempt {
         OrphanAttempt {
             uid,
             rounds: 0,
-            found_all_in: None,
+            complete_round: None,
             to_release: Vec::new().into_iter(),
             released: HashMap::new(),
             failure: None,
@@ -263,7 +261,7 @@ impl OrphanAttempt {
         })
     }
 
-    /// O2, O3: removes the finalizer after a search that has found no dependent.
+    /// O2, O3: removes the finalizer after a search that has found no dependent to wait for.
     fn remove_finalizer(
         &mut self,
         state: &mut State,
@@ -282,8 +280,8 @@ impl OrphanAttempt {
         step.into()
     }
 
-    /// O3: searches the server for dependents that the graph does not have, and releases them. `None` when there are
-    /// none.
+    /// O3: searches the server for dependents that the graph does not have, and releases them. `None` when the owner waits
+    /// for none.
     fn search(&mut self, state: &mut State, owner: &Coordinate) -> Option<OrphanStep> {
         let Some(FoundDependents { dependents, malformed, failed, has_more }) = self.found.take() else {
             return Some(OrphanStep::Search(state.dependent_search(owner)));
@@ -293,7 +291,7 @@ impl OrphanAttempt {
             let dependents: Vec<Coordinate> =
                 dependents.into_iter().filter(|dependent| !state.is_impossible(dependent)).collect();
             if is_complete {
-                self.found_all_in.get_or_insert(self.rounds);
+                self.complete_round.get_or_insert(self.rounds);
             }
             if !dependents.is_empty() {
                 return self.begin_round(owner).or_else(|| {
@@ -314,7 +312,7 @@ impl OrphanAttempt {
 
     /// Whether all dependents from the time of the deletion were released, and others keep appearing.
     fn ignores_new_dependents(&self) -> bool {
-        self.found_all_in.is_some_and(|round| round + LATE_ROUNDS_MAX <= self.rounds)
+        self.complete_round.is_some_and(|round| round + LATE_ROUNDS_MAX <= self.rounds)
     }
 
     /// Counts the rounds in which dependents are released. Returns the end of the attempt if there were too many.
@@ -348,9 +346,9 @@ impl OrphanAttempt {
         }
         let patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
         let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
-        let decision = has_lost_another_owner(state, &dependent.uid, &self.uid)
+        let other_owners = has_lost_another_owner(state, &dependent.uid, &self.uid)
             .then(|| Box::new(DeleteAttempt::new(dependent.uid.clone())));
-        ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, decision, patch }
+        ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
     }
 
     /// Whether the owner must keep its finalizer, now that it was read. The patch names the owner's version, which says
@@ -403,7 +401,7 @@ fn has_lost_another_owner(state: &State, dependent: &Uid, owner: &Uid) -> bool {
         }
         _ => false,
     };
-    node.named_owners().nth(DECIDED_OWNERS_MAX).is_none() && !node.named_owners().all(is_kept)
+    node.named_owners().nth(CHECKED_OWNERS_MAX).is_none() && !node.named_owners().all(is_kept)
 }
 
 fn check_orphaning(
@@ -442,8 +440,8 @@ pub struct ReleaseAttempt {
     owner: Uid,
     /// Whether the graph had the owner reference when the attempt was created.
     was_owned: bool,
-    /// First removes the references to owners that do not exist. It also removes this one, and deletes nothing.
-    decision: Option<Box<DeleteAttempt>>,
+    /// Removes the references to other owners that do not exist, before the one to this owner. Its deletions are never sent.
+    other_owners: Option<Box<DeleteAttempt>>,
     /// `None` if the dependent's kind is not served.
     patch: Option<PatchAttempt>,
 }
@@ -465,15 +463,15 @@ impl ReleaseAttempt {
         state.record_reply(reply.as_ref());
         // Another owner that cannot be read, such as a TokenReview, must not keep this one for ever.
         let has_failed = matches!(reply, Some(Reply::Failed(_)));
-        if let Some(decision) = &mut self.decision {
-            match decision.step(state, now, reply.take()) {
+        if let Some(attempt) = &mut self.other_owners {
+            match attempt.step(state, now, reply.take()) {
                 Step::Call(Request::Delete { .. })
                     if !state.graph().get(&self.owner).is_some_and(Node::is_orphaning) =>
                 {
                     return Step::Done(Outcome::Retry("its owner is no longer being orphaned".into()));
                 }
                 // The dependent names the owner wrongly, so that it does not count as its owner.
-                Step::Call(Request::Delete { .. }) => self.decision = None,
+                Step::Call(Request::Delete { .. }) => self.other_owners = None,
                 Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)))
                     if state.owners.is_uid_orphaned(&self.owner) =>
                 {
@@ -481,7 +479,7 @@ impl ReleaseAttempt {
                 }
                 step @ (Step::Call(_) | Step::Done(Outcome::RetryAfter(..))) => return step,
                 step @ Step::Done(Outcome::Retry(_)) if has_failed => return step,
-                Step::Done(_) => self.decision = None,
+                Step::Done(_) => self.other_owners = None,
             }
         }
         if state.graph().get(self.uid()).is_some_and(Node::is_malformed) {

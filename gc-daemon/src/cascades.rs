@@ -19,8 +19,8 @@ pub fn name(cascade: &HeldCascade) -> String {
     }
 }
 
-/// The command that releases a cascade. `None` if there is no Lease, or if the owner's UID is no UID: an owner reference
-/// can contain any text, even commands for the shell.
+/// The command that releases a cascade. `None` if there is no Lease, or if the key is no UID: an owner reference can contain
+/// any text, even commands for the shell.
 pub fn release_command(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> Option<String> {
     let (uid, (namespace, name)) = (cascade.key.to_string(), lease?);
     let is_plain = uid.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');

@@ -295,13 +295,10 @@ impl LeaseClient {
             }
             Err(error) => {
                 let hint = match status_code::<()>(&Err(error.clone())) {
-                    // Another web server is at this address. The discovery has a warning, too.
-                    404 if error.to_string().contains("a web page") => {
-                        "; check the server's URL in the kubeconfig"
-                    }
                     403 => "; deploy/rbac.yaml has the permissions that it needs",
                     404 => {
-                        "; set --leader-elect-resource-namespace, or --leader-elect=false for a single instance"
+                        "; check the server's URL and --leader-elect-resource-namespace, or set --leader-elect=false \
+                         for a single instance"
                     }
                     _ => "",
                 };

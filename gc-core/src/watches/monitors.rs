@@ -200,8 +200,8 @@ pub struct Monitors {
     last: Discovery,
     /// Since when discovery has failed for each of these versions.
     failing_since: BTreeMap<String, Duration>,
-    /// Versions that discovery has failed for longer than [`FAILING_MAX`], and in which nothing was watched. They were no
-    /// part of the complete view, so they are not missing now.
+    /// Versions without a watch whose discovery has failed for longer than [`FAILING_MAX`]. Nothing was watched in them
+    /// before, so the view of the cluster is complete without them.
     unwatched: BTreeSet<String>,
     /// The resources of each group and version. If discovery fails for a version, its last known resources are kept for
     /// [`FAILING_MAX`].
