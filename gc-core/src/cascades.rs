@@ -1,12 +1,15 @@
 //! The limit on mass deletion (R5). A cascade is everything that is deleted because of one owner. If it has more
 //! objects than a limit allows, it is held: nothing of it is deleted until somebody releases it.
 //!
-//! The graph shows the whole cascade before its first object is deleted. So the decision needs no state that would have
-//! to survive a restart.
+//! The graph shows the whole cascade before its first object is deleted. Only the list of held cascades has to survive a
+//! restart (R5g), because they stay held when they become smaller.
 //!
 //! Restored objects (R5e) name owners that were gone before the objects appeared. Each of these owners may have few
 //! dependents, so all restored objects of a namespace are one cascade.
 
+mod owner_groups;
+
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -16,6 +19,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::journal::shorten;
 use crate::{Outcome, OwnerReference, State};
+pub use owner_groups::GroupKind;
+use owner_groups::OwnerGroups;
 
 /// The highest possible limit. Larger cascades are not counted to the end, because the state is locked meanwhile:
 /// reading this many owner references takes a few milliseconds.
@@ -29,6 +34,8 @@ const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
 const UID_BYTES_MAX: usize = 256;
 const ADMITTED_MAX: usize = 1_000;
 const HELD_MAX: usize = 1_000;
+/// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every renewal of the Lease.
+const SAVED_MAX: usize = 32;
 /// The maximum number of released cascades. Each owner in a released cascade counts as one. If there are more, owners
 /// whose own cascade exceeds a limit are held again.
 const RELEASED_MAX: usize = 10_000;
@@ -38,7 +45,7 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 const HELD_DELAY: Duration = Duration::from_secs(300);
 /// No restored object is deleted before this time, because a backup tool creates one object after the other.
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
-/// Restored objects that somebody has released can be deleted for this long.
+/// After the release of a cascade with several owners, its objects can be deleted for this long.
 const RELEASE_LASTS: Duration = Duration::from_secs(600);
 /// The maximum number of namespaces in [`Cascades::restored`]. If there are more, the restored objects of the others wait for
 /// another [`RESTORE_LASTS`].
@@ -57,20 +64,43 @@ pub struct CascadeLimit {
     pub resource: Option<String>,
     /// At most [`CASCADE_LIMIT_MAX`].
     pub objects: usize,
+    /// A larger cascade is allowed if it has at most this share of all such objects in the cluster.
+    pub percent: usize,
+}
+
+/// Why the objects of a cascade are deleted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CascadeCause {
+    /// This owner is gone or in foreground deletion.
+    Owner(Coordinate),
+    /// Owners of this kind were deleted together (R5f).
+    Kind(GroupKind),
+    /// They are the restored objects of a namespace (R5e).
+    Restored,
 }
 
 /// A cascade that is too large.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldCascade {
-    /// The owner, which is gone or in foreground deletion. `None` for the restored objects of a namespace.
-    pub owner: Option<Coordinate>,
-    /// Names the cascade in a release: the UID of the owner, or of the restored object that was checked first. Each
-    /// restore creates objects with new UIDs, so an old release never applies to it.
+    /// Why its objects would be deleted.
+    pub cause: CascadeCause,
+    /// Names the cascade in a release: the UID of the owner. With several owners, it is the UID of the dependent that was
+    /// checked first, so that an old release never applies to a new cascade.
     pub key: Uid,
     /// The namespace of the dependent that was checked first.
     pub namespace: String,
     /// What would be deleted.
     pub size: CascadeSize,
+}
+
+impl HeldCascade {
+    fn root(&self) -> Root {
+        match &self.cause {
+            CascadeCause::Owner(owner) => Root::Owner(owner.uid.clone(), owner.namespace.clone()),
+            CascadeCause::Kind(kind) => Root::Kind(kind.clone()),
+            CascadeCause::Restored => Root::Restored(self.namespace.clone()),
+        }
+    }
 }
 
 /// The number of objects in a cascade. Objects that are already being deleted do not count.
@@ -93,6 +123,7 @@ pub(crate) struct Cascades {
     /// The namespaces with restored objects that were not counted yet.
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
+    groups: OwnerGroups,
 }
 
 /// What the objects of a cascade have in common.
@@ -101,6 +132,8 @@ enum Root {
     /// The UID of their owner, and its namespace; empty if it is cluster-scoped or its kind is not served. By the UID
     /// alone, anybody could add objects to the cascade of an owner in another namespace.
     Owner(Uid, String),
+    /// Their owners have this kind, and were deleted together.
+    Kind(GroupKind),
     /// They are restored objects in this namespace.
     Restored(String),
 }
@@ -125,31 +158,37 @@ struct Held {
     cascade: HeldCascade,
     counted_at: Duration,
     is_reported: bool,
+    /// Whether another process has counted it first.
+    is_inherited: bool,
 }
 
 impl State {
     /// Returns an outcome if `item` must wait because the cascade of one of its `owners` is held. The caller has
     /// checked that none of them keeps the item.
     pub(crate) fn hold(&mut self, item: &Uid, namespace: &str, owners: &[OwnerReference]) -> Option<Outcome> {
-        if self.options.cascade_limits.is_empty() {
+        if self.options.cascade_limits.is_empty() && self.cascades.held.is_empty() {
             return None;
         }
-        let (mut released, mut is_restored) = (None, false);
+        let (mut released, mut roots) = (None, Vec::new());
         for reference in owners.iter().take(OWNERS_MAX) {
             if UID_BYTES_MAX < reference.uid.len() {
                 continue;
             }
             let (root, owner) = self.root(reference, namespace);
             // An object counts once, however many of its owners are gone.
-            if matches!(root, Root::Restored(_)) && std::mem::replace(&mut is_restored, true) {
+            if roots.contains(&root) {
                 continue;
             }
+            roots.push(root.clone());
             if let Some(delay) = self.delay(item, &root, owner, namespace) {
                 let OwnerReference { kind, name, uid, .. } = reference;
                 let [kind, name, uid] = [kind, name, uid].map(|it| quoted(it));
                 let reason = match root {
                     Root::Owner(..) => {
                         format!("the cascade of {kind} {name} ({uid}) is held: it is too large")
+                    }
+                    Root::Kind(_) => {
+                        format!("it is held: {kind} {name} ({uid}) was deleted with others of its kind")
                     }
                     Root::Restored(_) => {
                         format!(
@@ -161,7 +200,9 @@ impl State {
             }
             released = released.max(match &root {
                 Root::Owner(uid, _) => self.cascades.released.get(uid).copied(),
-                Root::Restored(_) => self.cascades.admitted.get(&root).map(|it| it.deletes_left),
+                Root::Kind(_) | Root::Restored(_) => {
+                    self.cascades.admitted.get(&root).map(|it| it.deletes_left)
+                }
             });
         }
         // The object's own cascade is a part of the one that was released.
@@ -174,13 +215,25 @@ impl State {
     }
 
     /// The cascade to which a dependent in `namespace` belongs, and the owner in its reference.
-    fn root(&self, reference: &OwnerReference, namespace: &str) -> (Root, Coordinate) {
+    fn root(&mut self, reference: &OwnerReference, namespace: &str) -> (Root, Coordinate) {
         let owner = self.owner_coordinate(reference, namespace);
+        let is_served = owner.is_some();
+        let restored = Root::Restored(namespace.to_owned());
+        let checks_restored = self.restored_limit().is_some() || self.cascades.held.contains_key(&restored);
         let owner = owner.unwrap_or_else(|| reference.coordinate_in(""));
-        let root = if self.restored_limit().is_some() && self.graph.was_never_observed(&owner.uid) {
-            Root::Restored(namespace.to_owned())
+        let own = Root::Owner(owner.uid.clone(), owner.namespace.clone());
+        // If the owner's kind is not served, its namespace is unknown.
+        let possible = [namespace, ""].map(|it| Root::Owner(owner.uid.clone(), it.into()));
+        let root = if let Some(held) =
+            possible.into_iter().find(|it| self.cascades.held.contains_key(it) && (*it == own || !is_served))
+        {
+            held
+        } else if let Some(kind) = self.find_group(&owner) {
+            Root::Kind(kind)
+        } else if checks_restored && self.graph.was_never_observed(&owner.uid) {
+            restored
         } else {
-            Root::Owner(owner.uid.clone(), owner.namespace.clone())
+            own
         };
         (root, owner)
     }
@@ -195,6 +248,9 @@ impl State {
         let now = self.now();
         if self.cascades.held.contains_key(root) {
             return Some(HELD_DELAY);
+        }
+        if self.options.cascade_limits.is_empty() {
+            return None;
         }
         if let Some(allowance) = self.cascades.admitted.get_mut(root)
             && 0 < allowance.deletes_left
@@ -222,14 +278,16 @@ impl State {
             self.cascades.admit(root.clone(), size.objects.saturating_sub(1), now + lasts);
             return None;
         }
-        let (key, owner) = match root {
-            Root::Restored(_) => (item.clone(), None),
+        let (key, cause) = match root {
+            Root::Restored(_) => (item.clone(), CascadeCause::Restored),
+            Root::Kind(kind) => (item.clone(), CascadeCause::Kind(kind.clone())),
             Root::Owner(uid, _) => {
-                let (kind, name) = (shorten(&owner.kind).into(), shorten(&owner.name).into());
-                (uid.clone(), Some(Coordinate { kind, name, ..owner }))
+                let [api_version, kind, name] =
+                    [&owner.api_version, &owner.kind, &owner.name].map(|it| shorten(it).into());
+                (uid.clone(), CascadeCause::Owner(Coordinate { api_version, kind, name, ..owner }))
             }
         };
-        self.cascades.hold(root.clone(), HeldCascade { owner, key, namespace: namespace.into(), size }, now);
+        self.cascades.hold(HeldCascade { cause, key, namespace: namespace.into(), size }, now);
         Some(HELD_DELAY)
     }
 
@@ -237,6 +295,9 @@ impl State {
     fn visit_cascade<'g>(&'g self, root: &Root, visit: impl FnMut(Node<'g>)) -> bool {
         match root {
             Root::Owner(owner, namespace) => self.graph.cascade(owner, namespace, CASCADE_LIMIT_MAX, visit),
+            Root::Kind(kind) => {
+                self.graph.cascade_of_owners(self.owners_in_group(kind), CASCADE_LIMIT_MAX, visit)
+            }
             Root::Restored(namespace) => {
                 self.graph.cascade_of_never_observed(namespace, CASCADE_LIMIT_MAX, visit)
             }
@@ -266,13 +327,27 @@ impl State {
     fn is_within_limits(&self, root: &Root, size: &CascadeSize) -> bool {
         let is_within = |limit: &CascadeLimit| {
             let count = match limit.resource.as_deref() {
-                Some(RESTORED) if matches!(root, Root::Owner(..)) => 0,
+                Some(RESTORED) if !matches!(root, Root::Restored(_)) => 0,
                 Some(RESTORED) | None => size.objects,
                 Some(resource) => size.by_resource.get(resource).copied().unwrap_or_default(),
             };
             count <= limit.objects
+                || (0 < limit.percent && 100 * count <= limit.percent * self.population(limit))
         };
         size.objects <= CASCADE_LIMIT_MAX && self.options.cascade_limits.iter().all(is_within)
+    }
+
+    /// The number of objects in the cluster to which a limit applies.
+    fn population(&self, limit: &CascadeLimit) -> usize {
+        match &limit.resource {
+            None => self.graph.len() - self.graph.virtual_len(),
+            Some(name) => self.watches.source_of(name).map_or(0, |source| self.graph.source_len(source)),
+        }
+    }
+
+    /// Whether [`State::recheck_cascades`] has something to do without a release.
+    pub fn has_cascades_to_recheck(&self) -> bool {
+        !self.cascades.held.is_empty() || !self.cascades.groups.is_empty()
     }
 
     /// Continues the cascades that were released, and counts the others again. Call this about once per second.
@@ -282,6 +357,7 @@ impl State {
     /// A cascade that has become smaller stays held: somebody may be saving its objects one after the other.
     pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
         let now = self.now();
+        self.prune_groups();
         let is_old = |held: &Held| RECOUNT_INTERVAL <= now.saturating_sub(held.counted_at);
         let mut roots: Vec<Root> = self.cascades.oldest_held(is_old).into_iter().collect();
         for (key, objects) in releases.split(',').filter_map(parse_release) {
@@ -293,9 +369,11 @@ impl State {
         for root in roots {
             let size = self.cascade_size(&root);
             let Some(held) = self.cascades.held.get(&root) else { continue };
-            if size.objects == 0 || self.is_released(&held.cascade.key, &size) {
+            // A kind that is not listed may have more of its objects.
+            let is_empty = size.objects == 0 && (!held.is_inherited || self.watches.has_listed_all());
+            if is_empty || self.is_released(&held.cascade.key, &size) {
                 self.cascades.held.remove(&root);
-                if let Root::Restored(_) = root {
+                if !matches!(root, Root::Owner(..)) {
                     // Some requests have to be repeated.
                     self.cascades.admit(root.clone(), 2 * size.objects, now + RELEASE_LASTS);
                 }
@@ -305,6 +383,39 @@ impl State {
                 held.is_reported &= held.cascade.size == size;
                 (held.cascade.size, held.counted_at) = (size, now);
             }
+        }
+    }
+
+    /// The held cascades that the next leader must pass to [`State::inherit_cascades`] (R5g). If there are too many, the
+    /// largest one of each namespace comes first, so that a tenant cannot push out those of others.
+    pub fn cascades_to_save(&self) -> Vec<HeldCascade> {
+        let mut held: Vec<&HeldCascade> = self.cascades.held.values().map(|held| &held.cascade).collect();
+        held.sort_by_key(|it| (&it.namespace, Reverse(it.size.objects), &it.key));
+        let by_namespace = held.chunk_by(|a, b| a.namespace == b.namespace);
+        let mut ranked: Vec<_> = by_namespace.flat_map(|held| held.iter().copied().enumerate()).collect();
+        ranked.sort_by_key(|(rank, it)| (*rank, Reverse(it.size.objects)));
+        let without_resources = |(_, cascade): (usize, &HeldCascade)| {
+            let size = CascadeSize { objects: cascade.size.objects, by_resource: BTreeMap::new() };
+            HeldCascade { size, ..cascade.clone() }
+        };
+        ranked.into_iter().take(SAVED_MAX).map(without_resources).collect()
+    }
+
+    /// Holds the cascades that the previous leader has held, whatever their size is now (R5g). Call this after the first
+    /// lists, and before the first attempt.
+    pub fn inherit_cascades(&mut self, cascades: &[HeldCascade]) {
+        for cascade in cascades.iter().take(SAVED_MAX) {
+            let root = cascade.root();
+            if self.cascades.held.contains_key(&root) {
+                continue;
+            }
+            if let Root::Kind(kind) = &root {
+                self.search_group(kind);
+            }
+            // Restored objects can only be counted after their owners were read.
+            let size = Some(self.cascade_size(&root)).filter(|size| 0 < size.objects);
+            let size = size.unwrap_or_else(|| cascade.size.clone());
+            self.cascades.hold(HeldCascade { size, ..cascade.clone() }, self.clock.now()).is_inherited = true;
         }
     }
 
@@ -359,6 +470,11 @@ impl Cascades {
         (wait, true)
     }
 
+    /// Cascades that are being deleted are counted again before their next deletion.
+    pub(crate) fn forget_counts(&mut self) {
+        self.admitted.clear();
+    }
+
     /// Allows this number of deletions until then, without another count.
     fn admit(&mut self, root: Root, deletes_left: usize, until: Duration) {
         if ADMITTED_MAX <= self.admitted.len() {
@@ -367,13 +483,14 @@ impl Cascades {
         self.admitted.insert(root, Allowance { deletes_left, until });
     }
 
-    fn hold(&mut self, root: Root, cascade: HeldCascade, now: Duration) {
+    fn hold(&mut self, cascade: HeldCascade, now: Duration) -> &mut Held {
         if HELD_MAX <= self.held.len()
             && let Some(oldest) = self.oldest_held_of_largest_namespace()
         {
             self.held.remove(&oldest);
         }
-        self.held.insert(root, Held { cascade, counted_at: now, is_reported: false });
+        let entry = self.held.entry(cascade.root());
+        entry.insert(Held { cascade, counted_at: now, is_reported: false, is_inherited: false }).into_mut()
     }
 
     /// A cascade that is forgotten is counted again, and may have become smaller because somebody saves its objects. So
@@ -414,9 +531,9 @@ mod tests {
         let mut cascades = Cascades::default();
         let mut hold = |uid: &str, namespace: &str, second| {
             let (key, namespace, size) = (Uid::new(uid), namespace.to_owned(), CascadeSize::default());
-            let root = Root::Owner(key.clone(), String::new());
-            let cascade = HeldCascade { owner: None, key, namespace, size };
-            cascades.hold(root, cascade, Duration::from_secs(second));
+            let owner = OwnerReference { uid: uid.into(), ..OwnerReference::default() };
+            let cause = CascadeCause::Owner(owner.coordinate_in(""));
+            cascades.hold(HeldCascade { cause, key, namespace, size }, Duration::from_secs(second));
         };
         hold("other", "other", 0);
         for n in 1..=2 * HELD_MAX as u64 {
@@ -424,5 +541,9 @@ mod tests {
         }
         assert_eq!(cascades.held.len(), HELD_MAX);
         assert!(cascades.held.contains_key(&Root::Owner("other".into(), String::new())));
+        let mut state = State::new(crate::Options::default());
+        state.cascades = cascades;
+        let saved = state.cascades_to_save();
+        assert!(saved.len() == SAVED_MAX && saved.iter().any(|it| it.namespace == "other"));
     }
 }

@@ -59,7 +59,11 @@ impl Kinds {
 
     /// The resource that serves a kind in any version, the preferred one first. All versions have the same objects.
     pub(crate) fn resolve_any_version(&self, api_version: &str, kind: &str) -> Option<&Arc<ApiResource>> {
-        self.by_group.get(group_of(api_version))?.get(kind)
+        self.resolve_in_group(group_of(api_version), kind)
+    }
+
+    pub(crate) fn resolve_in_group(&self, group: &str, kind: &str) -> Option<&Arc<ApiResource>> {
+        self.by_group.get(group)?.get(kind)
     }
 
     /// The resource that could have an object at this coordinate. `None` if the kind is not served (D7), if it is

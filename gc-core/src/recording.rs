@@ -18,6 +18,8 @@
 //! assert_eq!(replay.differences, 0);
 //! ```
 
+mod controllers;
+
 use std::fmt;
 use std::time::Duration;
 
@@ -30,9 +32,12 @@ use crate::api::{Discovery, Malformed, MetaBatch, MetaRef, WatchEvent};
 use crate::journal::{FactSource, Reason};
 use crate::watches::{GraphBuilder, MonitorId, Notice, Output};
 use crate::{
-    Class, DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, ORPHAN_FINALIZER, ObjectMeta,
-    OrphanAttempt, OrphanStep, Outcome, PROOF_AGE_MAX, ReleaseAttempt, Reply, Request, State, Step,
+    Class, DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, HeldCascade, ORPHAN_FINALIZER,
+    ObjectMeta, Options, OrphanAttempt, OrphanStep, PROOF_AGE_MAX, ReleaseAttempt, Reply, Request, State,
+    Step, namespaces, ttl,
 };
+
+pub use controllers::ControllerInput;
 
 /// The maximum number of owners that a story names. An object can have thousands.
 const NAMED_OWNERS_MAX: usize = 10;
@@ -75,6 +80,12 @@ pub enum Entry {
     Finding(Finding),
     /// [`State::recheck_cascades`]
     Releases(String),
+    /// [`State::inherit_cascades`]
+    Inherited(Vec<HeldCascade>),
+    /// [`State::set_options`]
+    Options(Options),
+    /// A decision about a finished job or a deleted namespace.
+    Controller { input: Box<ControllerInput>, decision: String },
     /// A step of an attempt.
     Step(Box<AttemptStep>),
 }
@@ -217,6 +228,10 @@ pub struct Replay {
     deletes: HashMap<Uid, DeleteAttempt>,
     orphans: HashMap<Uid, OrphanAttempt>,
     releases: HashMap<(Uid, Uid), ReleaseAttempt>,
+    jobs: HashMap<ttl::Job, ttl::Attempt>,
+    terminations: HashMap<Uid, namespaces::Termination>,
+    /// The time of the current line.
+    now: Duration,
     /// Until then, the caches may lack what an unknown attempt has found out.
     unknown_until: Duration,
     story: Vec<String>,
@@ -233,8 +248,11 @@ impl Replay {
     /// one. Lines before the first [`Entry::Start`] are ignored.
     pub fn apply(&mut self, line: Line) -> Vec<String> {
         let Line { at, what } = line;
+        self.now = at;
         if let Entry::Start(start) = what {
             self.start(*start);
+        } else if let Entry::Controller { input, decision } = what {
+            self.repeat_controller(*input, &decision);
         } else if let Some(mut state) = self.state.take() {
             state.set_now(at);
             let mut output = Output::default();
@@ -254,14 +272,14 @@ impl Replay {
         self.started = start.started.parse().unwrap_or_default();
         (self.state, self.builder) = (Some(start.state), start.builder);
         if !start.continues {
-            (self.deletes, self.orphans, self.releases) = Default::default();
+            (self.deletes, self.orphans, self.releases, self.jobs, self.terminations) = Default::default();
             self.unknown_until = Duration::ZERO;
         }
     }
 
     fn change(&mut self, state: &mut State, at: Duration, what: Entry, out: &mut Output) {
         match what {
-            Entry::Start(_) => {}
+            Entry::Start(_) | Entry::Controller { .. } => {}
             Entry::Object { source, api_version, kind, has_two_kinds, meta } => {
                 meta.lend(&[], |meta| {
                     self.select(meta);
@@ -288,6 +306,8 @@ impl Replay {
             Entry::CouldNotStart(monitor) => self.builder.could_not_start(monitor),
             Entry::Finding(finding) => state.apply(&finding, &mut out.effects),
             Entry::Releases(releases) => state.recheck_cascades(&releases, &mut out.effects),
+            Entry::Inherited(cascades) => state.inherit_cascades(&cascades),
+            Entry::Options(options) => state.set_options(options),
             Entry::Step(step) => self.step(state, *step),
         }
     }
@@ -310,10 +330,10 @@ impl Replay {
         };
         if self.concerns(state, &attempt) {
             if is_new {
-                self.tell(state, &what);
+                self.tell(&what);
             }
-            answer.iter().for_each(|answer| self.tell(state, &format!("  answer: {answer}")));
-            self.tell(state, &format!("  {recorded}"));
+            answer.iter().for_each(|answer| self.tell(&format!("  answer: {answer}")));
+            self.tell(&format!("  {recorded}"));
             self.tell_reason(state, &attempt);
         }
         self.decisions += 1;
@@ -324,7 +344,7 @@ impl Replay {
         } else if !is_same {
             self.differences += 1;
             let replayed = replayed.unwrap_or_default();
-            self.tell(state, &format!("DIFFERENT: {what}; recorded: {recorded}; replayed: {replayed}"));
+            self.tell(&format!("DIFFERENT: {what}; recorded: {recorded}; replayed: {replayed}"));
         }
         if !is_same {
             self.forget(&attempt);
@@ -390,28 +410,30 @@ impl Replay {
 
 /// The story in plain words.
 impl Replay {
-    fn tell(&mut self, state: &State, text: &str) {
-        let at = SignedDuration::try_from(state.now()).unwrap_or_default();
+    fn tell(&mut self, text: &str) {
+        let at = SignedDuration::try_from(self.now).unwrap_or_default();
         let time = self.started.checked_add(at).unwrap_or(self.started);
         self.story.push(format!("{time:.3}  {text}"));
     }
 
-    /// Whether the subject selects this object.
+    fn is_subject(&self, uid: &Uid, namespace: &str, name: &str) -> bool {
+        let is_named = !name.is_empty() && name == self.subject.name && namespace == self.subject.namespace;
+        is_named || self.subjects.contains(uid)
+    }
+
+    /// Whether the subject selects this object. If so, its UID is selected from now on.
     fn select(&mut self, meta: &MetaRef<'_>) -> bool {
-        let Subject { namespace, name, .. } = &self.subject;
         let uid = Uid::new(meta.uid);
-        if !name.is_empty() && meta.name == name && meta.namespace == namespace {
-            self.subjects.insert(uid);
-            return true;
-        }
-        self.subjects.contains(&uid)
+        let is_subject = self.is_subject(&uid, meta.namespace, meta.name);
+        self.subjects.extend(is_subject.then_some(uid));
+        is_subject
     }
 
     fn concerns(&self, state: &State, attempt: &AttemptId) -> bool {
-        let Subject { namespace, name, .. } = &self.subject;
-        let is_named =
-            |node: Node<'_>| !name.is_empty() && node.name() == name && node.namespace() == namespace;
-        let is_subject = |uid| self.subjects.contains(uid) || state.graph().get(uid).is_some_and(is_named);
+        let is_subject = |uid| {
+            let (namespace, name) = state.graph().get(uid).map_or(("", ""), |it| (it.namespace(), it.name()));
+            self.is_subject(uid, namespace, name)
+        };
         match attempt {
             AttemptId::Delete(uid) | AttemptId::Orphan(uid) => is_subject(uid),
             AttemptId::Release(owner, uid) => is_subject(owner) || is_subject(uid),
@@ -439,14 +461,11 @@ impl Replay {
             };
             let MetaRef { namespace, name, uid, .. } = meta;
             let object = format!("{relation}{resource} {namespace}/{name} (UID {uid})");
-            self.tell(
-                state,
-                &if is_gone {
-                    format!("a watch shows that {object} is gone")
-                } else {
-                    format!("a watch shows {object}: {}", describe_meta(&meta.to_owned()))
-                },
-            );
+            self.tell(&if is_gone {
+                format!("a watch shows that {object} is gone")
+            } else {
+                format!("a watch shows {object}: {}", describe_meta(&meta.to_owned()))
+            });
         });
     }
 
@@ -459,7 +478,7 @@ impl Replay {
                 | Effect::AttemptToOrphan(uid)
                     if self.subjects.contains(uid) =>
                 {
-                    self.tell(state, &format!("{} is queued for a check", name_of(state, uid)));
+                    self.tell(&format!("{} is queued for a check", name_of(state, uid)));
                 }
                 _ => {}
             }
@@ -469,10 +488,10 @@ impl Replay {
         }
         for notice in &output.notices {
             match notice {
-                Notice::Collecting(why) => self.tell(state, &format!("deletions may begin: {why}")),
-                Notice::PausedWithoutServer => self.tell(state, "deletions pause: no API server responds"),
+                Notice::Collecting(why) => self.tell(&format!("deletions may begin: {why}")),
+                Notice::PausedWithoutServer => self.tell("deletions pause: no API server responds"),
                 Notice::PausedAfterRestore(..) => {
-                    self.tell(state, "deletions pause: the API server was restored from a backup");
+                    self.tell("deletions pause: the API server was restored from a backup");
                 }
                 _ => {}
             }
@@ -505,7 +524,7 @@ impl Replay {
                 format!("    owner {kind} {name} {what}, according to {source} {age} ms ago")
             })
             .collect();
-        lines.iter().for_each(|line| self.tell(state, line));
+        lines.iter().for_each(|line| self.tell(line));
     }
 }
 
@@ -554,7 +573,7 @@ impl fmt::Display for Request {
     }
 }
 
-impl fmt::Display for Step {
+impl<T: fmt::Display> fmt::Display for Step<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Step::Call(request) => request.fmt(f),
@@ -578,7 +597,7 @@ impl fmt::Display for OrphanStep {
     }
 }
 
-fn write_outcome(f: &mut fmt::Formatter<'_>, outcome: &Outcome) -> fmt::Result {
+fn write_outcome(f: &mut fmt::Formatter<'_>, outcome: &impl fmt::Display) -> fmt::Result {
     write!(f, "result: {outcome}")
 }
 

@@ -11,7 +11,7 @@ use crate::api::{ApiResource, Error, ObjectFields, ObjectMeta, PatchType, Propag
 use crate::{Outcome, Why};
 
 /// The object that a request reads or changes.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Target {
     /// The resource that serves the object.
     pub resource: Arc<ApiResource>,
@@ -33,7 +33,7 @@ impl fmt::Display for Target {
 }
 
 /// The field that a patch changes, for logs and metrics.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PatchedField {
     /// Owner references are removed or made non-blocking (D8, D9, O1).
     OwnerReferences,
@@ -52,7 +52,7 @@ impl PatchedField {
 }
 
 /// One request to the API server.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
     /// Read the object's metadata, with a quorum read (without the parameter `resourceVersion`).
     Read(Target),
@@ -101,7 +101,6 @@ pub enum Reply {
     /// be written to, because the missing metadata would be lost.
     Malformed(ObjectMeta),
     /// The object as it was read, with the fields that the controller reads besides the metadata.
-    #[serde(skip)]
     Fields(ObjectFields),
     /// The server accepted the deletion. The object is gone or is being deleted.
     Deleted,

@@ -82,6 +82,14 @@ impl State {
         }
     }
 
+    /// Replaces the settings, except the size of the cache. Cascades that are held stay held.
+    pub fn set_options(&mut self, options: Options) {
+        if options.cascade_limits != self.options.cascade_limits {
+            self.cascades.forget_counts();
+        }
+        self.options = options;
+    }
+
     /// Sets the current time, as the duration since any fixed moment. All attempts must use the same moment.
     pub fn set_now(&mut self, now: Duration) {
         self.clock.set_now(now);
@@ -196,6 +204,7 @@ impl State {
     /// A watch or list shows an object (G3 to G7).
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
+        self.observe_definition(seen, seen.being_deleted);
         self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));
         self.release_late_dependent(seen, effects);
     }
@@ -233,6 +242,7 @@ impl State {
         self.owners.forget_unconfirmed(&uid);
         self.watches.forget(&uid);
         self.terminating.forget(&uid);
+        self.observe_definition(seen, true);
         self.change(self.clock.received_at(), effects, |graph, effects| graph.delete(seen, effects));
     }
 
@@ -245,7 +255,11 @@ impl State {
     /// The list is complete. Objects that it did not show are gone.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.watches.end_list(source);
-        self.change(self.clock.received_at(), effects, |graph, effects| graph.end_list(source, effects));
+        let (since, first) = (self.clock.received_at(), effects.len());
+        self.graph.set_proof_time(to_proof_time(since));
+        self.graph.end_list(source, effects);
+        self.group_missing_owners(effects.get(first..).unwrap_or_default());
+        self.update_owner_cache(since, effects, first);
         self.terminating.forget_absent(&self.graph);
     }
 
@@ -278,6 +292,10 @@ impl State {
         let first = effects.len();
         self.graph.set_proof_time(to_proof_time(since));
         change(&mut self.graph, effects);
+        self.update_owner_cache(since, effects, first);
+    }
+
+    fn update_owner_cache(&mut self, since: Duration, effects: &mut Vec<Effect>, first: usize) {
         for effect in effects.iter().skip(first) {
             if let Effect::AttemptToOrphan(uid) = effect
                 && let Some(node) = self.graph.get(uid)

@@ -135,6 +135,19 @@ impl WatchProgress {
         }
     }
 
+    /// The watch of a resource such as `replicasets.apps`.
+    pub(crate) fn source_of(&self, resource: &str) -> Option<SourceId> {
+        self.watches
+            .iter()
+            .find(|(_, watch)| watch.resource.to_string() == resource)
+            .map(|(source, _)| *source)
+    }
+
+    /// Whether each expected kind has been listed.
+    pub(crate) fn has_listed_all(&self) -> bool {
+        self.missing_kinds.is_empty() && self.watches.values().all(|watch| watch.caught_up_to.is_some())
+    }
+
     /// Whether a list is under way.
     pub(crate) fn is_listing(&self) -> bool {
         self.watches.values().any(|watch| watch.list_began_at.is_some())

@@ -1,21 +1,27 @@
 //! The message about a cascade that is too large (R5).
 
-use gc_core::{CASCADE_LIMIT_MAX, HeldCascade};
+use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, HeldCascade};
 
 use crate::text::list_names;
 
 /// The annotation of the Lease that releases cascades.
 pub const RELEASE_ANNOTATION: &str = "gc-daemon/release-cascade";
+/// The annotation of the Lease in which the leader saves the held cascades for the next one (R5g).
+pub const HELD_ANNOTATION: &str = "gc-daemon/held-cascades";
+
+/// `/metrics` counts the cascades with more objects than each of these, and `/status` names them (R5h).
+pub const LARGE: [usize; 3] = [100, 1_000, 10_000];
 
 /// The maximum number of resources that a message names. Those with the most objects come first.
 const NAMED_RESOURCES_MAX: usize = 10;
 
-/// What is held: the owner, or all restored objects of a namespace.
+/// What is held: an owner, several owners of a kind, or all restored objects of a namespace.
 pub fn name(cascade: &HeldCascade) -> String {
-    match (&cascade.owner, cascade.namespace.as_str()) {
-        (Some(owner), _) => owner.to_string(),
-        (None, "") => "restored cluster-scoped objects".into(),
-        (None, namespace) => format!("restored objects in {namespace}"),
+    match (&cascade.cause, cascade.namespace.as_str()) {
+        (CascadeCause::Owner(owner), _) => owner.to_string(),
+        (CascadeCause::Kind(kind), _) => format!("owners of the kind {kind}"),
+        (CascadeCause::Restored, "") => "restored cluster-scoped objects".into(),
+        (CascadeCause::Restored, namespace) => format!("restored objects in {namespace}"),
     }
 }
 
@@ -23,12 +29,32 @@ pub fn name(cascade: &HeldCascade) -> String {
 /// any text, even commands for the shell.
 pub fn release_command(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> Option<String> {
     let (uid, (namespace, name)) = (cascade.key.to_string(), lease?);
-    let is_plain = uid.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-    is_plain.then(|| {
+    has_plain_key(cascade).then(|| {
         let objects = cascade.size.objects;
         format!(
             "kubectl -n {namespace} annotate lease {name} --overwrite {RELEASE_ANNOTATION}={uid}:{objects}"
         )
+    })
+}
+
+fn has_plain_key(cascade: &HeldCascade) -> bool {
+    cascade.key.to_string().chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+}
+
+/// The value of [`HELD_ANNOTATION`]; empty if nothing is held. Cascades that no command can release are left out.
+pub fn to_annotation(mut cascades: Vec<HeldCascade>) -> String {
+    cascades.retain(has_plain_key);
+    if cascades.is_empty() { String::new() } else { serde_json::to_string(&cascades).unwrap_or_default() }
+}
+
+/// The inverse of [`to_annotation`].
+pub fn from_annotation(text: &str) -> Vec<HeldCascade> {
+    if text.is_empty() {
+        return Vec::new();
+    }
+    serde_json::from_str(text).unwrap_or_else(|error| {
+        log::warn!("the annotation {HELD_ANNOTATION} of the Lease is invalid, so all cascades are counted again: {error}");
+        Vec::new()
     })
 }
 
@@ -48,15 +74,24 @@ pub fn describe(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> String {
         Some(command) => format!("to delete them, run: {command}"),
         None => "to delete them, restart gc-daemon with a higher --cascade-limit".to_owned(),
     };
-    if cascade.owner.is_some() {
-        return format!(
-            "{count} dependents of {what} are not deleted with it, because --cascade-limit allows fewer: {names}; {release}"
-        );
+    let reason = if names.is_empty() {
+        "the previous leader has held them".into()
+    } else {
+        format!("--cascade-limit allows fewer: {names}")
+    };
+    match cascade.cause {
+        CascadeCause::Owner(_) => {
+            format!("{count} dependents of {what} are not deleted with it, because {reason}; {release}")
+        }
+        CascadeCause::Kind(_) => format!(
+            "{count} dependents of {what} are not deleted, because {reason}; these owners were deleted with their \
+             definition, or were all missing in a new list; {release}"
+        ),
+        CascadeCause::Restored => format!(
+            "{count} {what} are not deleted, because {reason}; they name owners that were gone before them; to keep \
+             them, remove their owner references; {release}"
+        ),
     }
-    format!(
-        "{count} {what} are not deleted, because --cascade-limit allows fewer: {names}; they name owners that were gone \
-         before them; to keep them, remove their owner references; {release}"
-    )
 }
 
 #[cfg(test)]
@@ -80,13 +115,13 @@ mod tests {
         let size = CascadeSize { objects: 5_001, by_resource };
         let held = |uid: &str, size| {
             let namespace = "shop".to_owned();
-            HeldCascade { owner: Some(owner(uid)), key: Uid::new(uid), namespace, size }
+            HeldCascade { cause: CascadeCause::Owner(owner(uid)), key: Uid::new(uid), namespace, size }
         };
         let cascade = held("0d5f-1", size.clone());
         let lease = Some(("kube-system", "gc-daemon"));
         expect!["5001 dependents of Deployment.apps/v1 shop/web (0d5f-1) are not deleted with it, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; to delete them, run: kubectl -n kube-system annotate lease gc-daemon --overwrite gc-daemon/release-cascade=0d5f-1:5001"].assert_eq(&describe(&cascade, lease));
         expect!["5001 dependents of Deployment.apps/v1 shop/web (0d5f-1) are not deleted with it, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; to delete them, restart gc-daemon with a higher --cascade-limit"].assert_eq(&describe(&cascade, None));
-        let restored = HeldCascade { owner: None, ..cascade };
+        let restored = HeldCascade { cause: CascadeCause::Restored, ..cascade };
         expect!["5001 restored objects in shop are not deleted, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; they name owners that were gone before them; to keep them, remove their owner references; to delete them, run: kubectl -n kube-system annotate lease gc-daemon --overwrite gc-daemon/release-cascade=0d5f-1:5001"].assert_eq(&describe(&restored, lease));
         assert!(!describe(&held("x; rm -rf /", size.clone()), lease).contains("kubectl"));
         let size = CascadeSize { objects: CASCADE_LIMIT_MAX + 1, ..size };

@@ -1,6 +1,7 @@
 //! The file of `--config`. It sets flags by their names, without the hyphens in front (R1):
 //!
 //! ```yaml
+//! apiVersion: gc-daemon/v1
 //! concurrent-gc-syncs: 50
 //! gc-ignored-resources: [widgets.example.com]
 //! dry-run: true
@@ -11,14 +12,19 @@ use std::path::Path;
 
 use serde_json::Value;
 
-/// Reads the file. Returns the name and the value of each flag.
-pub(crate) fn read(file: &Path) -> Result<Vec<(String, String)>, String> {
+/// The version of the format. A file without the key `apiVersion` has this version.
+const API_VERSION: &str = "gc-daemon/v1";
+
+/// The keys of the file, with their values.
+pub(crate) type Contents = Vec<(String, String)>;
+
+pub(crate) fn read(file: &Path) -> Result<Contents, String> {
     let bytes = gc_client::read_file(file, "check the path")?;
     let text = String::from_utf8(bytes).map_err(|_| "it is not a text file; write YAML")?;
     parse(&text)
 }
 
-fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
+fn parse(text: &str) -> Result<Contents, String> {
     let flags: BTreeMap<String, Value> = serde_saphyr::from_str(text).map_err(|error| one_line(&error))?;
     let mut set = Vec::new();
     for (name, value) in flags {
@@ -31,9 +37,21 @@ fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
             Value::Array(values) => values.iter().map(one).collect::<Result<Vec<_>, _>>()?.join(","),
             value => one(value)?,
         };
+        if name == "apiVersion" && value != API_VERSION {
+            return Err(format!(
+                "apiVersion {value:?}: is unknown; write {API_VERSION}, or use a newer gc-daemon"
+            ));
+        }
         set.push((name, value));
     }
     Ok(set)
+}
+
+/// The keys and values of a file that sets these flags.
+pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> BTreeMap<String, String> {
+    values.retain(|name, value| name != "config" && !value.is_empty());
+    values.insert("apiVersion".into(), API_VERSION.into());
+    values
 }
 
 /// The message of the YAML parser, with the key, the line and the column.

@@ -12,6 +12,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use gc_client::{Client, Writer};
+use gc_core::recording::{ControllerInput, Entry};
 use gc_core::{Reply, Request, Step};
 use gc_queue::{Guard, Queue};
 use log::{error, info};
@@ -20,6 +21,7 @@ use crate::events::Recorder;
 use crate::journal::SharedJournal;
 use crate::leader_election::Leadership;
 use crate::metrics::Metrics;
+use crate::recording::Recording;
 use crate::threads;
 
 /// R6 allows 5 s to stop. In this part of it, workers finish their current request. Then connections are closed.
@@ -40,6 +42,8 @@ pub struct Context {
     pub recorder: Recorder,
     /// Why objects were deleted or changed.
     pub journal: Arc<SharedJournal>,
+    /// Set with `--record` (R5d).
+    pub(crate) recording: Option<Recording>,
     /// Workers process nothing while another instance leads (R3).
     pub leadership: Arc<Leadership>,
     /// See [`Context::is_stopping`].
@@ -50,6 +54,21 @@ impl Context {
     /// Whether the daemon is stopping. No new request may be sent then.
     pub fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::SeqCst)
+    }
+
+    /// Copies the input of a decision if there is a recording. Pass the result to [`Context::record`].
+    pub(crate) fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
+        self.recording.is_some().then(input)
+    }
+
+    /// Records a decision about a finished job or a deleted namespace (R5d).
+    pub(crate) fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
+        if let Some((recording, input)) = self.recording.as_ref().zip(input) {
+            recording.record(
+                self.journal.now(),
+                Entry::Controller { input: Box::new(input), decision: decision() },
+            );
+        }
     }
 
     /// From now on, workers begin nothing new.

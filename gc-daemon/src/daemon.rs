@@ -22,6 +22,7 @@ use crate::metrics::{Metrics, Sources};
 use crate::namespaces;
 use crate::open_files;
 use crate::recording::Recording;
+use crate::reload;
 use crate::run::{Settings, inputs, run};
 use crate::serve::access::Access;
 use crate::serve::certificate::{Certificate, Files};
@@ -51,16 +52,13 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     let config =
         Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(|e| e.to_string())?;
     let client = Client::new(&config, &options).map_err(|e| e.to_string())?;
-    let orphan_wait_limit = Some(flags.orphan_wait_limit).filter(|limit| !limit.is_zero());
-    let cascade_limits = flags.cascade_limit.clone();
-    let state =
-        State::new(gc_core::Options { orphan_wait_limit, cascade_limits, ..gc_core::Options::default() });
-    let sources = Sources::new(state, flags.concurrent_gc_syncs);
+    let sources = Sources::new(State::new(flags.options()), flags.concurrent_gc_syncs);
     if let Some(path) = &flags.journal_file {
         sources.journal.write_to(path.clone())?;
     }
     let metrics = Arc::new(Metrics::new(sources.clone()));
     let pages = pages(flags, &sources, &metrics);
+    let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, pages)?;
     let election = election(flags, &config, &options)?;
@@ -79,6 +77,7 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
         recorder,
         journal: journal.clone(),
         leadership,
+        recording: recording(flags, journal.start())?,
         is_stopping: AtomicBool::new(false),
     };
     let context = Arc::new(context);
@@ -101,17 +100,16 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
         };
         ttl.start_namespaces(&settings, &context, sources.namespaces.clone())?;
     }
-    let (inputs, findings) = inputs(sources.changes.clone());
-    let recording = recording(flags, sources.journal.start())?;
-    let shared = Arc::new(Shared::new(sources, context, findings, recording));
+    let (inputs, findings) = inputs(sources.changes.clone(), reloads);
+    let shared = Arc::new(Shared::new(sources, context, findings));
     let outcome = run(&settings, &shared, inputs, ttl, election.as_ref(), stop);
     if let Some(election) = election {
         // Nothing is written any more, so another instance can take over.
         threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
     }
-    metrics.deletion_log.flush();
+    metrics.deletion_log.flush(&journal);
     journal.flush();
-    shared.recording.iter().for_each(Recording::flush);
+    shared.context.recording.iter().for_each(Recording::flush);
     drop((server, secure_server));
     outcome
 }
@@ -229,7 +227,7 @@ fn pages(flags: &Flags, sources: &Sources, metrics: &Arc<Metrics>) -> Pages {
     let status_sources = sources.clone();
     Pages {
         status: Arc::new(move || Status::new(&status_sources, &lease)),
-        flags: flags.values.clone(),
+        flags: Arc::new(flags.values.clone().into()),
         health: Arc::clone(&sources.health),
         metrics: Arc::clone(metrics),
         journal: Arc::clone(&sources.journal),

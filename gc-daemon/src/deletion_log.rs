@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use gc_core::journal::PastCascade;
 use gc_core::{Request, Target};
 use log::{Level, debug, info, log_enabled};
 
+use crate::journal::SharedJournal;
 use crate::threads::lock;
 
 /// This many deletions in a row are logged individually, which is enough for a cascade of usual size.
@@ -19,6 +21,8 @@ const LINE_EVERY: Duration = Duration::from_millis(200);
 const SUMMARY_EVERY: Duration = Duration::from_secs(10);
 /// The maximum number of resources in a summary. Those with the most deletions come first.
 const NAMED_RESOURCES_MAX: usize = 10;
+/// The maximum number of root causes that follow a summary.
+const NAMED_CAUSES_MAX: usize = 5;
 
 /// Logs deletions. All threads that delete objects share it.
 #[derive(Debug, Default)]
@@ -43,15 +47,23 @@ impl DeletionLog {
     }
 
     /// Logs the summary if it is due. Call this about once per second.
-    pub fn tick(&self, now: Instant) {
-        let summary = lock(&self.limiter).summary(now, SUMMARY_EVERY);
-        summary.into_iter().for_each(|summary| info!("{summary}"));
+    pub fn tick(&self, journal: &SharedJournal) {
+        self.log_summary(journal, SUMMARY_EVERY);
     }
 
     /// Logs the remaining summary when the program stops.
-    pub fn flush(&self) {
-        let summary = lock(&self.limiter).summary(Instant::now(), Duration::ZERO);
-        summary.into_iter().for_each(|summary| info!("{summary}"));
+    pub fn flush(&self, journal: &SharedJournal) {
+        self.log_summary(journal, Duration::ZERO);
+    }
+
+    fn log_summary(&self, journal: &SharedJournal, age_min: Duration) {
+        let Some(summary) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
+        info!("{summary}");
+        // A summary is logged at the first tick after it is due.
+        let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
+        for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CAUSES_MAX) {
+            info!("{objects} objects are gone so far because of the deletion of {owner}");
+        }
     }
 }
 

@@ -127,6 +127,11 @@ impl Recorder {
         self.warning(COMPONENT, object, "MalformedObject", &message);
     }
 
+    /// Records the warning `CascadeHeld` on an owner whose dependents stay because of `--cascade-limit` (R5).
+    pub fn cascade_held(&self, object: Coordinate, message: &str) {
+        self.warning(COMPONENT, object, "CascadeHeld", message);
+    }
+
     /// Records a warning on an object. `component` is the name of the controller.
     pub fn warning(&self, component: &'static str, object: Coordinate, reason: &'static str, message: &str) {
         // A message may contain a megabyte of metadata, so it is shortened before it waits.

@@ -3,6 +3,7 @@
 //! Flags have the same names as in kube-controller-manager where it has them (R1). Parsing opens no sockets, and no file
 //! except that of `--config`.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::Write as _;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -17,7 +18,8 @@ use gc_core::leader_election::Timing;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
 use jiff::SignedDuration;
 
-use crate::{config_file, leader_election};
+use crate::config_file::{self, Contents};
+use crate::leader_election;
 
 /// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
 /// nothing.
@@ -172,7 +174,8 @@ pub struct Flags {
     /// A list that is separated by commas: a number for all objects together, and RESOURCE=N for those of one resource. If
     /// an owner has more dependents, including theirs, none of them is deleted until you allow it. The log has the command
     /// for this. `restored=N` limits the objects in a namespace whose owners were gone before them, as after a restore from a
-    /// backup. There is no limit by default.
+    /// backup. `pods=100:5%` holds a deletion only if it has more than 100 pods and more than 5% of all pods. There is no
+    /// limit by default.
     #[arg(
         long,
         value_name = "LIST",
@@ -375,7 +378,8 @@ pub struct Flags {
     /// A YAML file that sets flags, as in `concurrent-gc-syncs: 50`.
     ///
     /// Its keys are the names of flags without the hyphens in front. A flag of the command line replaces the one in the file,
-    /// also if its value is a list.
+    /// also if its value is a list. Changes of cascade-limit, orphan-wait-limit and v apply within seconds. Others need a
+    /// restart.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
     pub config: Option<PathBuf>,
 
@@ -383,9 +387,17 @@ pub struct Flags {
     #[arg(skip)]
     pub warnings: Vec<String>,
 
-    /// All flags with their values, such as `v=0`, for the page `/flagz`.
+    /// All flags with their values, for the pages `/flagz` and `/configz`.
     #[arg(skip)]
-    pub values: Vec<String>,
+    pub values: BTreeMap<String, String>,
+
+    /// With `--config`: the arguments, which also take precedence after a reload.
+    #[arg(skip)]
+    command_line: Vec<OsString>,
+
+    /// The contents of the file of `--config`.
+    #[arg(skip)]
+    pub(crate) from_file: Contents,
 }
 
 impl Flags {
@@ -401,13 +413,30 @@ impl Flags {
         I: IntoIterator<Item = T>,
         T: Into<OsString>,
     {
-        let mut args: Vec<OsString> = args.into_iter().map(Into::into).collect();
-        let mut matches = Flags::matches(&args)?;
+        Flags::parse_with(args.into_iter().map(Into::into).collect(), config_file::read)
+    }
+
+    /// The same command line, with other contents of the file of `--config`.
+    pub(crate) fn with_file(&self, contents: Result<Contents, String>) -> Result<Flags, Exit> {
+        Flags::parse_with(self.command_line.clone(), |_| contents)
+    }
+
+    fn parse_with(
+        command_line: Vec<OsString>,
+        read: impl FnOnce(&Path) -> Result<Contents, String>,
+    ) -> Result<Flags, Exit> {
+        let (mut matches, mut from_file) = (Flags::matches(&command_line)?, Contents::new());
         if let Some(file) = matches.get_one::<PathBuf>("config") {
-            args.splice(1..1, Flags::from_file(file, &matches)?);
+            let fail = |problem: String| Exit::bad_flag(&format!("--config {}: {problem}", file.display()));
+            from_file = read(file).map_err(fail)?;
+            let mut args = command_line.clone();
+            args.splice(1..1, Flags::file_args(&from_file, &matches).map_err(fail)?);
             matches = Flags::matches(&args)?;
         }
         let mut flags = Flags::from_arg_matches(&matches).map_err(|e| Exit::from_clap(&e))?;
+        if flags.config.is_some() {
+            (flags.command_line, flags.from_file) = (command_line, from_file);
+        }
         flags.check_together()?;
         flags.warnings = flags.without_effect(&matches);
         flags.values = values(&matches);
@@ -425,16 +454,15 @@ impl Flags {
     }
 
     /// The flags in the file of `--config`, as arguments, without those that the command line sets.
-    fn from_file(file: &Path, given: &ArgMatches) -> Result<Vec<OsString>, Exit> {
-        let fail = |problem: &str| Exit::bad_flag(&format!("--config {}: {problem}", file.display()));
+    fn file_args(contents: &Contents, given: &ArgMatches) -> Result<Vec<OsString>, String> {
         let mut command = Flags::command();
         command.build();
         let mut args = Vec::new();
-        for (name, value) in config_file::read(file).map_err(|problem| fail(&problem))? {
+        for (name, value) in contents.iter().filter(|(name, _)| name != "apiVersion") {
             if name == "config" {
-                return Err(fail("config: a file cannot name another one; remove it"));
+                return Err("config: a file cannot name another one; remove it".into());
             }
-            let flag = command.get_arguments().find(|arg| arg.get_long() == Some(&name));
+            let flag = command.get_arguments().find(|arg| arg.get_long() == Some(name));
             let is_switch = flag.and_then(Arg::get_num_args).is_some_and(|values| values.max_values() == 0);
             let arg = match value.as_str() {
                 "false" if is_switch => continue,
@@ -443,7 +471,7 @@ impl Flags {
             };
             // The error names the file only if each flag is checked by itself.
             Flags::matches(&["gc-daemon".into(), (&arg).into()])
-                .map_err(|exit| fail(exit.text.trim_start_matches("gc-daemon: ")))?;
+                .map_err(|exit| exit.text.trim_start_matches("gc-daemon: ").to_owned())?;
             let is_given =
                 |it: &Arg| given.value_source(it.get_id().as_str()) == Some(ValueSource::CommandLine);
             if !flag.is_some_and(is_given) {
@@ -550,6 +578,15 @@ impl Flags {
 }
 
 impl Flags {
+    /// The settings of the decisions.
+    pub(crate) fn options(&self) -> gc_core::Options {
+        gc_core::Options {
+            orphan_wait_limit: Some(self.orphan_wait_limit).filter(|limit| !limit.is_zero()),
+            cascade_limits: self.cascade_limit.clone(),
+            ..gc_core::Options::default()
+        }
+    }
+
     /// The Lease of the leader election.
     pub fn lease(&self) -> leader_election::Settings {
         leader_election::Settings {
@@ -585,12 +622,12 @@ impl Flags {
     }
 }
 
-fn values(matches: &ArgMatches) -> Vec<String> {
+fn values(matches: &ArgMatches) -> BTreeMap<String, String> {
     let command = Flags::command();
     let flags = command.get_arguments().filter_map(|flag| {
         let values = matches.get_raw(flag.get_id().as_str()).into_iter().flatten();
         let values: Vec<_> = values.map(|value| value.to_string_lossy()).collect();
-        Some(format!("{}={}", flag.get_long()?, values.join(",")))
+        Some((flag.get_long()?.to_owned(), values.join(",")))
     });
     flags.collect()
 }
@@ -819,14 +856,20 @@ fn controller_choice(text: &str) -> Result<ControllerChoice, String> {
 
 fn cascade_limit(text: &str) -> Result<CascadeLimit, String> {
     let max = u32::try_from(CASCADE_LIMIT_MAX).unwrap_or(u32::MAX);
+    let (text, share) = text.split_once(':').unwrap_or((text, "0%"));
+    let percent = share.strip_suffix('%').and_then(|number| whole_number(number, 0, 99).ok());
+    let percent = percent.ok_or("must end in a share below 100%, as in pods=100:5%")? as usize;
     let Some((resource, number)) = text.split_once('=') else {
         // In other flags, 0 means no limit.
         let objects =
             whole_number(text, 1, max).map_err(|cause| format!("{cause}, or RESOURCE=N such as pods=10"))?;
-        return Ok(CascadeLimit { resource: None, objects: objects as usize });
+        return Ok(CascadeLimit { resource: None, objects: objects as usize, percent });
     };
     let resource = Some(group_resource(resource)?);
-    Ok(CascadeLimit { resource, objects: whole_number(number, 0, max)? as usize })
+    if 0 < percent && resource.as_deref() == Some(RESTORED) {
+        return Err("cannot have a share; remove it".into());
+    }
+    Ok(CascadeLimit { resource, objects: whole_number(number, 0, max)? as usize, percent })
 }
 
 fn burst(text: &str) -> Result<u32, String> {
@@ -989,16 +1032,16 @@ mod tests {
             [::1]:99,
             verbosity: 4,
             log_format: Json,
-            "kubeconfig=k",
-            "context=c",
-            "concurrent-gc-syncs=7",
-            "gc-ignored-resources=pods,jobs.batch",
-            "kube-api-qps=2.5",
-            "kube-api-burst=9",
-            "leader-elect=false",
-            "metrics-bind-address=[::1]:99",
-            "v=4",
-            "log-format=json","#]]
+            "concurrent-gc-syncs": "7",
+            "context": "c",
+            "gc-ignored-resources": "pods,jobs.batch",
+            "kube-api-burst": "9",
+            "kube-api-qps": "2.5",
+            "kubeconfig": "k",
+            "leader-elect": "false",
+            "log-format": "json",
+            "metrics-bind-address": "[::1]:99",
+            "v": "4","#]]
         .assert_eq(&flags.lines().filter(is_new).map(str::trim_start).collect::<Vec<_>>().join("\n"));
     }
 
@@ -1058,6 +1101,8 @@ mod tests {
             --cascade-limit 20001: must be a whole number from 1 to 20000, or RESOURCE=N such as pods=10
             --cascade-limit pods: must be a whole number from 1 to 20000, or RESOURCE=N such as pods=10
             --cascade-limit pods=-1: must be a whole number from 0 to 20000
+            --cascade-limit pods=1:5: must end in a share below 100%, as in pods=100:5%
+            --cascade-limit restored=1:5%: cannot have a share; remove it
             --cascade-limit Pod=1: is not a resource; write the plural and the group, such as deployments.apps or pods
         "#]]);
     }

@@ -162,7 +162,7 @@ const HTTP_HEAD: Target = Target {
         let (status_sources, state) = (sources.clone(), Arc::clone(&sources.state));
         let pages = Pages {
             status: Arc::new(move || Status::new(&status_sources, &None)),
-            flags: Vec::new(),
+            flags: Arc::default(),
             health: Arc::new(Health::new(Instant::now())),
             metrics: Arc::new(Metrics::new(sources)),
             journal: Arc::default(),

@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 
 use gc_client::WatchEvent;
 use gc_core::api::MetaBatch;
-use gc_core::journal::{ActionName, Journal, Query, RECORDS_MAX, Reason, Record, Summary};
+use gc_core::journal::{
+    ActionName, Journal, PastCascade, Query, RECORDS_MAX, Reason, Record, SIZES_KEPT, Summary,
+};
 use gc_core::{Reply, Request, RequestEnd, State};
 use gc_graph::SourceId;
 use jiff::Timestamp;
@@ -123,6 +125,18 @@ impl SharedJournal {
         // The event loop needs the journal while the state is locked, so a copy is searched.
         let journal = lock(&self.journal).clone();
         journal.summary(self.now())
+    }
+
+    /// The cascades that have deleted an object within this time, the largest first.
+    pub fn cascades(&self, within: Duration) -> Vec<PastCascade> {
+        lock(&self.journal).cascades(self.now(), within)
+    }
+
+    /// The cascades of the last week to which `--cascade-limit` applies, the largest first (R5h).
+    pub fn cascades_of_owners(&self) -> Vec<PastCascade> {
+        let mut cascades = self.cascades(SIZES_KEPT);
+        cascades.retain(|it| (it.owner.api_version.as_str(), it.owner.kind.as_str()) != ("v1", "Namespace"));
+        cascades
     }
 
     /// The number of entries.

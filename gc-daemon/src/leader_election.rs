@@ -16,7 +16,7 @@ use log::{info, warn};
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 
-use crate::cascades::RELEASE_ANNOTATION;
+use crate::cascades::{HELD_ANNOTATION, RELEASE_ANNOTATION};
 use crate::requests::status_code;
 use crate::threads::{self, lock};
 
@@ -63,6 +63,10 @@ struct State {
     holder: String,
     /// The cascades that somebody has released, from an annotation of the Lease (R5).
     releases: String,
+    /// The held cascades, from an annotation of the Lease (R5g).
+    held: String,
+    /// The value of this annotation in the next renewal. `None` leaves it as it is.
+    held_to_save: Option<String>,
 }
 
 impl Leadership {
@@ -98,6 +102,24 @@ impl Leadership {
         lock(&self.state).releases.clone()
     }
 
+    /// The cascades that another process has held. Empty once this instance has saved its own.
+    pub fn inherited_cascades(&self) -> String {
+        let state = lock(&self.state);
+        if state.held_to_save.is_some() { String::new() } else { state.held.clone() }
+    }
+
+    /// Saves the held cascades with the next renewal of the Lease.
+    pub fn save_cascades(&self, held: String) {
+        let mut state = lock(&self.state);
+        if state.leader_until.is_some() {
+            state.held_to_save = Some(held);
+        }
+    }
+
+    fn held_to_save(&self) -> Option<String> {
+        lock(&self.state).held_to_save.clone()
+    }
+
     /// Blocks until this instance is the leader, or `is_stopping` returns true after [`Leadership::wake`].
     pub fn wait(&self, is_stopping: impl Fn() -> bool) {
         let mut state = lock(&self.state);
@@ -122,12 +144,17 @@ impl Leadership {
         if self.is_leader() { Ok(()) } else { Err("this instance is not the leader".to_owned()) }
     }
 
-    fn update(&self, elector: &LeaderElector, releases: &str) {
+    fn update(&self, elector: &LeaderElector, lease: &LeaseClient) {
         let holder = elector.holder().unwrap_or_default();
         let mut state = lock(&self.state);
         state.leader_until = elector.leader_until();
         state.known_until = elector.known_until();
-        releases.clone_into(&mut state.releases);
+        lease.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
+        lease.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
+        if state.leader_until.is_none() {
+            // Another leader may hold other cascades meanwhile.
+            state.held_to_save = None;
+        }
         self.is_elected.notify_all();
         if state.holder != holder {
             holder.clone_into(&mut state.holder);
@@ -230,9 +257,9 @@ impl Candidate {
             let now = current_time();
             let next = self.elector.next(now);
             if let Next::Send(request) = &next {
-                let reply = self.lease.send(request);
+                let reply = self.lease.send(request, self.leadership.held_to_save().as_deref());
                 self.elector.handle(current_time(), reply);
-                self.leadership.update(&self.elector, self.lease.releases());
+                self.leadership.update(&self.elector, &self.lease);
             }
             let is_leader = self.leadership.is_leader();
             if is_leader != was_leader {
@@ -251,8 +278,9 @@ impl Candidate {
             }
         }
         if let Some(release) = self.elector.release() {
-            self.leadership.update(&self.elector, "");
-            self.lease.send(&release);
+            let held = self.leadership.held_to_save();
+            self.leadership.update(&self.elector, &self.lease);
+            self.lease.send(&release, held.as_deref());
         }
     }
 }
@@ -274,14 +302,14 @@ impl LeaseClient {
         LeaseClient { writer: Writer::new(client.clone()), client, namespace, name, last: Value::Null }
     }
 
-    fn send(&mut self, request: &LeaseRequest) -> LeaseReply {
+    fn send(&mut self, request: &LeaseRequest, held: Option<&str>) -> LeaseReply {
         let collection = format!("/apis/coordination.k8s.io/v1/namespaces/{}/leases", self.namespace);
         let path = format!("{collection}/{}", self.name);
         let answer = match request {
             // The election itself tries again in time, so a 429 must not block it.
             LeaseRequest::Read => self.client.send_without_waiting(&Request::get(&path, JSON)),
-            LeaseRequest::Create(lease) => self.write(Method::POST, &collection, lease),
-            LeaseRequest::Update(lease) => self.write(Method::PUT, &path, lease),
+            LeaseRequest::Create(lease) => self.write(Method::POST, &collection, lease, held),
+            LeaseRequest::Update(lease) => self.write(Method::PUT, &path, lease, held),
         };
         match answer {
             Ok(response) => {
@@ -308,12 +336,27 @@ impl LeaseClient {
         }
     }
 
-    fn releases(&self) -> &str {
-        self.last["metadata"]["annotations"][RELEASE_ANNOTATION].as_str().unwrap_or_default()
+    fn annotation(&self, key: &str) -> &str {
+        self.last["metadata"]["annotations"][key].as_str().unwrap_or_default()
     }
 
-    fn write(&self, method: Method, path: &str, lease: &Lease) -> Result<Response, Error> {
-        let body = with_spec(&self.last, lease, &self.namespace, &self.name).to_string();
+    fn write(
+        &self,
+        method: Method,
+        path: &str,
+        lease: &Lease,
+        held: Option<&str>,
+    ) -> Result<Response, Error> {
+        let mut object = with_spec(&self.last, lease, &self.namespace, &self.name);
+        // A Lease that is created again gets the annotation that the deleted one had.
+        let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
+        let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
+        match held {
+            "" => annotations.remove(HELD_ANNOTATION),
+            held => annotations.insert(HELD_ANNOTATION.into(), held.into()),
+        };
+        object["metadata"]["annotations"] = annotations.into();
+        let body = object.to_string();
         self.writer.send_ok(&Request {
             method,
             path,

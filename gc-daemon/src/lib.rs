@@ -28,6 +28,7 @@ mod permits;
 mod readers;
 mod reads;
 mod recording;
+mod reload;
 pub mod replay;
 mod requests;
 mod run;

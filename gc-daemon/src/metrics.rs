@@ -118,6 +118,10 @@ pub struct Metrics {
     pub watch_failures: Counter,
     /// Events that were not posted.
     pub events_dropped: Counter,
+    /// Deletions and patches that a dry run has not sent.
+    pub dry_run_writes: Counter,
+    /// 1 while the file of `--config` is invalid, or has changes that need a restart.
+    pub config_outdated: Gauge,
 }
 
 /// The names and values of labels.
@@ -140,6 +144,8 @@ impl Metrics {
             "gc_events_dropped",
             "Events not posted: too many waiting, too many on one object, or refused by the server",
         );
+        let dry_run_writes =
+            counter("gc_dry_run_writes", "Deletions and patches that --dry-run has not sent");
         let mut counters = |name: &str, help: &str| register(&mut registry, name, help, Family::default());
         let deletes = counters("gc_deletes", "Objects deleted, by propagation policy");
         let patches = counters("gc_patches", "Objects patched, by what the patch does");
@@ -157,6 +163,8 @@ impl Metrics {
         register(&mut registry, "gc_watch_lag_seconds", help, watch_lag.histogram());
         let help = "1 if this instance holds the Lease with this name, else 0";
         let leaders = register(&mut registry, "leader_election_master_status", help, Family::default());
+        let help = "1 if the file of --config is invalid or has changes that need a restart, else 0";
+        let config_outdated = register(&mut registry, "gc_config_outdated", help, Gauge::default());
         let ttl = TtlMetrics::register(&mut registry);
         let start_time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let start_time_seconds = start_time.as_millis() as f64 / 1e3;
@@ -176,6 +184,8 @@ impl Metrics {
             watch_restarts,
             watch_failures,
             events_dropped,
+            dry_run_writes,
+            config_outdated,
         }
     }
 
@@ -249,6 +259,7 @@ impl Collector for ScrapeCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
         encode_queues(&mut encoder, &self.sources)?;
         encode_state(&mut encoder, &self.sources)?;
+        encode_cascades(&mut encoder, &self.sources.journal)?;
         encode_kinds(&mut encoder, &self.sources.health)?;
         gauge(
             &mut encoder,
@@ -334,6 +345,8 @@ fn encode_state(encoder: &mut DescriptorEncoder<'_>, sources: &Sources) -> Resul
     nodes.encode_family(&[("state", "virtual")])?.encode_gauge(&graph.virtual_len())?;
     let help = "Objects whose metadata cannot be read in full, so that they are never deleted";
     gauge(encoder, "gc_malformed_objects", help, &graph.malformed_len())?;
+    let help = "Objects that fail again and again, up to 100; /status names them";
+    gauge(encoder, "gc_failing_objects", help, &sources.failures.count_in(graph))?;
     let help = "Estimated memory of the ownership graph in bytes";
     gauge(encoder, "gc_graph_bytes", help, &graph.memory_bytes())?;
     let help = "Owners remembered as absent";
@@ -366,6 +379,17 @@ fn encode_state(encoder: &mut DescriptorEncoder<'_>, sources: &Sources) -> Resul
     encoder
         .encode_descriptor("gc_absence_unconfirmed", help, None, MetricType::Counter)?
         .encode_counter::<NoLabelSet, _, f64>(&state.absence_unconfirmed_total(), None)
+}
+
+fn encode_cascades(encoder: &mut DescriptorEncoder<'_>, journal: &SharedJournal) -> Result<(), fmt::Error> {
+    let cascades = journal.cascades_of_owners();
+    let help = "Owners that have taken more than this number of objects along within the last week";
+    let mut metric = encoder.encode_descriptor("gc_large_cascades", help, None, MetricType::Gauge)?;
+    for limit in crate::cascades::LARGE {
+        let count = cascades.iter().filter(|it| limit < it.objects).count();
+        metric.encode_family(&[("over", limit.to_string())])?.encode_gauge(&count)?;
+    }
+    Ok(())
 }
 
 fn encode_kinds(encoder: &mut DescriptorEncoder<'_>, health: &Health) -> Result<(), fmt::Error> {

@@ -110,14 +110,14 @@ impl Recording {
         }
     }
 
-    /// Records a change of the state, which must still be locked.
-    pub fn record(&self, state: &State, what: Entry) {
+    /// Adds a line. If it is about a change of the state, the state must still be locked.
+    pub fn record(&self, at: Duration, what: Entry) {
         if !self.progress.is_recording.load(Ordering::Relaxed) {
             return;
         }
         let bytes = size_of(&what);
         let queued = self.progress.queued_bytes.fetch_add(bytes, Ordering::Relaxed);
-        let line = Box::new(Line { at: state.now(), what });
+        let line = Box::new(Line { at, what });
         if QUEUE_BYTES_MAX < queued + bytes || self.queue.send(Message::Line(line, bytes)).is_err() {
             self.progress.queued_bytes.fetch_sub(bytes, Ordering::Relaxed);
             self.progress.is_recording.store(false, Ordering::Relaxed);
@@ -152,6 +152,8 @@ fn size_of(entry: &Entry) -> usize {
                 references.map(|it| it.name.len() + REFERENCE_BYTES).chain(finalizers.map(String::len));
             STEP_BYTES + step.decision.len() + texts.sum::<usize>()
         }
+        // These have many forms, and the state is not locked for them.
+        Entry::Controller { .. } => STEP_BYTES + serde_json::to_vec(entry).map_or(0, |line| line.len()),
         _ => STEP_BYTES,
     }
 }
@@ -316,7 +318,7 @@ mod tests {
             let (state, builder) = empty();
             recording.begin_file(&state, &builder);
             let count_max = QUEUE_BYTES_MAX / STEP_BYTES;
-            (0..2 * count_max).for_each(|_| recording.record(&state, Entry::FirstListsDue));
+            (0..2 * count_max).for_each(|_| recording.record(state.now(), Entry::FirstListsDue));
             assert_eq!(messages.len(), 1 + count_max);
             recording.queue.send(Message::Flush(bounded(1).0)).unwrap();
             let Recording { queue, .. } = recording;

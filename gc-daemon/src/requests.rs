@@ -42,7 +42,10 @@ fn send_with_id(
             Some(fields) => client.read_fields(resource, namespace, name, fields).map(Reply::Fields),
             None => client.read(resource, namespace, name).map(Reply::from),
         },
-        (_, None) => return (Reply::DryRun, RequestEnd::NotSent),
+        (_, None) => {
+            context.metrics.dry_run_writes.inc();
+            return (Reply::DryRun, RequestEnd::NotSent);
+        }
         (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
             let uid = uid.to_string();
             let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };

@@ -14,16 +14,17 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, bounded, never, select, tick};
 use gc_client::{ApiResource, Discovery, Error, WatchEvent};
-use gc_core::Finding;
 use gc_core::api::MetaBatch;
 use gc_core::recording::Entry;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
+use gc_core::{CascadeCause, Finding};
 use gc_graph::{Coordinate, Node};
 use gc_queue::Snapshot;
 use hashbrown::{HashMap, HashSet};
 use log::{debug, error, info, warn};
 
 use crate::discovery::{Answer, Question};
+use crate::flags::Flags;
 use crate::health::{Health, Malformed};
 use crate::lag::WatchLag;
 use crate::leader_election::Election;
@@ -91,6 +92,8 @@ enum Event {
     Answer(Answer),
     /// This instance has begun or ceased to lead.
     LeadershipChanged,
+    /// The configuration file has changed.
+    Reloaded(Box<Flags>),
     /// A second has passed.
     Tick,
     /// A required thread has ended.
@@ -113,7 +116,7 @@ pub fn run(
     election: Option<&Election>,
     stop: &Receiver<()>,
 ) -> Result<(), String> {
-    let Inputs { sender, events, large_events, findings } = inputs;
+    let Inputs { sender, events, large_events, findings, reloads } = inputs;
     let (answers_in, answers) = bounded(1);
     let (questions, received_questions) = bounded(QUESTIONS_MAX);
     let discovery = discovery::spawn(&shared.context.client, received_questions, answers_in)?;
@@ -128,6 +131,7 @@ pub fn run(
         workers: Vec::new(),
         is_discovery_failing: false,
         unserved: Vec::new(),
+        unchecked_names: settings.named_by_flags.clone(),
         shortage: None,
         reported_kinds: HashSet::new(),
         unwatched_kinds: HashMap::new(),
@@ -150,6 +154,7 @@ pub fn run(
             recv(stop) -> _ => Event::Stop,
             recv(ticks) -> _ => daemon.ended_thread().map_or(Event::Tick, Event::ThreadEnded),
             recv(leadership_changes) -> change => change.map_or_else(|_| ended("election"), |()| Event::LeadershipChanged),
+            recv(reloads) -> flags => flags.map_or_else(|_| ended("config"), Event::Reloaded),
             recv(answers) -> answer => answer.map_or_else(|_| ended("discovery"), Event::Answer),
             recv(findings) -> finding => finding.map_or_else(|_| ended("delete"), Event::Finding),
             recv(events) -> event => event.map_or_else(|_| ended("watch"), Event::Watch),
@@ -160,6 +165,7 @@ pub fn run(
             Event::Finding(finding) => daemon.handle_finding(&finding),
             Event::Answer(answer) => daemon.handle_answer(answer),
             Event::LeadershipChanged => daemon.leadership_changed(),
+            Event::Reloaded(flags) => daemon.reload(&flags),
             Event::Tick => daemon.tick(),
             Event::ThreadEnded(thread) => break Err(threads::has_ended(&thread)),
             Event::Stop => break Ok(()),
@@ -178,15 +184,16 @@ pub struct Inputs {
     /// See [`EventSender::large`].
     large_events: Receiver<()>,
     findings: Receiver<Finding>,
+    reloads: Receiver<Box<Flags>>,
 }
 
 /// Creates the channels. Workers send their findings to the returned sender.
-pub fn inputs(changes: Arc<GraphChanges>) -> (Inputs, Sender<Finding>) {
+pub fn inputs(changes: Arc<GraphChanges>, reloads: Receiver<Box<Flags>>) -> (Inputs, Sender<Finding>) {
     let (sender, events) = bounded(EVENTS_MAX);
     let (large, large_events) = bounded(LARGE_EVENTS_MAX);
     let sender = EventSender { sender, large, changes };
     let (findings_in, findings) = bounded(FINDINGS_MAX);
-    (Inputs { sender, events, large_events, findings }, findings_in)
+    (Inputs { sender, events, large_events, findings, reloads }, findings_in)
 }
 
 /// The objects on their way from the watches to the graph, with the metrics of a work queue.
@@ -243,6 +250,8 @@ struct Loop<'a> {
     lease_monitor: Option<MonitorId>,
     /// Whether effects are added to the queues. Another instance processes them otherwise.
     is_leader: bool,
+    /// The resources in flags that the next discovery must be searched for.
+    unchecked_names: Vec<(&'static str, Vec<String>)>,
     /// A message for each resource in [`Settings::named_by_flags`] that is not served.
     unserved: Vec<String>,
     /// The last message about kinds that this process cannot watch.
@@ -276,7 +285,7 @@ impl Loop<'_> {
             self.builder.handle_event(&mut state, now, received_at, monitor, &event, &mut self.output);
             let began = std::mem::replace(&mut last, Instant::now());
             record(&mut received_metrics, count, waited, last.saturating_duration_since(began));
-            if self.shared.recording.is_some() {
+            if self.shared.context.recording.is_some() {
                 self.shared.record(&state, || Entry::Watch { monitor, received_at, event });
             } else if let WatchEvent::Listed(batch) | WatchEvent::Applied(batch) = event {
                 self.readers.reuse(batch);
@@ -351,9 +360,10 @@ impl Loop<'_> {
         {
             warn!("only {} of {} workers run: {why}", self.workers.len(), self.workers_wanted());
         }
-        if self.workers.is_empty() {
-            let unserved = |(flag, named): &(&str, Vec<String>)| similar::unserved(flag, named, &discovery);
-            self.unserved = self.settings.named_by_flags.iter().flat_map(unserved).collect();
+        let unserved = |(flag, named): &(&str, Vec<String>)| similar::unserved(flag, named, &discovery);
+        self.unserved = self.unchecked_names.iter().flat_map(unserved).collect();
+        if !self.workers.is_empty() {
+            self.report_unserved_names();
         }
         let mut state = self.shared.state();
         let now = state.now();
@@ -372,6 +382,7 @@ impl Loop<'_> {
         self.is_leader = self.shared.context.leadership.is_leader();
         self.report_leader();
         if self.is_leader {
+            self.inherit_cascades();
             self.shared.state().unfinished(&mut self.output.effects);
             info!("this instance leads and has {} objects to check", self.output.effects.len());
             self.apply_output();
@@ -535,8 +546,9 @@ impl Loop<'_> {
     /// Starts the workers, or lets them continue after a pause (S4).
     fn start_workers(&mut self, why: &str) {
         self.report_missing_kinds();
+        self.inherit_cascades();
         // These warnings wait until now, because a server that has just started does not serve custom resources yet.
-        std::mem::take(&mut self.unserved).iter().for_each(|message| warn!("{message}"));
+        self.report_unserved_names();
         // If only some of the workers can be started, the next discovery tries again.
         if let Err(error) = self.start_missing_workers()
             && self.workers.is_empty()
@@ -554,6 +566,11 @@ impl Loop<'_> {
             self.health.set_ready();
             self.shared.resume();
         }
+    }
+
+    fn report_unserved_names(&mut self) {
+        self.unchecked_names.clear();
+        self.unserved.drain(..).for_each(|message| warn!("{message}"));
     }
 
     /// Names the kinds that are not listed in one line. The reason of each failure was already logged.
@@ -649,22 +666,48 @@ impl Loop<'_> {
         }
     }
 
+    /// Holds the cascades that the previous leader has held (R5g).
+    fn inherit_cascades(&self) {
+        let cascades = cascades::from_annotation(&self.shared.context.leadership.inherited_cascades());
+        if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
+            let mut state = self.shared.state();
+            state.inherit_cascades(&cascades);
+            self.shared.record(&state, || Entry::Inherited(cascades));
+        }
+    }
+
     /// Reports cascades that are too large, and continues those that were released (R5).
     fn recheck_cascades(&mut self) {
-        if !self.is_leader {
+        if !self.is_leader || !self.builder.is_collecting() {
             return;
         }
+        self.inherit_cascades();
         let releases = self.shared.context.leadership.releases();
         let mut state = self.shared.state();
-        state.recheck_cascades(&releases, &mut self.output.effects);
-        if 0 < state.held_cascades_len() || !releases.is_empty() {
+        if state.has_cascades_to_recheck() || !releases.is_empty() {
+            state.recheck_cascades(&releases, &mut self.output.effects);
             self.shared.record(&state, || Entry::Releases(releases));
         }
+        let lease = self.election.map(Election::lease);
         let held = state.take_held_cascades(REPORTED_WAITS_MAX);
+        self.shared.context.leadership.save_cascades(cascades::to_annotation(state.cascades_to_save()));
         drop(state);
         self.apply_output();
-        let lease = self.election.map(Election::lease);
-        held.iter().for_each(|cascade| warn!("{}", cascades::describe(cascade, lease)));
+        for cascade in held {
+            let message = cascades::describe(&cascade, lease);
+            warn!("{message}");
+            if let CascadeCause::Owner(owner) = cascade.cause {
+                self.shared.context.recorder.cascade_held(owner, &message);
+            }
+        }
+    }
+
+    /// Applies the settings of a changed configuration file (R1b).
+    fn reload(&mut self, flags: &Flags) {
+        let mut state = self.shared.state();
+        state.set_options(flags.options());
+        self.shared.record(&state, || Entry::Options(flags.options()));
+        self.unchecked_names = flags.named_resources();
     }
 
     /// Without the garbage collector, this program is ready while the other controllers see their resources.
@@ -687,7 +730,7 @@ impl Loop<'_> {
 
     /// Begins a new file of the recording if that is necessary (R5d).
     fn continue_recording(&self) {
-        if let Some(recording) = self.shared.recording.as_ref().filter(|it| it.needs_file()) {
+        if let Some(recording) = self.shared.context.recording.as_ref().filter(|it| it.needs_file()) {
             let state = self.shared.state();
             if !state.is_listing() {
                 recording.begin_file(&state, &self.builder);
@@ -709,7 +752,7 @@ impl Loop<'_> {
         self.report_long_waits();
         self.recheck_cascades();
         self.shared.context.metrics.watch_lag.tick(Instant::now());
-        self.shared.context.metrics.deletion_log.tick(Instant::now());
+        self.shared.context.metrics.deletion_log.tick(&self.shared.context.journal);
         self.show_malformed();
         self.shared.drop_void_items();
         self.shared.searches.start_next();

@@ -23,13 +23,14 @@ use gc_core::State;
 use rustls::ServerConnection;
 use serde::Serialize;
 
-use crate::flags;
 use crate::health::{Health, Report};
 use crate::journal::SharedJournal;
 use crate::logging;
 use crate::metrics::{self, Metrics};
+use crate::reload::FlagValues;
 use crate::status::Status;
 use crate::threads::{STACK_BYTES, lock};
+use crate::{config_file, flags};
 use access::Access;
 use certificate::Certificate;
 
@@ -84,7 +85,9 @@ gc-daemon, the Kubernetes garbage collector
 /debug/journal
             why objects were deleted or changed, the newest first, in JSON;
             ?uid=UID, or ?resource=pods&namespace=NAMESPACE&name=NAME, or ?auditID=ID
-/flagz      the flags with which gc-daemon was started, also those from --config
+/flagz      the flags that are in effect, also those from --config
+/configz    the same in JSON, which --config can read
+/statusz    the version, and when gc-daemon was started
 /debug/flags/v
             PUT changes how much is logged: ?to=4 has the effect of -v 4
 ";
@@ -110,8 +113,8 @@ pub struct Pages {
     pub graph_dot: GraphDot,
     /// For `/status`.
     pub(crate) status: Arc<dyn Fn() -> Status + Send + Sync>,
-    /// For `/flagz`.
-    pub flags: Vec<String>,
+    /// For `/flagz` and `/configz`.
+    pub flags: FlagValues,
     /// Whether the health checks say why they fail. They must not do so on the secure port, where everybody can read
     /// them.
     pub has_reasons: bool,
@@ -519,6 +522,13 @@ fn names(accept: &[u8], media_type: &str) -> bool {
     named.any(|named| named.eq_ignore_ascii_case(media_type))
 }
 
+/// The page with the same fields as in Kubernetes' own components.
+fn statusz(uptime: Duration) -> String {
+    let started = jiff::Timestamp::now().checked_sub(uptime).unwrap_or_default();
+    let (seconds, version) = (uptime.as_secs(), env!("CARGO_PKG_VERSION"));
+    format!("gc-daemon statusz\n\nStarted: {started:.0}\nUp: {seconds} s\nBinary version: {version}\n")
+}
+
 /// Makes the page at this path.
 fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
     let Pages { health, metrics, journal, graph_dot, status, has_reasons, .. } = pages;
@@ -555,7 +565,12 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
             }
             Answer::ok(GRAPHVIZ, graph_dot(&uids))
         }
-        "/flagz" => Answer::ok(PLAIN_TEXT, pages.flags.join("\n") + "\n"),
+        "/flagz" => Answer::ok(
+            PLAIN_TEXT,
+            lock(&pages.flags).iter().map(|(name, value)| format!("{name}={value}\n")).collect(),
+        ),
+        "/configz" => Answer::json(&config_file::with_flags(lock(&pages.flags).clone())),
+        "/statusz" => Answer::ok(PLAIN_TEXT, statusz(journal.now())),
         "/debug/journal" => match journal.find(query) {
             Ok(records) => Answer::json(&records),
             Err(error) => Answer::error(400, &error),

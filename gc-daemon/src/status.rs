@@ -6,7 +6,8 @@ use std::fmt::{self, Write as _};
 use std::sync::Mutex;
 use std::time::Instant;
 
-use gc_graph::{Coordinate, Uid, printable};
+use gc_core::journal::PastCascade;
+use gc_graph::{Coordinate, Graph, Uid, printable};
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::Serialize;
@@ -39,6 +40,8 @@ pub(crate) struct Status {
     waiting_orphaned_owners: Problems,
     held_cascades: Problems,
     malformed_objects: Problems,
+    /// Of the last week, also without `--cascade-limit`.
+    large_cascades: Problems,
     queues: Vec<QueueStatus>,
 }
 
@@ -87,6 +90,7 @@ impl Status {
             processing: queue.processing,
             longest_seconds: queue.longest_running_processor_seconds,
         });
+        let large_cascades = large_cascades(sources);
         let failures = lock(&sources.failures.0).clone();
         let state = lock(&sources.state);
         let graph = state.graph();
@@ -124,9 +128,19 @@ impl Status {
             waiting_orphaned_owners: Problems::new(state.waiting_orphaning_len(), owners),
             held_cascades: Problems::new(state.held_cascades_len(), cascades),
             malformed_objects: Problems::new(health.malformed.count, malformed),
+            large_cascades,
             queues: queues.collect(),
         }
     }
+}
+
+fn large_cascades(sources: &Sources) -> Problems {
+    let mut cascades = sources.journal.cascades_of_owners();
+    cascades.retain(|it| cascades::LARGE[0] < it.objects);
+    let describe = |it: &PastCascade| {
+        Problem::of(&it.owner, format!("took {} objects along at {}", it.objects, it.time))
+    };
+    Problems::new(cascades.len(), cascades.iter().map(describe))
 }
 
 impl Problems {
@@ -153,6 +167,7 @@ impl fmt::Display for Status {
             ("orphaned owners that wait", &self.waiting_orphaned_owners),
             ("deletions that are held", &self.held_cascades),
             ("malformed objects", &self.malformed_objects),
+            ("large deletions of the last week", &self.large_cascades),
         ] {
             writeln!(f, "\n{title}: {}", problems.count)?;
             for Problem { name, since, message, .. } in &problems.items {
@@ -182,6 +197,11 @@ pub(crate) fn current_time() -> String {
 pub(crate) struct Failures(Mutex<HashMap<Uid, (Instant, Problem)>>);
 
 impl Failures {
+    /// The number of these objects that still exist, up to [`NAMED_MAX`].
+    pub fn count_in(&self, graph: &Graph) -> usize {
+        lock(&self.0).keys().filter(|uid| graph.get(uid).is_some()).count()
+    }
+
     /// Records the outcome of an attempt: its error, or `None` if the object needs no other attempt. `count` is the
     /// number of failures before it.
     pub fn record(&self, uid: &Uid, count: u32, error: Option<&str>) {
@@ -253,6 +273,8 @@ mod tests {
 
             malformed objects: 0
 
+            large deletions of the last week: 0
+
             queues
               garbage_collector_attempt_to_delete: 0 ready, 0 delayed, 0 in process
               garbage_collector_attempt_to_orphan: 0 ready, 0 delayed, 0 in process
@@ -269,6 +291,6 @@ mod tests {
         let sources = Sources::new(State::new(gc_core::Options::default()), 1);
         sources.health.set_ready();
         let status = Status { queues: Vec::new(), ..Status::new(&sources, &None) };
-        expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
+        expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"largeCascades":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
     }
 }

@@ -22,7 +22,6 @@ use log::{debug, info, trace, warn};
 use crate::controller::Context;
 use crate::metrics::Sources;
 use crate::reads::{LongAttempts, Reads, Turn};
-use crate::recording::Recording;
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
@@ -77,18 +76,11 @@ pub struct Shared {
     long_attempts: LongAttempts,
     /// The number of owners whose dependents are being orphaned.
     releasing_owners: AtomicUsize,
-    /// Set with `--record` (R5d).
-    pub(crate) recording: Option<Recording>,
 }
 
 impl Shared {
     /// Workers send their findings to the event loop.
-    pub fn new(
-        sources: Sources,
-        context: Arc<Context>,
-        findings: Sender<Finding>,
-        recording: Option<Recording>,
-    ) -> Shared {
+    pub fn new(sources: Sources, context: Arc<Context>, findings: Sender<Finding>) -> Shared {
         Shared {
             searches: Searches::new(
                 context.clone(),
@@ -105,7 +97,6 @@ impl Shared {
             resumed: Condvar::new(),
             hasher: RandomState::new(),
             releasing_owners: AtomicUsize::new(0),
-            recording,
         }
     }
 
@@ -118,8 +109,8 @@ impl Shared {
 
     /// Records a change of the state, which must still be locked (R5d).
     pub fn record(&self, state: &State, what: impl FnOnce() -> Entry) {
-        if let Some(recording) = &self.recording {
-            recording.record(state, what());
+        if let Some(recording) = &self.context.recording {
+            recording.record(state.now(), what());
         }
     }
 
@@ -130,7 +121,7 @@ impl Shared {
         reply: Option<Reply>,
         step: impl FnOnce(&mut State, Duration, Option<Reply>) -> D,
     ) -> D {
-        let copy = self.recording.as_ref().and_then(|_| reply.clone());
+        let copy = self.context.recording.as_ref().and_then(|_| reply.clone());
         let mut state = self.state();
         let now = state.now();
         let decision = step(&mut state, now, reply);
@@ -486,7 +477,7 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         Owner::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
         Owner::Waits => return Some(wait_for_search()),
         Owner::Searched(attempt) => {
-            let found = shared.recording.as_ref().and(attempt.found()).cloned();
+            let found = shared.context.recording.as_ref().and(attempt.found()).cloned();
             (*attempt, AttemptStep { found, ..AttemptStep::next(id()) })
         }
     };

@@ -703,6 +703,11 @@ struct Known {
 
 /// Lists and watches.
 impl Graph {
+    /// The number of objects that this source shows.
+    pub fn source_len(&self, source: SourceId) -> usize {
+        self.sources.get(usize::from(source.0)).map_or(0, |state| state.nodes as usize)
+    }
+
     /// A new list of a source begins (S5). Objects that it does not show until [`Graph::end_list`] count as deleted. If
     /// the previous list has not ended, the new list replaces it.
     pub fn begin_list(&mut self, source: SourceId) {

@@ -124,6 +124,18 @@ impl Graph {
         self.nodes().filter(move |node| self.store.node(node.index()).kind == kind)
     }
 
+    /// The UIDs of the owners of one kind, in all versions of its API group, including absent ones. Reads all nodes.
+    pub fn owners_of_kind(&self, group: &str, kind: &str) -> impl Iterator<Item = Uid> {
+        let owners =
+            self.store.indexes().map(|index| Node::new(self, index)).filter(|it| it.has_dependents());
+        owners.filter(move |it| it.kind() == kind && group_of(it.api_version()) == group).map(Node::uid)
+    }
+
+    /// Whether any owner reference has this UID. The owner may be absent.
+    pub fn is_owner(&self, uid: &Uid) -> bool {
+        self.store.find(uid.as_ref()).is_some_and(|index| Node::new(self, index).has_dependents())
+    }
+
     /// The nodes that name no other node of the graph as an owner.
     pub fn roots(&self) -> impl Iterator<Item = Node<'_>> {
         self.nodes().filter(|node| node.owners().all(|owner| owner == *node))
@@ -173,7 +185,7 @@ impl Graph {
     ) -> bool {
         let is_possible = |dependent| ["", self.store.namespace(dependent)].contains(&namespace);
         let root: Vec<u32> = self.store.find(owner.as_ref()).into_iter().collect();
-        self.cascade_of(&root, is_possible, references_max, visit)
+        self.cascade_of(&root, HashSet::new(), is_possible, references_max, visit)
     }
 
     /// Like [`Graph::cascade`], for the objects in `namespace` with an owner that is proved absent and was never observed.
@@ -187,19 +199,32 @@ impl Graph {
         let is_in_namespace = |dependent| self.store.namespace(dependent) == namespace;
         let is_root = |index: &u32| self.store.is(*index, ABSENT) && self.store.is(*index, NEVER_OBSERVED);
         let roots: Vec<u32> = self.store.indexes().filter(is_root).collect();
-        self.cascade_of(&roots, is_in_namespace, references_max, visit)
+        self.cascade_of(&roots, HashSet::new(), is_in_namespace, references_max, visit)
     }
 
-    /// `roots` are in ascending order. Only their direct dependents have to meet `is_possible`.
+    /// Like [`Graph::cascade`], for several owners in any namespace. They may still exist.
+    pub fn cascade_of_owners<'g, 'u>(
+        &'g self,
+        owners: impl IntoIterator<Item = &'u Uid>,
+        references_max: usize,
+        visit: impl FnMut(Node<'g>),
+    ) -> bool {
+        let mut roots: Vec<u32> = owners.into_iter().filter_map(|it| self.store.find(it.as_ref())).collect();
+        roots.sort_unstable();
+        self.cascade_of(&roots, roots.iter().copied().collect(), |_| true, references_max, visit)
+    }
+
+    /// `roots` are in ascending order. Only their direct dependents have to meet `is_possible`. The nodes in `visited` count as
+    /// deleted.
     fn cascade_of<'g>(
         &'g self,
         roots: &[u32],
+        mut visited: HashSet<u32>,
         is_possible: impl Fn(u32) -> bool,
         references_max: usize,
         mut visit: impl FnMut(Node<'g>),
     ) -> bool {
         let mut owners = roots.to_vec();
-        let mut visited: HashSet<u32> = HashSet::new();
         let mut references = 0;
         while let Some(at) = owners.pop() {
             for edge in self.store.dependents(at) {

@@ -33,7 +33,7 @@ impl fmt::Display for Malformed {
 }
 
 /// The value of a field that was requested besides the metadata.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Field {
     /// The field is missing or null, or its path leads through a value that is not an object.
     #[default]
@@ -115,7 +115,7 @@ impl ObjectMeta {
 }
 
 /// An object's metadata, and the fields that were requested with it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObjectFields {
     /// The object's metadata.
     pub meta: ObjectMeta,

@@ -2,8 +2,10 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 /// What happens to the dependents of an object that is deleted (`metav1.DeletionPropagation`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Propagation {
     /// The object is deleted at once, and its dependents after it.
     Background,
@@ -31,7 +33,7 @@ impl fmt::Display for Propagation {
 }
 
 /// The format of a patch (D12, D13).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PatchType {
     /// Leaves the rest of the object as it is stored. Servers answer 415 for custom resources.
     StrategicMerge,

@@ -8,6 +8,7 @@
 //! keeps a summary of each owner for as long as an entry names it.
 
 mod record;
+mod sizes;
 mod summary;
 
 use std::borrow::Cow;
@@ -15,7 +16,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gc_graph::{Node, OwnerState, SourceId, Uid};
+use gc_graph::{Coordinate, Node, OwnerState, SourceId, Uid};
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,7 @@ use crate::api::{MetaBatch, MetaRef, WatchEvent};
 use crate::{ApiResource, Class, OwnerReference, PatchedField, Reply, Request, State};
 
 pub use record::{ActionName, DeletionRecord, OwnerRecord, Query, RECORDS_MAX, Record};
+pub use sizes::{PastCascade, SIZES_KEPT};
 pub use summary::{RootCause, Summary};
 
 /// An entry has this many owners at most. An object can have a hundred thousand.
@@ -174,6 +176,8 @@ pub struct Journal {
     /// The deleted namespaces, by name.
     namespaces: HashMap<Box<str>, Uid>,
     owners: HashMap<Uid, Owner>,
+    /// The sizes of cascades, by the object that was deleted first. They outlast the entries.
+    sizes: HashMap<Uid, sizes::Size>,
 }
 
 /// Adds entries.
@@ -191,6 +195,7 @@ impl Journal {
             deletions: HashMap::new(),
             namespaces: HashMap::new(),
             owners: HashMap::new(),
+            sizes: HashMap::new(),
         }
     }
 
@@ -284,6 +289,9 @@ impl Journal {
         objects.for_each(|meta| {
             if is_gone || meta.being_deleted {
                 self.observe_deletion(now, state, resource, &meta, is_gone);
+            }
+            if is_gone {
+                self.count_in_cascade(now, &Uid::new(meta.uid));
             }
         });
     }
@@ -547,6 +555,14 @@ impl Owner {
     fn bytes(&self) -> usize {
         let causes = self.causes.iter().map(|cause| size_of::<Deletion>() + cause.object.bytes());
         size_of::<Owner>() + OVERHEAD_BYTES + self.object.bytes() + causes.sum::<usize>()
+    }
+}
+
+impl Deletion {
+    fn coordinate_in(&self, namespace: &str) -> Coordinate {
+        let Name { api_version, kind, name } = &self.object;
+        let [api_version, kind, name] = [api_version, kind, name].map(ToString::to_string);
+        Coordinate { api_version, kind, namespace: namespace.into(), name, uid: self.uid.clone() }
     }
 }
 

@@ -103,15 +103,8 @@ impl Journal {
     fn root_cause(&self, root: &Uid, group: &Group<'_>) -> Option<RootCause> {
         let deletion = self.causes(group.example?).pop().or_else(|| self.deletion(root))?;
         let entry = self.deletion_entry(root);
-        let object = Coordinate {
-            api_version: deletion.object.api_version.into(),
-            kind: deletion.object.kind.into(),
-            namespace: entry.map(|entry| entry.namespace.to_string()).unwrap_or_default(),
-            name: deletion.object.name.into(),
-            uid: root.clone(),
-        };
         Some(RootCause {
-            object,
+            object: deletion.coordinate_in(entry.map_or("", |entry| &entry.namespace)),
             time: self.time(deletion.at),
             reason: entry.map_or(ReasonName::Unknown, |entry| entry.reason),
             was_observed: deletion.was_observed,

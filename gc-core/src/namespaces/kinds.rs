@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use hashbrown::HashSet;
+use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery};
 use crate::watches::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 
 /// The kinds that can have objects in a namespace, according to discovery and to the objects that define kinds. All of
 /// them must be read after the namespace was deleted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamespacedKinds {
     /// Resources whose objects can be listed and deleted. kube-controller-manager ignores all others, too.
     pub(crate) resources: Vec<Arc<ApiResource>>,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gc_graph::Uid;
+use serde::{Deserialize, Serialize};
 
 use crate::api::MetaRef;
 use crate::patch::remove_finalizer;
@@ -16,7 +17,7 @@ const FINALIZERS_MAX: usize = 50;
 
 /// The objects of one resource in a namespace, according to one list. The list must be a consistent read (without a
 /// resourceVersion) that begins after [`Step::List`](super::Step::List).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Listing {
     pub(crate) resource: Arc<ApiResource>,
     pub(crate) count: usize,

@@ -1,5 +1,6 @@
 //! A namespace as the API server returned it.
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::{Value, json};
 
 /// The finalizer in `spec.finalizers` that keeps a namespace until it is empty.
@@ -72,5 +73,23 @@ impl Namespace {
         }
         changed.0["status"]["conditions"] = conditions.into();
         changed
+    }
+}
+
+/// Only the fields that decisions depend on are serialized, because recordings must not contain labels and annotations.
+impl Serialize for Namespace {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let keys = ["name", "uid", "resourceVersion", "deletionTimestamp"];
+        let metadata: Value = keys.into_iter().map(|key| (key, self.text(key))).collect();
+        let (spec, status) = (&self.0["spec"], &self.0["status"]);
+        json!({ "kind": "Namespace", "metadata": metadata, "spec": spec, "status": status })
+            .serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Namespace {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Namespace, D::Error> {
+        Namespace::new(Value::deserialize(deserializer)?)
+            .ok_or_else(|| de::Error::custom("expected a namespace"))
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gc_graph::Uid;
+use serde::{Deserialize, Serialize};
 
 use super::conditions::{conditions, merge};
 use super::{Listing, Namespace, NamespacedKinds};
@@ -50,7 +51,7 @@ pub enum Step {
 }
 
 /// The reply to a [`Step`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     /// The namespace as it was read, or as it is after the update.
     Namespace(Namespace),
@@ -100,8 +101,8 @@ enum Stage {
 }
 
 /// The deletion of one namespace, in one or more attempts. Call [`Termination::step`] with `None` to begin an attempt,
-/// and then with the reply to each step, until it returns [`Step::Done`].
-#[derive(Clone, Debug)]
+/// and then with the reply to each step, until it returns [`Step::Done`]. It can be serialized between two attempts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Termination {
     name: String,
     uid: Uid,
@@ -113,13 +114,16 @@ pub struct Termination {
     leftover: Vec<Listing>,
     /// When the kinds were last requested. Objects are listed after that.
     began_at: Duration,
+    #[serde(skip)]
     stage: Stage,
     /// Whether the last read was answered with 404. A 404 to an update proves nothing, because it can come from a webhook.
     is_absent: bool,
     /// When the last step was returned.
     requested_at: Duration,
     /// The namespace as last read, and when the read was requested.
+    #[serde(skip)]
     read: Option<(Namespace, Duration)>,
+    #[serde(skip)]
     attempt: Attempt,
 }
 

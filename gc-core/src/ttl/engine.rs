@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use gc_graph::Uid;
 use hashbrown::HashMap;
+use serde::{Deserialize, Serialize};
 
 use crate::api::MetaRef;
 use crate::ttl::attempt::{Gone, Outcome};
@@ -53,7 +54,7 @@ impl Default for Limits {
 }
 
 /// A finished object that waits for its TTL. [`Engine::take_due`] returns it for an [`Attempt`](crate::ttl::Attempt).
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Job {
     /// Empty for a cluster-scoped object.
     pub namespace: String,

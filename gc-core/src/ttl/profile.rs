@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
 use crate::Propagation;
 use crate::ttl::spec::{ProfileError, ProfileSpec, propagation};
 
@@ -102,5 +104,17 @@ impl Profile {
     /// The path of a field as text, for messages.
     pub(crate) fn path_text(&self, field: usize) -> String {
         self.paths.get(field).map_or_else(String::new, |path| path.join("."))
+    }
+}
+
+impl Serialize for Profile {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.spec.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Profile {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Profile, D::Error> {
+        Profile::new(&ProfileSpec::deserialize(deserializer)?).map_err(de::Error::custom)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::Propagation;
 use crate::ttl::End;
@@ -47,7 +47,7 @@ const DEFAULTS_MAX: usize = 10_000;
 /// let error = Profile::new(&ProfileSpec { propagation: Some("foreground".into()), ..spec }).unwrap_err();
 /// assert_eq!(error.to_string(), "propagation: \"foreground\" is not one of Foreground, Background, Orphan");
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct ProfileSpec {
     /// For example `batch`. Empty for the core group.
@@ -73,7 +73,7 @@ pub struct ProfileSpec {
 }
 
 /// When an object has finished. Exactly one of `conditions` and `phase` must be set.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct FinishedSpec {
     /// The path of a list of conditions, usually `status.conditions`. The object has finished when a condition with one
@@ -91,7 +91,7 @@ pub struct FinishedSpec {
 }
 
 /// How long an object stays. Exactly one of these fields must be set.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct TtlSpec {
     /// The path of a whole number of seconds. Objects without this field stay.
@@ -101,7 +101,7 @@ pub struct TtlSpec {
 }
 
 /// A TTL for objects that do not set one.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct DefaultSpec {
     /// The namespace in which it applies. Without one, it applies to all namespaces that have no entry.
@@ -115,7 +115,7 @@ pub struct DefaultSpec {
 }
 
 /// Seconds after a success and after a failure. `None` sets nothing. In a file, a single number sets both.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Seconds")]
 pub struct SecondsSpec {
     /// For objects that succeeded.

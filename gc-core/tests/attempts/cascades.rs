@@ -190,21 +190,21 @@ fn r5e_restored_objects_of_many_owners_are_held_together() {
         effects
         > AttemptToDelete(Uid("1"))
         attempt 1
-        > = will be tried again in 60000 ms: ConfigMap a (old-a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (old-a) was gone before it
         attempt old-b
         > read ns/b -> new-b v1; = ConfigMap.v1 ns/b (old-b) does not exist
         apply
         attempt 2
-        > = will be tried again in 60000 ms: ConfigMap b (old-b) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap b (old-b) was gone before it
         attempt old-c
         > read ns/c -> 404; = ConfigMap.v1 ns/c (old-c) does not exist
         apply
         attempt 3
-        > = will be tried again in 300000 ms: ConfigMap c (old-c) was gone before it, as after a restore
+        > = will be tried again in 300000 ms: it waits with other restored objects: ConfigMap c (old-c) was gone before it
         held
         > restored in ns, first 3: CascadeSize { objects: 3, by_resource: {"configmaps": 3} }; 1 in total
         attempt 1
-        > = will be tried again in 300000 ms: ConfigMap a (old-a) was gone before it, as after a restore
+        > = will be tried again in 300000 ms: it waits with other restored objects: ConfigMap a (old-a) was gone before it
         release 3:3
         effects
         > AttemptToDelete(Uid("3")); AttemptToDelete(Uid("2")); AttemptToDelete(Uid("1"))
@@ -228,7 +228,7 @@ fn r5e_few_late_dependents_are_deleted_after_a_minute() {
         > read ns/a -> 404; = ConfigMap.v1 ns/a (a) does not exist
         apply
         attempt 1
-        > = will be tried again in 60000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         later 60
         attempt 1
         > read ns/a -> 404; delete ns/1 1 v1 Background -> ok; = deleted (Background)
@@ -267,23 +267,23 @@ fn r5e_restored_objects_hold_nothing_in_other_namespaces() {
         > read hostile/a -> 404; = ConfigMap.v1 hostile/a (a) does not exist
         apply
         attempt 1
-        > = will be tried again in 60000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         attempt 2
-        > = will be tried again in 60000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         attempt 3
-        > = will be tried again in 300000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 300000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         both cm/4 @ns uid=4 owners=[cm/b#b]
         attempt b
         > read ns/b -> 404; = ConfigMap.v1 ns/b (b) does not exist
         apply
         attempt 4
-        > = will be tried again in 60000 ms: ConfigMap b (b) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap b (b) was gone before it
         later 60
         attempt 4
         > read ns/b -> 404; delete ns/4 4 v1 Background -> ok; = deleted (Background)
         attempt 1
         > read hostile/a -> 404
-        > = will be tried again in 300000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 300000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
     "#]]);
 }
 
@@ -298,11 +298,11 @@ fn r5e_a_release_does_not_apply_to_the_next_restore() {
         > read ns/a -> 404; = ConfigMap.v1 ns/a (a) does not exist
         apply
         attempt 1
-        > = will be tried again in 60000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         attempt 2
-        > = will be tried again in 60000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         attempt 3
-        > = will be tried again in 300000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 300000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         release 3:3
         gone cm/1 @ns uid=1
         gone cm/2 @ns uid=2
@@ -315,14 +315,157 @@ fn r5e_a_release_does_not_apply_to_the_next_restore() {
         > read ns/a -> 404; = ConfigMap.v1 ns/a (a) does not exist
         apply
         attempt 4
-        > = will be tried again in 60000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         attempt 5
-        > = will be tried again in 60000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         attempt 6
-        > = will be tried again in 300000 ms: ConfigMap a (a) was gone before it, as after a restore
+        > = will be tried again in 300000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
         release 3:3
         held
         > restored in ns, first 6: CascadeSize { objects: 3, by_resource: {"configmaps": 3} }; 1 in total
+    "#]]);
+}
+
+/// The second owner still exists when the first dependent is checked.
+#[test]
+fn r5f_deleted_definition_is_one_cascade() {
+    check_with_cascade_limits(expect![[r#"
+        both w/a @ns uid=a
+        both w/b @other uid=b
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @other uid=3 owners=[w/b#b]
+        both cm/4 @other uid=4 owners=[w/b#b]
+        graph crd/widgets.example.com uid=d deleting
+        gone w/a @ns uid=a
+        attempt 1
+        > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
+        held
+        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        gone w/b @other uid=b
+        attempt 3
+        > = will be tried again in 300000 ms: it is held: Widget b (b) was deleted with others of its kind
+        release 1:4
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+        attempt 3
+        > delete other/3 3 v1 Background -> ok; = deleted (Background)
+    "#]]);
+}
+
+#[test]
+fn r5f_owners_deleted_by_users_are_not_grouped() {
+    check_with_cascade_limits(expect![[r#"
+        both w/a @ns uid=a
+        both w/b @other uid=b
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @other uid=3 owners=[w/b#b]
+        both cm/4 @other uid=4 owners=[w/b#b]
+        graph crd/widgets.example.com uid=d deleting
+        graph crd/widgets.example.com uid=new
+        gone w/a @ns uid=a
+        gone w/b @other uid=b
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+    "#]]);
+}
+
+/// An aggregated API loses its objects for a while. An owner that a user deletes meanwhile is not affected.
+#[test]
+fn r5f_owners_missing_in_a_list_are_one_cascade() {
+    check_with_cascade_limits(expect![[r#"
+        both w/a @ns uid=a
+        both w/b @other uid=b
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @other uid=3 owners=[w/b#b]
+        both cm/4 @other uid=4 owners=[w/b#b]
+        both w/c @ns uid=c
+        both cm/5 @ns uid=5 owners=[w/c#c]
+        dead w/a @ns
+        dead w/b @other
+        relist
+        attempt 1
+        > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
+        held
+        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        gone w/c @ns uid=c
+        attempt 5
+        > delete ns/5 5 v1 Background -> ok; = deleted (Background)
+        both w/a @ns uid=a
+        both w/b @other uid=b
+        later 60
+        release
+        held
+        > 0 in total
+    "#]]);
+}
+
+#[test]
+fn r5g_smaller_cascade_stays_held_after_a_restart() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/1 @ns uid=1 owners=[cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        attempt 1
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        both cm/4 @ns uid=4
+        restart
+        attempt 1
+        > read ns/owner -> 404
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        held
+        > ConfigMap.v1 ns/owner (o): CascadeSize { objects: 3, by_resource: {"configmaps": 3} }; 1 in total
+        release o:3
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+    "#]]);
+}
+
+#[test]
+fn r5g_group_stays_held_after_a_restart() {
+    check_with_cascade_limits(expect![[r#"
+        both w/a @ns uid=a
+        both w/b @other uid=b
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @other uid=3 owners=[w/b#b]
+        both cm/4 @other uid=4 owners=[w/b#b]
+        dead w/a @ns
+        dead w/b @other
+        relist
+        attempt 1
+        > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
+        restart
+        attempt 3
+        > read widgets.example.com other/b -> 404
+        > = will be tried again in 300000 ms: it is held: Widget b (b) was deleted with others of its kind
+        held
+        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+    "#]]);
+}
+
+#[test]
+fn r1b_removed_limit_releases_nothing() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/1 @ns uid=1 owners=[cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        attempt 1
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        unlimited
+        later 60
+        release
+        attempt 1
+        > read ns/owner -> 404
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
     "#]]);
 }
 

@@ -25,6 +25,9 @@
 //! counts                        prints what the state remembers
 //! held                          prints the held cascades that are new or have changed
 //! release o:4                   checks the held cascades again, with this release
+//! relist                        a new list shows the objects that the server has
+//! restart                       a new process without limits lists them, and inherits the held cascades
+//! unlimited                     the limits for cascades are removed
 //! journal [uid]                 prints the entries of the journal, the newest first
 //! summary                       prints the causes of the deletions of the last hour
 //! later 2.5                     this many seconds pass
@@ -49,9 +52,9 @@ use expect_test::Expect;
 use gc_core::api::{Malformed, MetaBatch, WatchEvent};
 use gc_core::journal::{Journal, Query, Reason, Record};
 use gc_core::{
-    ApiResource, CascadeLimit, DeleteAttempt, DependentSearch, Finding, FoundDependents, HeldCascade, Kinds,
-    ObjectMeta, Options, OrphanAttempt, OrphanStep, Outcome, OwnerReference, PatchType, RESTORED, Reply,
-    Request, State, Step, Target,
+    ApiResource, CascadeCause, CascadeLimit, DeleteAttempt, DependentSearch, Finding, FoundDependents,
+    HeldCascade, Kinds, ObjectMeta, Options, OrphanAttempt, OrphanStep, Outcome, OwnerReference, PatchType,
+    RESTORED, Reply, Request, State, Step, Target,
 };
 use gc_graph::{Coordinate, Effect, SourceId, Uid};
 use jiff::Timestamp;
@@ -270,7 +273,8 @@ impl World {
     }
 
     fn with_limits(text: &str, limits: [(Option<&str>, usize); 2]) -> World {
-        let limits = limits.map(|(it, objects)| CascadeLimit { resource: it.map(Into::into), objects });
+        let limits =
+            limits.map(|(it, objects)| CascadeLimit { resource: it.map(Into::into), objects, percent: 0 });
         World::build(text, Options { cascade_limits: limits.into(), ..Options::default() })
     }
 
@@ -351,6 +355,9 @@ impl World {
                 self.state.set_now(self.now);
                 self.state.recheck_cascades(&line[1..].join(" "), &mut self.effects);
             }
+            "relist" => self.relist(),
+            "restart" => self.restart(),
+            "unlimited" => self.state.set_options(Options::default()),
             "counts" => self.transcript = self.counts(),
             "journal" => self.transcript = self.show_journal(line.get(1).map_or("", String::as_str)),
             "summary" => self.transcript = self.show_summary(),
@@ -372,11 +379,32 @@ impl World {
         self.state.apply(&finding, &mut self.effects);
     }
 
+    fn relist(&mut self) {
+        self.state.begin_list(SourceId(0));
+        for (at, live) in self.server.clone() {
+            let has_object = |it: &&KindInfo| key(&it.resource.resource, &live.namespace, &live.name) == at;
+            let kind = KIND_INFOS.iter().find(has_object).unwrap();
+            self.observe(&Object { kind, live }, false);
+        }
+        self.state.end_list(SourceId(0), &mut self.effects);
+    }
+
+    fn restart(&mut self) {
+        let saved = self.state.cascades_to_save();
+        self.state = State::new(Options::default());
+        self.repeat_discovery();
+        self.relist();
+        self.state.inherit_cascades(&saved);
+    }
+
     fn held(&mut self) -> String {
         let held = self.state.take_held_cascades(9);
-        let describe = |it: &HeldCascade| match &it.owner {
-            Some(owner) => format!("{owner}: {:?}\n", it.size),
-            None => format!("restored in {}, first {}: {:?}\n", it.namespace, it.key, it.size),
+        let describe = |it: &HeldCascade| match &it.cause {
+            CascadeCause::Kind(kind) => format!("{kind}, first {}: {:?}\n", it.key, it.size),
+            CascadeCause::Owner(owner) => format!("{owner}: {:?}\n", it.size),
+            CascadeCause::Restored => {
+                format!("restored in {}, first {}: {:?}\n", it.namespace, it.key, it.size)
+            }
         };
         let mut lines: Vec<String> = held.iter().map(describe).collect();
         lines.sort();

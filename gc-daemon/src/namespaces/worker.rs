@@ -7,6 +7,8 @@ use gc_client::{ApiResource, Error};
 use gc_core::Request;
 use gc_core::journal::Reason;
 use gc_core::namespaces::{Listing, Namespace, Outcome, Reply, Step, Termination};
+use gc_core::recording::ControllerInput;
+use gc_graph::Uid;
 use log::{debug, info};
 use serde_json::Value;
 
@@ -24,7 +26,7 @@ pub(super) fn run(shared: &Shared) {
     shared.context.run_worker(&shared.queue, |item| {
         let termination = lock(&shared.terminations).get(&*item).cloned();
         let Some(mut termination) = termination else { return item.finish_ok() };
-        let Some(outcome) = attempt(shared, &mut termination) else { return };
+        let Some(outcome) = attempt(shared, &item, &mut termination) else { return };
         let name = termination.name().to_owned();
         match outcome {
             Outcome::Wait(delay, reason) => {
@@ -43,10 +45,16 @@ pub(super) fn run(shared: &Shared) {
 }
 
 /// Runs one attempt. Returns `None` if the program is stopping.
-fn attempt(shared: &Shared, termination: &mut Termination) -> Option<Outcome> {
+fn attempt(shared: &Shared, uid: &Uid, termination: &mut Termination) -> Option<Outcome> {
     let mut reply = None;
     loop {
-        let step = termination.step(shared.now(), reply.take());
+        let (uid, now) = (uid.clone(), shared.now());
+        let input = shared.context.copy_input(|| match reply.clone() {
+            None => ControllerInput::NamespaceStart { uid, now, termination: termination.clone() },
+            Some(reply) => ControllerInput::NamespaceStep { uid, now, reply },
+        });
+        let step = termination.step(now, reply.take());
+        shared.context.record(input, || step.to_string());
         if let Step::Done(outcome) = step {
             return Some(outcome);
         }

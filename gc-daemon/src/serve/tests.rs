@@ -19,7 +19,9 @@ fn pages() -> Pages {
             let sources = sources.clone();
             move || Status::new(&sources, &None)
         }),
-        flags: vec!["concurrent-gc-syncs=50".into(), "v=0".into()],
+        flags: Arc::new(Mutex::new(
+            [("concurrent-gc-syncs".into(), "50".into()), ("v".into(), "0".into())].into(),
+        )),
         health: Arc::new(Health::new(Instant::now())),
         journal: Arc::clone(&sources.journal),
         state: Arc::clone(&sources.state),
@@ -123,7 +125,7 @@ fn r2_index_page_lists_all_pages() {
     expect![[r#"
         HTTP/1.1 200 OK
         Content-Type: text/plain; charset=utf-8
-        Content-Length: 1065
+        Content-Length: 1161
         X-Content-Type-Options: nosniff
         Content-Security-Policy: default-src 'none'
         Cache-Control: no-cache, private
@@ -144,7 +146,9 @@ fn r2_index_page_lists_all_pages() {
         /debug/journal
                     why objects were deleted or changed, the newest first, in JSON;
                     ?uid=UID, or ?resource=pods&namespace=NAMESPACE&name=NAME, or ?auditID=ID
-        /flagz      the flags with which gc-daemon was started, also those from --config
+        /flagz      the flags that are in effect, also those from --config
+        /configz    the same in JSON, which --config can read
+        /statusz    the version, and when gc-daemon was started
         /debug/flags/v
                     PUT changes how much is logged: ?to=4 has the effect of -v 4
     "#]]

@@ -8,8 +8,9 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use gc_client::{ApiResource, Discovery, Fields, MetaRef, ReflectorOptions, WatchEvent};
+use gc_core::recording::ControllerInput;
 use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report};
-use gc_core::{Reply, journal};
+use gc_core::{Reply, Step, journal};
 use gc_graph::{Coordinate, Uid};
 use gc_queue::{Guard, Queue};
 use log::{debug, info, trace, warn};
@@ -133,9 +134,9 @@ impl TtlController {
         let resource = lock(&self.state).resource.clone();
         let outcome = match resource {
             Some(resource) => {
-                let mut attempt = Attempt::new(self.profile.clone(), resource, Job::clone(&job));
+                let mut attempt = Attempt::new(self.profile.clone(), resource.clone(), Job::clone(&job));
                 self.context.run_attempt(
-                    |reply| attempt.step(now_ms(), reply),
+                    |reply| self.step(&mut attempt, &resource, reply),
                     |request| {
                         let (reply, _) = requests::send(
                             &self.context,
@@ -163,6 +164,22 @@ impl TtlController {
         self.finish(&done, &outcome);
     }
 
+    fn step(
+        &self,
+        attempt: &mut Attempt,
+        resource: &Arc<ApiResource>,
+        reply: Option<Reply>,
+    ) -> Step<Outcome> {
+        let now_ms = now_ms();
+        let input = self.context.copy_input(|| {
+            let (profile, resource, job) = (self.profile.clone(), resource.clone(), attempt.job().clone());
+            ControllerInput::JobStep { profile, resource, job, now_ms, reply: reply.clone() }
+        });
+        let step = attempt.step(now_ms, reply);
+        self.context.record(input, || step.to_string());
+        step
+    }
+
     fn finish(&self, job: &Job, outcome: &Outcome) {
         let (mut state, mut reports) = (lock(&self.state), Vec::new());
         let (name, metrics) = (self.profile.name(), &self.context.metrics.ttl);
@@ -186,6 +203,11 @@ impl TtlController {
         match event {
             WatchEvent::ListStarted => state.engine.begin_list(),
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) => {
+                let input = self.context.copy_input(|| {
+                    let (profile, fields) = (self.profile.clone(), meta.fields.to_vec());
+                    ControllerInput::JobObserved { profile, meta: meta.to_owned(), fields }
+                });
+                self.context.record(input, || self.profile.verdict(meta).to_string());
                 state.engine.observe(now_ms(), meta, &mut reports);
             }
             WatchEvent::Deleted(meta) => state.engine.delete(now_ms(), &Uid::new(meta.uid)),

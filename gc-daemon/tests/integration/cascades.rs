@@ -49,3 +49,31 @@ fn r4_r5_dry_run_reports_cascades_it_would_hold() {
         .until("the other one would go", |world| world.daemon.log_count("would delete configmaps ns/4") == 1);
     assert_eq!(world.daemon.log_count("would delete"), 1);
 }
+
+#[test]
+fn r5_cascade_within_its_share_is_deleted() {
+    let secrets = |owner: &str, count| -> String {
+        (0..count).map(|i| format!("secret/{owner}-{i} @ns owners=[cm/{owner}]\n")).collect()
+    };
+    let objects = format!("cm/few @ns\ncm/many @ns\n{}{}", secrets("few", 3), secrets("many", 7));
+    let world = World::with(&objects, &["--cascade-limit=secrets=2:30%"], |_| {});
+    world.delete("cm/many @ns", "Background");
+    world.until("an event says that it is held", |world| world.events().concat().contains("CascadeHeld"));
+    world.delete("cm/few @ns", "Background");
+    world.until("30 % are deleted", |world| !world.show().contains("secret/few"));
+    assert_eq!(world.show().matches("secret/many").count(), 7);
+}
+
+#[test]
+fn r5h_large_cascades_are_counted_without_a_limit() {
+    let secrets: String = (0..100).map(|i| format!("secret/{i} @ns owners=[cm/4]\n")).collect();
+    let world = World::new(&format!("{OBJECTS}\n{secrets}"));
+    world.delete("cm/owner @ns", "Background");
+    world.delete("cm/small @ns", "Background");
+    world.until("/status names the root", |world| {
+        world.daemon.page("/status").1.contains("of the last week: 1\n  ConfigMap.v1 ns/small")
+    });
+    assert!(world.daemon.page("/status").1.contains("took 101 objects along"));
+    let count = |over| world.daemon.metric(&format!("gc_large_cascades{{over=\"{over}\"}}"));
+    assert_eq!([100, 1_000].map(count), [Some(1.0), Some(0.0)]);
+}

@@ -22,6 +22,7 @@ fn r4_dry_run_logs_decisions_and_writes_nothing() {
     world.delete("cm/child @ns", "Background");
     world.load("cm/next @ns owners=[cm/nobody#v]");
     world.until("it goes on", |world| world.daemon.log_count("would delete configmaps ns/next") == 1);
+    assert!(Some(4.0) <= world.daemon.metric("gc_dry_run_writes_total"));
     let writes = world.requests().into_iter().filter(|request| request.method != Method::Get);
     assert_eq!(writes.count(), 0);
 }

@@ -63,6 +63,7 @@ fn r9_deletions_are_logged_without_any_flag() {
     // On a busy machine, there are several summaries.
     let summary = world.daemon.first_line_with(" more objects within ");
     assert!(summary.contains(" secrets "), "{summary}");
+    assert_ne!(world.daemon.log_count("because of the deletion of ConfigMap.v1 ns/many"), 0);
 }
 
 #[test]

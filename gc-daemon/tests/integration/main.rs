@@ -30,6 +30,7 @@ mod limits;
 mod malformed;
 mod namespaces;
 mod recording;
+mod reload;
 mod running;
 mod secure_port;
 mod survival;

@@ -9,6 +9,7 @@ use gc_tests::sim::Request;
 use serde_json::json;
 
 use crate::process::{DEADLINE, eventually};
+use crate::ttl::{JOBS, complete, job};
 use crate::world::{World, write};
 
 const OBJECTS: &str = "cm/top @ns\ncm/middle @ns owners=[cm/top]\ncm/bottom @ns owners=[cm/middle]\n\
@@ -105,4 +106,42 @@ fn r5d_replay_reports_different_decisions() {
     let (story, error) = dir.replay(&[]);
     assert!(error.is_some_and(|error| error.ends_with("differ from the recorded ones")), "{story}");
     assert!(story.contains("DIFFERENT: gc-daemon checks whether to delete ConfigMap ns/middle"), "{story}");
+}
+
+#[test]
+fn r5d_replay_covers_jobs_and_namespaces() {
+    let dir = Dir::new("controllers");
+    let flags = ["--record", dir.path(), "--controllers=*", "--namespace-finalize-delay=0"];
+    let world =
+        World::with("ns/ns\nns/old\ncm/inside @old", &flags, |it| it.switches.namespace_controller = false);
+    world.server(|server| {
+        job(server, JOBS, "forever", &json!(null), &complete(100));
+        job(server, JOBS, "due", &json!(61), &complete(100));
+        let annotated = json!({"metadata": {"annotations": {"note": "hunter2"}}});
+        write(server, &Request::merge_patch("/api/v1/namespaces/old", &annotated));
+        write(server, &Request::delete("/api/v1/namespaces/old"));
+    });
+    let text = eventually("the recording is complete", DEADLINE, || {
+        let text = fs::read_to_string(dir.file()).ok()?;
+        (text.contains("result: finalized") && text.contains("result: deleted\"")).then_some(text)
+    });
+    drop(world);
+    assert!(!text.contains("hunter2"), "annotations are not recorded");
+    for (namespace, name, step) in [
+        ("ns", "forever", "it has no TTL"),
+        ("ns", "due", "delete jobs.batch ns/due if it has UID"),
+        ("old", "inside", "its namespace old is being deleted: delete configmaps old/inside"),
+        ("", "old", "namespace old: remove its finalizer"),
+    ] {
+        let (story, _) = dir.replay(&["--namespace", namespace, "--name", name]);
+        assert!(story.contains(step) && story.contains(" 0 differ, 0 cannot"), "{step}:\n{story}");
+    }
+    for (recorded, changed, decision) in [
+        (r#"{"Value":61}"#, r#"{"Value":6100}"#, "replayed: result: not expired"),
+        (r#"["kubernetes"]"#, "[]", "replayed: result: it is not terminating"),
+    ] {
+        fs::write(dir.file(), text.replace(recorded, changed)).unwrap();
+        let (story, error) = dir.replay(&[]);
+        assert!(error.is_some() && story.contains(decision), "{decision}:\n{story}");
+    }
 }

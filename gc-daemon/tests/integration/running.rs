@@ -59,14 +59,18 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_absence_unconfirmed_total counter
         gc_absent_owner_cache_entries gauge
         gc_cache_entries gauge
+        gc_config_outdated gauge
         gc_deletes_total counter
+        gc_dry_run_writes_total counter
         gc_events_dropped_total counter
+        gc_failing_objects gauge
         gc_graph_bytes gauge
         gc_graph_nodes gauge
         gc_held_cascades gauge
         gc_journal_file_lost_entries_total counter
         gc_kind_synced gauge
         gc_kinds_missing gauge
+        gc_large_cascades gauge
         gc_malformed_objects gauge
         gc_orphaning_owners_waiting gauge
         gc_requests_total counter
@@ -227,14 +231,25 @@ fn r1_command_line_takes_precedence_over_the_configuration_file() {
     assert_eq!((flags.leader_elect, flags.dry_run, flags.exit_with_stdin), (false, true, false));
     assert_eq!(flags.kube_api_qps, 2.5);
     for value in ["concurrent-gc-syncs=50", "dry-run=true", "exit-with-stdin=false", "v=2", "context="] {
-        assert!(flags.values.iter().any(|it| it == value), "{value} is missing in {:?}", flags.values);
+        assert!(
+            flags.values.iter().any(|it| format!("{}={}", it.0, it.1) == value),
+            "{value} is missing in {:?}",
+            flags.values
+        );
     }
 }
 
 #[test]
 fn r7_mistakes_in_the_configuration_file_are_explained() {
-    let files =
-        ["concurent-gc-syncs: 50", "v: loud", "kubeconfig:", "config: other.yaml", "- v", "v: 1\nv: 2"];
+    let files = [
+        "concurent-gc-syncs: 50",
+        "v: loud",
+        "kubeconfig:",
+        "config: other.yaml",
+        "- v",
+        "v: 1\nv: 2",
+        "apiVersion: v2",
+    ];
     let errors: Vec<String> = files.iter().map(|file| with_config(file, &[]).unwrap_err()).collect();
     expect![[r#"
         gc-daemon: --config FILE: --concurent-gc-syncs: no such flag; did you mean --concurrent-gc-syncs?
@@ -242,7 +257,8 @@ fn r7_mistakes_in_the_configuration_file_are_explained() {
         gc-daemon: --config FILE: kubeconfig: needs a value
         gc-daemon: --config FILE: config: a file cannot name another one; remove it
         gc-daemon: --config FILE: expected a mapping at line 1, column 1
-        gc-daemon: --config FILE: duplicate mapping key: v at line 2, column 1"#]]
+        gc-daemon: --config FILE: duplicate mapping key: v at line 2, column 1
+        gc-daemon: --config FILE: apiVersion "v2": is unknown; write gc-daemon/v1, or use a newer gc-daemon"#]]
     .assert_eq(&errors.join("\n"));
 }
 

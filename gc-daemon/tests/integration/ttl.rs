@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::process::{Daemon, command, eventually, kubeconfig, write_kubeconfig};
 use crate::world::{World, for_daemon, path_of, write};
 
-const JOBS: &str = "/apis/batch/v1/namespaces/ns/jobs";
+pub const JOBS: &str = "/apis/batch/v1/namespaces/ns/jobs";
 const VOLCANO: &str = "/apis/batch.volcano.sh/v1alpha1/namespaces/ns/jobs";
 const REPORTS: &str = "/apis/jobs.example.org/v1/namespaces/ns/reports";
 
@@ -56,7 +56,7 @@ fn define_volcano(server: &mut ApiServer) {
 }
 
 /// Creates a job and then writes its status, as the job's controller would.
-fn job(server: &mut ApiServer, root: &str, name: &str, ttl: &Value, status: &Value) {
+pub fn job(server: &mut ApiServer, root: &str, name: &str, ttl: &Value, status: &Value) {
     let (api_version, kind) = match root {
         JOBS => ("batch/v1", "Job"),
         VOLCANO => ("batch.volcano.sh/v1alpha1", "Job"),
@@ -69,7 +69,7 @@ fn job(server: &mut ApiServer, root: &str, name: &str, ttl: &Value, status: &Val
 }
 
 /// The status of a job that finished this many seconds ago.
-fn complete(seconds: i64) -> Value {
+pub fn complete(seconds: i64) -> Value {
     json!({"conditions": [{"type": "Complete", "status": "True", "lastTransitionTime": ago(seconds)}]})
 }
 

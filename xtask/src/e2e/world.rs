@@ -286,6 +286,14 @@ impl World<'_> {
         self.launcher.start_with(flags)
     }
 
+    /// Starts a dry run, and waits until it is ready.
+    pub fn start_dry_run(&mut self) -> Result<Collector, Failure> {
+        let duty = self.launcher.set_duty(Duty::Garbage);
+        let started = self.start_instance(&["--dry-run"]);
+        self.launcher.set_duty(duty);
+        started
+    }
+
     /// Starts a collector with these options for the shell's `ulimit`, for example `-n 256`. Does not wait until it is
     /// ready.
     pub fn spawn_collector_with_ulimit(&mut self, ulimit: &str) -> Result<(), Failure> {

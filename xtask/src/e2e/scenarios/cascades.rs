@@ -4,9 +4,11 @@ use serde_json::json;
 
 use crate::api::Policy;
 use crate::collector::Collector;
+use crate::dirs::RunDir;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
-use crate::failure::Failure;
+use crate::failure::{Doing, Failure};
+use crate::kinds;
 use crate::poll::Poll;
 
 /// The leader reads a release when it renews its Lease.
@@ -66,6 +68,87 @@ pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
     annotate_lease(world, &release)?;
     world.all_gone(&restored)?;
     instance.terminate(DEADLINE)
+}
+
+/// R5g: somebody has saved so many objects that the others are within the limit.
+pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
+    let owner = world.config_map("owner").create()?;
+    let saved = world.config_map("saved").owner(&owner).create()?;
+    let rest = children(world, &owner, 3)?;
+    let rest: Vec<&Object> = rest.iter().collect();
+    let first = world.start_instance(&FLAGS)?;
+    world.delete(&owner, Policy::Background)?;
+    world.event(&owner, "CascadeHeld")?;
+    lease_holds(world, &owner.uid, true)?;
+    let second = world.start_instance(&FLAGS)?;
+    world.set_owners(&saved, &[])?;
+    first.kill();
+    one_is_held(world, &second)?;
+    world.all_stay(&rest)?;
+    second.terminate(DEADLINE)?;
+
+    let third = world.start_instance(&FLAGS)?;
+    let release = release_in_log(world, &third)?;
+    world.all_stay(&rest)?;
+    annotate_lease(world, &release)?;
+    world.all_gone(&rest)?;
+    lease_holds(world, &owner.uid, false)?;
+    world.exist(&[&saved])?;
+    third.terminate(DEADLINE)
+}
+
+/// R5f: each owner is within the limit, but all of them together are not.
+pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
+    let widgets = kinds::namespaced("gc-e2e-held.example", "v1", "widgets", "Widget");
+    world.define(&widgets, &kinds::simple_definition(&widgets))?;
+    let mut dependents = Vec::new();
+    for i in 0..10 {
+        let owner = world.object(&widgets, &format!("owner-{i}")).create()?;
+        dependents.extend(children(world, &owner, 2)?);
+    }
+    let dependents: Vec<&Object> = dependents.iter().collect();
+    let instance = world.start_instance(&FLAGS)?;
+    world.api().undefine(&widgets)?;
+    let release = release_in_log(world, &instance)?;
+    world.all_stay(&dependents)?;
+    annotate_lease(world, &release)?;
+    world.all_gone(&dependents)?;
+    instance.terminate(DEADLINE)
+}
+
+/// R1b
+pub fn limit_is_reloaded(world: &mut World<'_>) -> Result<(), Failure> {
+    let dir = RunDir::new("gc-config")?;
+    let file = dir.file("config.yaml");
+    let write = |text| std::fs::write(&file, text).doing(|| format!("cannot write {}", file.display()));
+    let owner = world.config_map("owner").create()?;
+    let dependents = children(world, &owner, 4)?;
+    let dependents: Vec<&Object> = dependents.iter().collect();
+    write("cascade-limit: 100")?;
+    let instance = world.start_instance(&[&format!("--config={}", file.display())])?;
+    write("cascade-limit: 3")?;
+    world.eventually("the new limit is in effect", |_| {
+        let flags = instance.page("/flagz")?;
+        Ok(if flags.contains("cascade-limit=3") { Poll::Done(()) } else { Poll::NotYet(flags) })
+    })?;
+    world.delete(&owner, Policy::Background)?;
+    one_is_held(world, &instance)?;
+    world.all_stay(&dependents)?;
+    instance.terminate(DEADLINE)?;
+    world.start_collector()?;
+    world.all_gone(&dependents)
+}
+
+fn children(world: &mut World<'_>, owner: &Object, count: usize) -> Result<Vec<Object>, Failure> {
+    (0..count).map(|i| world.config_map(&format!("{}-{i}", owner.name)).owner(owner).create()).collect()
+}
+
+fn lease_holds(world: &mut World<'_>, key: &str, is_held: bool) -> Result<(), Failure> {
+    world.eventually("the Lease has the held cascades", |api| {
+        let lease = api.get(LEASE)?.unwrap_or_default();
+        let held = lease["metadata"]["annotations"]["gc-daemon/held-cascades"].to_string();
+        Ok(if held.contains(key) == is_held { Poll::Done(()) } else { Poll::NotYet(held) })
+    })
 }
 
 fn annotate_lease(world: &World<'_>, release: &str) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 mod cascades;
 mod chains;
 mod custom;
+mod dry_run;
 mod journal;
 mod leader_election;
 mod limits;
@@ -75,6 +76,11 @@ pub const ALL: &[Scenario] = &[
     // kube-controller-manager has no limit for cascades.
     own("large_cascade_waits", cascades::wait_for_a_release).not_for_reference(),
     own("restored_objects_wait", cascades::restored_objects_wait).not_for_reference(),
+    own("held_cascade_survives_a_crash", cascades::survives_a_crash).not_for_reference(),
+    own("deleted_definition_waits", cascades::deleted_definition_waits).not_for_reference(),
+    own("limit_is_reloaded", cascades::limit_is_reloaded).not_for_reference(),
+    // kube-controller-manager has no dry run.
+    own("dry_run", dry_run::changes_nothing).not_for_reference(),
     // kube-controller-manager sometimes names only the UID.
     own("every_delete_is_conditional", safety::every_delete_is_conditional).not_for_reference(),
     // The objects of this scenario have owners that never existed, so no collector may run at this time.

@@ -1,0 +1,149 @@
+//! Owners of one kind that are deleted together (R5f), because their CustomResourceDefinition was deleted, or because a
+//! new list lacks them. Each of them may have few dependents, so the dependents of all of them are one cascade.
+
+use std::fmt;
+use std::time::Duration;
+
+use gc_graph::{Coordinate, Effect, Node, Observation, Uid, group_of};
+use hashbrown::{HashMap, HashSet};
+use serde::{Deserialize, Serialize};
+
+use super::Root;
+use crate::State;
+
+/// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
+/// A deleted definition is remembered for at least this long. By then, discovery no longer returns its kind.
+const DEFINITION_LASTS: Duration = Duration::from_secs(600);
+
+/// A kind, in all versions of its API group.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct GroupKind {
+    /// Empty for the core group.
+    pub group: String,
+    /// For example `ReplicaSet`.
+    pub kind: String,
+}
+
+impl GroupKind {
+    fn of(object: &Coordinate) -> GroupKind {
+        GroupKind { group: group_of(&object.api_version).into(), kind: object.kind.clone() }
+    }
+}
+
+impl fmt::Display for GroupKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let dot = if self.group.is_empty() { "" } else { "." };
+        write!(f, "{}{dot}{}", self.kind, self.group)
+    }
+}
+
+/// The groups are limited by the graph: an owner leaves its group when no object names it any more.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct OwnerGroups {
+    #[serde(with = "crate::recording::pairs")]
+    groups: HashMap<GroupKind, Group>,
+    /// The UID of each deleted CustomResourceDefinition, and the time of its last event, by name.
+    deleted_definitions: HashMap<String, (Uid, Duration)>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Group {
+    owners: HashSet<Uid>,
+    next_search_at: Duration,
+}
+
+impl OwnerGroups {
+    pub(super) fn is_empty(&self) -> bool {
+        self.groups.is_empty()
+    }
+}
+
+impl State {
+    /// Records whether a CustomResourceDefinition is deleted. Other objects are ignored.
+    pub(crate) fn observe_definition(&mut self, seen: &Observation<'_>, is_deleted: bool) {
+        if seen.kind != "CustomResourceDefinition" || group_of(seen.api_version) != "apiextensions.k8s.io" {
+            return;
+        }
+        let now = self.now();
+        let deleted = &mut self.cascades.groups.deleted_definitions;
+        if is_deleted {
+            deleted.retain(|_, (uid, at)| now < *at + DEFINITION_LASTS || self.graph.get(uid).is_some());
+            deleted.insert(seen.name.into(), (Uid::new(seen.uid), now));
+        } else {
+            deleted.remove(seen.name);
+        }
+    }
+
+    /// Groups the owners that a new list lacks. `effects` are those of the end of this list.
+    pub(crate) fn group_missing_owners(&mut self, effects: &[Effect]) {
+        let missing = effects.iter().filter_map(|effect| match effect {
+            Effect::Absent(owner) => Some(owner),
+            _ => None,
+        });
+        let missing: Vec<_> = missing.collect();
+        if let [first, _, ..] = missing[..]
+            && !self.options.cascade_limits.is_empty()
+        {
+            self.extend_group(&GroupKind::of(first), missing.iter().map(|it| it.uid.clone()).collect());
+        }
+    }
+
+    /// The kind of this owner, if it was deleted together with others.
+    pub(super) fn find_group(&mut self, owner: &Coordinate) -> Option<GroupKind> {
+        let kind = GroupKind::of(owner);
+        let group = self.cascades.groups.groups.get(&kind);
+        if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
+            return Some(kind);
+        }
+        // After a restart, dependents of a held group can be listed late.
+        let is_late = self.graph.was_never_observed(&owner.uid)
+            && self.cascades.held.contains_key(&Root::Kind(kind.clone()));
+        if !is_late && !self.has_deleted_definition(&kind) {
+            return None;
+        }
+        if !is_late && group.is_none_or(|group| group.next_search_at <= self.now()) {
+            self.search_group(&kind);
+        }
+        self.cascades.groups.groups.entry(kind.clone()).or_default().owners.insert(owner.uid.clone());
+        Some(kind)
+    }
+
+    /// Groups all owners of this kind that are gone, or that the API server is about to delete.
+    pub(super) fn search_group(&mut self, kind: &GroupKind) {
+        let owners = self.graph.owners_of_kind(&kind.group, &kind.kind).collect();
+        self.extend_group(kind, owners);
+    }
+
+    fn extend_group(&mut self, kind: &GroupKind, owners: Vec<Uid>) {
+        let next_search_at = self.now() + SEARCH_INTERVAL;
+        let group = self.cascades.groups.groups.entry(kind.clone()).or_default();
+        group.owners.extend(owners);
+        group.next_search_at = next_search_at;
+        // An earlier count or release does not cover the new owners.
+        self.cascades.admitted.remove(&Root::Kind(kind.clone()));
+        self.prune_groups();
+    }
+
+    /// Removes the owners that have no dependents any more, or that exist again.
+    pub(super) fn prune_groups(&mut self) {
+        let mut groups = std::mem::take(&mut self.cascades.groups.groups);
+        groups.retain(|kind, group| {
+            let has_deleted_definition = self.has_deleted_definition(kind);
+            let is_deleted =
+                |uid: &Uid| has_deleted_definition || self.graph.get(uid).is_none_or(Node::is_virtual);
+            group.owners.retain(|uid| self.graph.is_owner(uid) && is_deleted(uid));
+            !group.owners.is_empty()
+        });
+        self.cascades.groups.groups = groups;
+    }
+
+    pub(super) fn owners_in_group(&self, kind: &GroupKind) -> impl Iterator<Item = &Uid> {
+        self.cascades.groups.groups.get(kind).into_iter().flat_map(|group| &group.owners)
+    }
+
+    fn has_deleted_definition(&self, GroupKind { group, kind }: &GroupKind) -> bool {
+        let deleted = &self.cascades.groups.deleted_definitions;
+        self.kinds.resolve_in_group(group, kind).is_none_or(|it| deleted.contains_key(&it.to_string()))
+    }
+}

@@ -1,0 +1,67 @@
+//! The sizes of the largest cascades of the last week (R5h). They show how often a limit would have held a deletion.
+//!
+//! Objects are counted when a watch shows that they are gone, so it does not matter which garbage collector runs.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use gc_graph::{Coordinate, Uid};
+
+use super::{Deletion, Journal};
+
+/// How long the size of a cascade is kept.
+pub const SIZES_KEPT: Duration = Duration::from_secs(7 * 86_400);
+/// The maximum number of cascades. When it is reached, the smaller half is dropped.
+const SIZES_MAX: usize = 512;
+
+/// The objects that were deleted because of one owner.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PastCascade {
+    /// The owner that a user or a controller has deleted.
+    pub owner: Coordinate,
+    /// The number of objects, without the owner.
+    pub objects: usize,
+    /// When the owner was deleted.
+    pub time: String,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Size {
+    root: Deletion,
+    namespace: Box<str>,
+    objects: usize,
+    last_at: Duration,
+}
+
+impl Journal {
+    /// The cascades that have deleted an object within this time, the largest first.
+    pub fn cascades(&self, now: Duration, within: Duration) -> Vec<PastCascade> {
+        let recent = self.sizes.values().filter(|size| now.saturating_sub(size.last_at) <= within);
+        let mut recent: Vec<&Size> = recent.collect();
+        recent.sort_by_key(|size| (Reverse(size.objects), &size.root.uid));
+        let describe = |size: &Size| PastCascade {
+            owner: size.root.coordinate_in(&size.namespace),
+            objects: size.objects,
+            time: self.time(size.root.at),
+        };
+        recent.into_iter().map(describe).collect()
+    }
+
+    /// Adds an object that is gone to the size of its cascade.
+    pub(super) fn count_in_cascade(&mut self, now: Duration, uid: &Uid) {
+        let Some(root) = self.deletion_entry(uid).and_then(|entry| self.causes(entry).pop()) else { return };
+        if let Some(size) = self.sizes.get_mut(&root.uid) {
+            (size.objects, size.last_at) = (size.objects + 1, now);
+            return;
+        }
+        if SIZES_MAX <= self.sizes.len() {
+            let recent =
+                self.sizes.drain().filter(|(_, size)| now.saturating_sub(size.last_at) <= SIZES_KEPT);
+            let mut recent: Vec<_> = recent.collect();
+            recent.sort_by_key(|(_, size)| Reverse((size.objects, size.last_at)));
+            self.sizes.extend(recent.into_iter().take(SIZES_MAX / 2));
+        }
+        let namespace = self.deletion_entry(&root.uid).map(|it| it.namespace.clone()).unwrap_or_default();
+        self.sizes.insert(root.uid.clone(), Size { root, namespace, objects: 1, last_at: now });
+    }
+}

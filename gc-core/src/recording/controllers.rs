@@ -1,0 +1,177 @@
+//! Records and repeats the decisions about finished jobs and deleted namespaces. They do not depend on the ownership graph.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gc_graph::Uid;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::{Replay, describe_reply};
+use crate::api::Field;
+use crate::namespaces::{self, Termination};
+use crate::ttl::{self, Job, Profile, Verdict};
+use crate::{ApiResource, ObjectMeta, Reply, Request, Step};
+
+/// The input of a decision that another controller than the garbage collector makes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[allow(missing_docs, reason = "the fields are the parameters of the named functions")]
+pub enum ControllerInput {
+    /// [`Profile::verdict`] for a job that a watch has shown.
+    JobObserved { profile: Arc<Profile>, meta: ObjectMeta, fields: Vec<Field> },
+    /// [`ttl::Attempt::step`]. The first step has no reply.
+    JobStep { profile: Arc<Profile>, resource: Arc<ApiResource>, job: Job, now_ms: i64, reply: Option<Reply> },
+    /// The first [`Termination::step`] of an attempt.
+    NamespaceStart { uid: Uid, now: Duration, termination: Termination },
+    /// A later [`Termination::step`].
+    NamespaceStep { uid: Uid, now: Duration, reply: namespaces::Reply },
+}
+
+impl Replay {
+    pub(super) fn repeat_controller(&mut self, input: ControllerInput, recorded: &str) {
+        let replayed = match input {
+            ControllerInput::JobObserved { profile, meta, fields } => meta.lend(&fields, |meta| {
+                if self.select(meta) {
+                    self.tell(&format!(
+                        "a watch shows {} {}/{}: {recorded}",
+                        profile.name(),
+                        meta.namespace,
+                        meta.name
+                    ));
+                }
+                Some(profile.verdict(meta).to_string())
+            }),
+            ControllerInput::JobStep { profile, resource, job, now_ms, reply } => {
+                self.tell_job_step(&profile, &job, reply.as_ref(), recorded);
+                let attempt = match reply {
+                    None => Some(ttl::Attempt::new(profile, resource, job)),
+                    Some(_) => self.jobs.remove(&job),
+                };
+                attempt.map(|attempt| self.repeat_job(attempt, now_ms, reply))
+            }
+            ControllerInput::NamespaceStart { uid, now, termination } => {
+                Some(self.repeat_namespace(uid, termination, now, None))
+            }
+            ControllerInput::NamespaceStep { uid, now, reply } => {
+                let termination = self.terminations.remove(&uid);
+                termination.map(|it| self.repeat_namespace(uid, it, now, Some(reply)))
+            }
+        };
+        self.decisions += 1;
+        match replayed {
+            None => self.unknown += 1,
+            Some(replayed) if replayed == recorded => {}
+            Some(replayed) => {
+                self.differences += 1;
+                self.tell(&format!("DIFFERENT: recorded: {recorded}; replayed: {replayed}"));
+            }
+        }
+    }
+
+    fn repeat_job(&mut self, mut attempt: ttl::Attempt, now_ms: i64, reply: Option<Reply>) -> String {
+        let step = attempt.step(now_ms, reply);
+        if let Step::Call(_) = step {
+            self.jobs.insert(attempt.job().clone(), attempt);
+        }
+        step.to_string()
+    }
+
+    fn tell_job_step(&mut self, profile: &Profile, job: &Job, reply: Option<&Reply>, decision: &str) {
+        if !self.is_subject(&job.uid, &job.namespace, &job.name) {
+            return;
+        }
+        self.tell(&match reply {
+            None => format!("gc-daemon checks the TTL of {} {job}", profile.name()),
+            Some(Reply::Fields(read)) => {
+                format!("  answer: {}", read.meta.lend(&read.values, |it| profile.verdict(it)))
+            }
+            Some(reply) => format!("  answer: {}", describe_reply(reply)),
+        });
+        self.tell(&format!("  {decision}"));
+    }
+
+    fn repeat_namespace(
+        &mut self,
+        uid: Uid,
+        mut termination: Termination,
+        now: Duration,
+        reply: Option<namespaces::Reply>,
+    ) -> String {
+        let name = termination.name().to_owned();
+        if let Some(namespaces::Reply::Deleted(replies)) = &reply {
+            for (request, reply) in replies {
+                if let Request::Delete { target, uid, .. } | Request::Patch { target, uid, .. } = request
+                    && self.is_subject(uid, &target.namespace, &target.name)
+                {
+                    self.tell(&format!("its namespace {name} is being deleted: {request}"));
+                    self.tell(&format!("  answer: {}", describe_reply(reply)));
+                }
+            }
+        }
+        let step = termination.step(now, reply);
+        if self.is_subject(&uid, "", &name) {
+            self.tell(&format!("namespace {name}: {step}"));
+        }
+        if !matches!(step, namespaces::Step::Done(_)) {
+            self.terminations.insert(uid, termination);
+        }
+        step.to_string()
+    }
+}
+
+fn time(unix_ms: i64) -> Timestamp {
+    Timestamp::from_millisecond(unix_ms).unwrap_or(Timestamp::MAX)
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Verdict::BeingDeleted => f.write_str("it is being deleted"),
+            Verdict::NotFinished => f.write_str("it has not finished"),
+            Verdict::Protected => f.write_str("an annotation protects it"),
+            Verdict::NoTtl => f.write_str("it has no TTL"),
+            Verdict::Invalid(why) | Verdict::NoFinishTime(why) => write!(f, "it stays: {why}"),
+            Verdict::DueAt { due_ms, finished_ms } => {
+                write!(f, "it finished at {}, and its TTL expires at {}", time(*finished_ms), time(*due_ms))
+            }
+        }
+    }
+}
+
+impl fmt::Display for ttl::Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Deleted { .. } => f.write_str("deleted"),
+            Self::NotDue { again_ms, .. } => {
+                write!(f, "not expired; the next check is at {}", time(*again_ms))
+            }
+            Self::NotWaiting(verdict) => verdict.fmt(f),
+            Self::BeingDeleted => Verdict::BeingDeleted.fmt(f),
+            Self::Gone(_) => f.write_str("it does not exist any more"),
+            Self::NoFinishTime(why)
+            | Self::Refused(why)
+            | Self::Failed(why)
+            | Self::Busy { message: why, .. } => write!(f, "not deleted: {why}"),
+        }
+    }
+}
+
+impl fmt::Display for namespaces::Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Read => f.write_str("read it"),
+            Self::FindKinds => f.write_str("find the kinds that it can contain"),
+            Self::List(resources) => write!(f, "list {} resources", resources.len()),
+            Self::Delete(requests, _) => {
+                f.write_str(&requests.iter().map(Request::to_string).collect::<Vec<_>>().join("; "))
+            }
+            Self::UpdateStatus(_) => f.write_str("update its conditions"),
+            Self::Finalize(_) => f.write_str("remove its finalizer"),
+            Self::Done(namespaces::Outcome::Finalized) => f.write_str("result: finalized"),
+            Self::Done(namespaces::Outcome::NotTerminating) => f.write_str("result: it is not terminating"),
+            Self::Done(namespaces::Outcome::Wait(_, reason)) => write!(f, "result: it stays: {reason}"),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Applies changes of the file of `--config` without a restart (R1b).
+//!
+//! A thread reads the file, because a file system can hang. It compares the contents and not the time of the last change:
+//! the kubelet replaces a mounted ConfigMap by changing a symbolic link.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, never};
+use log::{info, warn};
+use signal_hook::consts::SIGHUP;
+use signal_hook::iterator::Signals;
+
+use crate::flags::Flags;
+use crate::metrics::Metrics;
+use crate::threads::{self, lock};
+use crate::{config_file, logging};
+
+/// The flags that can change while the program runs.
+const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
+/// How often the file is read. A change counts when two reads agree, because an editor may be writing the file.
+const READ_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The value of each flag that is in effect.
+pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
+
+/// Starts the thread `config` if there is a configuration file. Returns a channel with the flags after each change, and a
+/// sender that ends the thread when it is dropped.
+///
+/// # Errors
+///
+/// A one-line message if the thread cannot be started.
+pub fn start(
+    flags: &Flags,
+    values: FlagValues,
+    metrics: Arc<Metrics>,
+) -> Result<(Receiver<Box<Flags>>, Sender<()>), String> {
+    let (stop, stopped) = bounded(0);
+    // A pipe can be read only once.
+    let Some(file) = flags.config.clone().filter(|file| file.is_file()) else { return Ok((never(), stop)) };
+    let mut signals = Signals::new([SIGHUP]).map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
+    let (changes, reloads) = bounded(0);
+    let reloader = Reloader { started_with: flags.clone(), values, metrics, changes };
+    let mut applied = Ok(flags.from_file.clone());
+    threads::spawn("config", move || {
+        let mut previous = applied.clone();
+        while stopped.recv_timeout(READ_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            let is_forced = 0 < signals.pending().count();
+            let current = config_file::read(&file);
+            if is_forced || (current != applied && current == previous) {
+                reloader.reload(current.clone());
+                applied.clone_from(&current);
+            }
+            previous = current;
+        }
+    })?;
+    Ok((reloads, stop))
+}
+
+struct Reloader {
+    started_with: Flags,
+    values: FlagValues,
+    metrics: Arc<Metrics>,
+    changes: Sender<Box<Flags>>,
+}
+
+impl Reloader {
+    fn reload(&self, contents: Result<config_file::Contents, String>) {
+        // A full disk leaves an empty file, which must not remove the limits.
+        let contents = contents.and_then(|it| if it.is_empty() { Err("it is empty".into()) } else { Ok(it) });
+        let flags = match self.started_with.with_file(contents) {
+            Ok(flags) => flags,
+            Err(exit) => {
+                self.metrics.config_outdated.set(1);
+                return warn!(
+                    "{}; the previous settings stay in effect",
+                    exit.text.trim_start_matches("gc-daemon: ")
+                );
+            }
+        };
+        let before = lock(&self.values).clone();
+        let changed =
+            flags.values.clone().into_iter().filter(|(name, value)| before.get(name) != Some(value));
+        let (applied, others): (BTreeMap<_, _>, _) =
+            changed.partition(|(name, _)| RELOADABLE.contains(&name.as_str()));
+        if applied.contains_key("v") {
+            logging::set_verbosity(flags.verbosity);
+        }
+        // This fails only when the program stops.
+        _ = self.changes.send(Box::new(flags));
+        self.metrics.config_outdated.set((!others.is_empty()).into());
+        lock(&self.values).extend(applied.clone());
+        others.keys().for_each(|name| warn!("--config: {name} has changed; restart gc-daemon to apply it"));
+        let applied: String = applied.iter().map(|(name, value)| format!("; {name}={value}")).collect();
+        info!("read the configuration file again{applied}");
+    }
+}
