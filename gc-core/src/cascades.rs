@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gc_graph::{Coordinate, Effect, Node, Uid, quoted};
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use crate::journal::shorten;
@@ -45,8 +45,6 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 const HELD_DELAY: Duration = Duration::from_secs(300);
 /// No restored object is deleted before this time, because a backup tool creates one object after the other.
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
-/// After the release of a cascade with several owners, its objects can be deleted for this long.
-const RELEASE_LASTS: Duration = Duration::from_secs(600);
 /// The maximum number of namespaces in [`Cascades::restored`]. If there are more, the restored objects of the others wait for
 /// another [`RESTORE_LASTS`].
 const RESTORED_MAX: usize = 1_000;
@@ -87,13 +85,31 @@ pub struct HeldCascade {
     /// Names the cascade in a release: the UID of the owner. With several owners, it is the UID of the dependent that was
     /// checked first, so that an old release never applies to a new cascade.
     pub key: Uid,
-    /// The namespace of the dependent that was checked first.
+    /// The namespace of the dependent that was checked first. Empty if the cascade concerns the whole cluster.
     pub namespace: String,
     /// What would be deleted.
     pub size: CascadeSize,
+    /// Whether a previous leader has held it. It may be within the limits now.
+    pub is_inherited: bool,
+    /// The number in the last release that allowed too few objects. This release stays void, because the cascade becomes
+    /// smaller while somebody saves its objects.
+    pub refused: Option<usize>,
 }
 
 impl HeldCascade {
+    /// A cascade that was just counted.
+    pub fn new(cause: CascadeCause, key: Uid, namespace: String, size: CascadeSize) -> HeldCascade {
+        HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
+    }
+
+    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key is no UID: an owner reference
+    /// can contain any text, even commands for the shell.
+    pub fn release(&self) -> Option<String> {
+        let key = self.key.to_string();
+        let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
+        key.chars().all(|c| c.is_ascii_alphanumeric() || c == '-').then(|| format!("{key}:{objects}"))
+    }
+
     fn root(&self) -> Root {
         match &self.cause {
             CascadeCause::Owner(owner) => Root::Owner(owner.uid.clone(), owner.namespace.clone()),
@@ -124,6 +140,10 @@ pub(crate) struct Cascades {
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
     groups: OwnerGroups,
+    /// The objects of released cascades with several owners, until all of them are deleted. Only an operator adds entries.
+    #[serde(with = "crate::recording::pairs")]
+    released_objects: HashMap<Root, HashSet<Uid>>,
+    pruned_at: Duration,
 }
 
 /// What the objects of a cascade have in common.
@@ -136,6 +156,17 @@ enum Root {
     Kind(GroupKind),
     /// They are restored objects in this namespace.
     Restored(String),
+}
+
+impl Root {
+    fn describe_wait(&self, OwnerReference { kind, name, uid, .. }: &OwnerReference) -> String {
+        let owner = format!("{} {} ({})", quoted(kind), quoted(name), quoted(uid));
+        match self {
+            Root::Owner(..) => format!("the cascade of {owner} is held: it is too large"),
+            Root::Kind(_) => format!("it is held: {owner} was deleted with others of its kind"),
+            Root::Restored(_) => format!("it waits with other restored objects: {owner} was gone before it"),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -158,8 +189,6 @@ struct Held {
     cascade: HeldCascade,
     counted_at: Duration,
     is_reported: bool,
-    /// Whether another process has counted it first.
-    is_inherited: bool,
 }
 
 impl State {
@@ -169,41 +198,25 @@ impl State {
         if self.options.cascade_limits.is_empty() && self.cascades.held.is_empty() {
             return None;
         }
-        let (mut released, mut roots) = (None, Vec::new());
-        for reference in owners.iter().take(OWNERS_MAX) {
-            if UID_BYTES_MAX < reference.uid.len() {
-                continue;
-            }
-            let (root, owner) = self.root(reference, namespace);
-            // An object counts once, however many of its owners are gone.
-            if roots.contains(&root) {
-                continue;
-            }
-            roots.push(root.clone());
-            if let Some(delay) = self.delay(item, &root, owner, namespace) {
-                let OwnerReference { kind, name, uid, .. } = reference;
-                let [kind, name, uid] = [kind, name, uid].map(|it| quoted(it));
-                let reason = match root {
-                    Root::Owner(..) => {
-                        format!("the cascade of {kind} {name} ({uid}) is held: it is too large")
-                    }
-                    Root::Kind(_) => {
-                        format!("it is held: {kind} {name} ({uid}) was deleted with others of its kind")
-                    }
-                    Root::Restored(_) => {
-                        format!(
-                            "it waits with other restored objects: {kind} {name} ({uid}) was gone before it"
-                        )
-                    }
-                };
-                return Some(Outcome::RetryAfter(delay, reason));
-            }
-            released = released.max(match &root {
-                Root::Owner(uid, _) => self.cascades.released.get(uid).copied(),
-                Root::Kind(_) | Root::Restored(_) => {
-                    self.cascades.admitted.get(&root).map(|it| it.deletes_left)
+        let (mut released, mut checked) = (None, Vec::new());
+        for reference in owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX) {
+            let (roots, owner) = self.roots(reference, namespace);
+            for root in roots {
+                // An object counts once, however many of its owners are gone.
+                if checked.contains(&root) {
+                    continue;
                 }
-            });
+                if let Some(objects) =
+                    self.cascades.released_objects.get(&root).filter(|it| it.contains(item))
+                {
+                    released = released.max(Some(objects.len()));
+                } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace) {
+                    return Some(Outcome::RetryAfter(delay, root.describe_wait(reference)));
+                } else if let Root::Owner(uid, _) = &root {
+                    released = released.max(self.cascades.released.get(uid).copied());
+                }
+                checked.push(root);
+            }
         }
         // The object's own cascade is a part of the one that was released.
         if let Some(objects) = released
@@ -214,28 +227,24 @@ impl State {
         None
     }
 
-    /// The cascade to which a dependent in `namespace` belongs, and the owner in its reference.
-    fn root(&mut self, reference: &OwnerReference, namespace: &str) -> (Root, Coordinate) {
-        let owner = self.owner_coordinate(reference, namespace);
-        let is_served = owner.is_some();
-        let restored = Root::Restored(namespace.to_owned());
-        let checks_restored = self.restored_limit().is_some() || self.cascades.held.contains_key(&restored);
-        let owner = owner.unwrap_or_else(|| reference.coordinate_in(""));
+    /// The cascades to which a dependent in `namespace` belongs, and the owner in its reference.
+    fn roots(&mut self, reference: &OwnerReference, namespace: &str) -> (Vec<Root>, Coordinate) {
+        let served = self.owner_coordinate(reference, namespace);
+        let owner = served.clone().unwrap_or_else(|| reference.coordinate_in(""));
         let own = Root::Owner(owner.uid.clone(), owner.namespace.clone());
-        // If the owner's kind is not served, its namespace is unknown.
-        let possible = [namespace, ""].map(|it| Root::Owner(owner.uid.clone(), it.into()));
-        let root = if let Some(held) =
-            possible.into_iter().find(|it| self.cascades.held.contains_key(it) && (*it == own || !is_served))
-        {
-            held
-        } else if let Some(kind) = self.find_group(&owner) {
-            Root::Kind(kind)
-        } else if checks_restored && self.graph.was_never_observed(&owner.uid) {
-            restored
-        } else {
-            own
-        };
-        (root, owner)
+        // The cascade may have been held while the owner's kind was still served.
+        let earlier = served.is_none().then(|| Root::Owner(owner.uid.clone(), namespace.into()));
+        let restored = Root::Restored(namespace.into());
+        let is_held = |root: &Root| self.cascades.held.contains_key(root);
+        let is_restored = (self.restored_limit().is_some() || is_held(&restored))
+            && self.graph.was_never_observed(&owner.uid);
+        let mut roots: Vec<Root> = earlier.into_iter().chain([own.clone()]).filter(is_held).collect();
+        roots.extend(self.find_group(&owner).map(Root::Kind));
+        roots.extend(is_restored.then_some(restored));
+        if roots.is_empty() {
+            roots.push(own);
+        }
+        (roots, owner)
     }
 
     fn restored_limit(&self) -> Option<usize> {
@@ -278,6 +287,13 @@ impl State {
             self.cascades.admit(root.clone(), size.objects.saturating_sub(1), now + lasts);
             return None;
         }
+        // No tenant can cause these cascades, so they do not compete with those of a namespace.
+        let is_cluster_wide = match root {
+            Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
+            Root::Kind(_) => true,
+            Root::Restored(_) => false,
+        };
+        let namespace = if is_cluster_wide { "" } else { namespace };
         let (key, cause) = match root {
             Root::Restored(_) => (item.clone(), CascadeCause::Restored),
             Root::Kind(kind) => (item.clone(), CascadeCause::Kind(kind.clone())),
@@ -287,7 +303,7 @@ impl State {
                 (uid.clone(), CascadeCause::Owner(Coordinate { api_version, kind, name, ..owner }))
             }
         };
-        self.cascades.hold(HeldCascade { cause, key, namespace: namespace.into(), size }, now);
+        self.cascades.hold(HeldCascade::new(cause, key, namespace.into(), size), now);
         Some(HELD_DELAY)
     }
 
@@ -347,7 +363,9 @@ impl State {
 
     /// Whether [`State::recheck_cascades`] has something to do without a release.
     pub fn has_cascades_to_recheck(&self) -> bool {
-        !self.cascades.held.is_empty() || !self.cascades.groups.is_empty()
+        !self.cascades.held.is_empty()
+            || !self.cascades.groups.is_empty()
+            || !self.cascades.released_objects.is_empty()
     }
 
     /// Continues the cascades that were released, and counts the others again. Call this about once per second.
@@ -357,32 +375,45 @@ impl State {
     /// A cascade that has become smaller stays held: somebody may be saving its objects one after the other.
     pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
         let now = self.now();
-        self.prune_groups();
-        let is_old = |held: &Held| RECOUNT_INTERVAL <= now.saturating_sub(held.counted_at);
-        let mut roots: Vec<Root> = self.cascades.oldest_held(is_old).into_iter().collect();
-        for (key, objects) in releases.split(',').filter_map(parse_release) {
-            let is_released =
-                |(_, held): &(&Root, &Held)| held.cascade.key == key && held.cascade.size.objects <= objects;
-            roots.extend(self.cascades.held.iter().filter(is_released).map(|(root, _)| root.clone()));
+        if self.cascades.pruned_at + RECOUNT_INTERVAL <= now {
+            self.cascades.pruned_at = now;
+            self.prune_groups();
+            self.cascades.released_objects.retain(|_, objects| {
+                objects.iter().any(|uid| self.graph.get(uid).is_some_and(|it| !it.is_being_deleted()))
+            });
+        }
+        let releases: BTreeMap<Uid, usize> = releases.split(',').filter_map(parse_release).collect();
+        for (key, objects) in releases {
+            let held = self.cascades.held.values().map(|held| &held.cascade).filter(|it| it.key == key);
+            let roots: Vec<Root> =
+                held.filter(|it| it.refused != Some(objects)).map(HeldCascade::root).collect();
+            roots.iter().for_each(|root| self.recount(root, Some(objects), effects));
             self.cascades.release(key, objects);
         }
-        for root in roots {
-            let size = self.cascade_size(&root);
-            let Some(held) = self.cascades.held.get(&root) else { continue };
-            // A kind that is not listed may have more of its objects.
-            let is_empty = size.objects == 0 && (!held.is_inherited || self.watches.has_listed_all());
-            if is_empty || self.is_released(&held.cascade.key, &size) {
-                self.cascades.held.remove(&root);
-                if !matches!(root, Root::Owner(..)) {
-                    // Some requests have to be repeated.
-                    self.cascades.admit(root.clone(), 2 * size.objects, now + RELEASE_LASTS);
-                }
-                // If there are more objects than this, the others are checked after `HELD_DELAY`.
-                self.visit_cascade(&root, |node| effects.push(Effect::AttemptToDelete(node.uid())));
-            } else if let Some(held) = self.cascades.held.get_mut(&root) {
-                held.is_reported &= held.cascade.size == size;
-                (held.cascade.size, held.counted_at) = (size, now);
-            }
+        if let Some(root) = self.cascades.oldest_held(|held| held.counted_at + RECOUNT_INTERVAL <= now) {
+            self.recount(&root, None, effects);
+        }
+    }
+
+    /// Counts a held cascade again. It continues if it is empty, or if `release` allows this many objects.
+    fn recount(&mut self, root: &Root, release: Option<usize>, effects: &mut Vec<Effect>) {
+        let size = self.cascade_size(root);
+        let Some(held) = self.cascades.held.get_mut(root) else { return };
+        // A kind that is not listed may have more of its objects.
+        let is_empty = size.objects == 0 && (!held.cascade.is_inherited || self.watches.has_listed_all());
+        if !is_empty && release.is_none_or(|objects| objects < size.objects) {
+            held.is_reported &= held.cascade.size == size && release.is_none();
+            held.cascade.refused = release.or(held.cascade.refused);
+            (held.cascade.size, held.counted_at) = (size, self.clock.now());
+            return;
+        }
+        self.cascades.held.remove(root);
+        // Objects that were not counted are checked after `HELD_DELAY`.
+        let mut objects = Vec::new();
+        self.visit_cascade(root, |node| objects.push(node.uid()));
+        effects.extend(objects.iter().cloned().map(Effect::AttemptToDelete));
+        if release.is_some() && !matches!(root, Root::Owner(..)) {
+            self.cascades.released_objects.entry(root.clone()).or_default().extend(objects);
         }
     }
 
@@ -390,10 +421,11 @@ impl State {
     /// largest one of each namespace comes first, so that a tenant cannot push out those of others.
     pub fn cascades_to_save(&self) -> Vec<HeldCascade> {
         let mut held: Vec<&HeldCascade> = self.cascades.held.values().map(|held| &held.cascade).collect();
+        held.retain(|it| it.release().is_some());
         held.sort_by_key(|it| (&it.namespace, Reverse(it.size.objects), &it.key));
         let by_namespace = held.chunk_by(|a, b| a.namespace == b.namespace);
         let mut ranked: Vec<_> = by_namespace.flat_map(|held| held.iter().copied().enumerate()).collect();
-        ranked.sort_by_key(|(rank, it)| (*rank, Reverse(it.size.objects)));
+        ranked.sort_by_key(|(rank, it)| (*rank, !it.namespace.is_empty(), Reverse(it.size.objects)));
         let without_resources = |(_, cascade): (usize, &HeldCascade)| {
             let size = CascadeSize { objects: cascade.size.objects, by_resource: BTreeMap::new() };
             HeldCascade { size, ..cascade.clone() }
@@ -413,9 +445,9 @@ impl State {
                 self.search_group(kind);
             }
             // Restored objects can only be counted after their owners were read.
-            let size = Some(self.cascade_size(&root)).filter(|size| 0 < size.objects);
-            let size = size.unwrap_or_else(|| cascade.size.clone());
-            self.cascades.hold(HeldCascade { size, ..cascade.clone() }, self.clock.now()).is_inherited = true;
+            let size =
+                if let Root::Restored(_) = root { cascade.size.clone() } else { self.cascade_size(&root) };
+            self.cascades.hold(HeldCascade { size, is_inherited: true, ..cascade.clone() }, self.clock.now());
         }
     }
 
@@ -483,14 +515,13 @@ impl Cascades {
         self.admitted.insert(root, Allowance { deletes_left, until });
     }
 
-    fn hold(&mut self, cascade: HeldCascade, now: Duration) -> &mut Held {
+    fn hold(&mut self, cascade: HeldCascade, now: Duration) {
         if HELD_MAX <= self.held.len()
             && let Some(oldest) = self.oldest_held_of_largest_namespace()
         {
             self.held.remove(&oldest);
         }
-        let entry = self.held.entry(cascade.root());
-        entry.insert(Held { cascade, counted_at: now, is_reported: false, is_inherited: false }).into_mut()
+        self.held.insert(cascade.root(), Held { cascade, counted_at: now, is_reported: false });
     }
 
     /// A cascade that is forgotten is counted again, and may have become smaller because somebody saves its objects. So
@@ -500,7 +531,7 @@ impl Cascades {
         for held in self.held.values() {
             *counts.entry(&held.cascade.namespace).or_default() += 1;
         }
-        let (largest, _) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+        let (largest, _) = counts.into_iter().max_by_key(|(namespace, count)| (*count, *namespace))?;
         self.oldest_held(|held| held.cascade.namespace == largest)
     }
 
@@ -513,7 +544,10 @@ impl Cascades {
 
     fn oldest_held(&self, is_eligible: impl Fn(&Held) -> bool) -> Option<Root> {
         let eligible = self.held.iter().filter(|(_, held)| is_eligible(held));
-        eligible.min_by_key(|(_, held)| held.counted_at).map(|(root, _)| root.clone())
+        // A replay must choose the same one.
+        eligible
+            .min_by_key(|(_, held)| (held.counted_at, &held.cascade.key, &held.cascade.namespace))
+            .map(|(root, _)| root.clone())
     }
 }
 
@@ -533,7 +567,7 @@ mod tests {
             let (key, namespace, size) = (Uid::new(uid), namespace.to_owned(), CascadeSize::default());
             let owner = OwnerReference { uid: uid.into(), ..OwnerReference::default() };
             let cause = CascadeCause::Owner(owner.coordinate_in(""));
-            cascades.hold(HeldCascade { cause, key, namespace, size }, Duration::from_secs(second));
+            cascades.hold(HeldCascade::new(cause, key, namespace, size), Duration::from_secs(second));
         };
         hold("other", "other", 0);
         for n in 1..=2 * HELD_MAX as u64 {

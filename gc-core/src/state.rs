@@ -277,8 +277,10 @@ impl State {
 
     /// The resource is no longer served. This does not prove that its objects are gone (S2).
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
+        self.group_unserved_owners(source);
         self.watches.end(source);
         self.change(self.clock.now(), effects, |graph, effects| graph.unserve(source, effects));
+        self.prune_groups();
     }
 
     /// Applies a change of the graph, and updates the owner cache from its effects. `since` is the time of the proof

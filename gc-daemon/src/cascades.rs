@@ -25,26 +25,15 @@ pub fn name(cascade: &HeldCascade) -> String {
     }
 }
 
-/// The command that releases a cascade. `None` if there is no Lease, or if the key is no UID: an owner reference can contain
-/// any text, even commands for the shell.
+/// The command that releases a cascade, if there is one. `lease` is the namespace and the name of the Lease.
 pub fn release_command(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> Option<String> {
-    let (uid, (namespace, name)) = (cascade.key.to_string(), lease?);
-    has_plain_key(cascade).then(|| {
-        let objects = cascade.size.objects;
-        format!(
-            "kubectl -n {namespace} annotate lease {name} --overwrite {RELEASE_ANNOTATION}={uid}:{objects}"
-        )
-    })
+    let (release, (namespace, name)) = (cascade.release()?, lease?);
+    Some(format!("kubectl -n {namespace} annotate lease {name} --overwrite {RELEASE_ANNOTATION}={release}"))
 }
 
-fn has_plain_key(cascade: &HeldCascade) -> bool {
-    cascade.key.to_string().chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
-}
-
-/// The value of [`HELD_ANNOTATION`]; empty if nothing is held. Cascades that no command can release are left out.
-pub fn to_annotation(mut cascades: Vec<HeldCascade>) -> String {
-    cascades.retain(has_plain_key);
-    if cascades.is_empty() { String::new() } else { serde_json::to_string(&cascades).unwrap_or_default() }
+/// The value of [`HELD_ANNOTATION`]; empty if nothing is held.
+pub fn to_annotation(cascades: &[HeldCascade]) -> String {
+    if cascades.is_empty() { String::new() } else { serde_json::to_string(cascades).unwrap_or_default() }
 }
 
 /// The inverse of [`to_annotation`].
@@ -74,11 +63,8 @@ pub fn describe(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> String {
         Some(command) => format!("to delete them, run: {command}"),
         None => "to delete them, restart gc-daemon with a higher --cascade-limit".to_owned(),
     };
-    let reason = if names.is_empty() {
-        "the previous leader has held them".into()
-    } else {
-        format!("--cascade-limit allows fewer: {names}")
-    };
+    let verb = if cascade.is_inherited { "of a previous leader has held them" } else { "allows fewer" };
+    let reason = format!("--cascade-limit {verb}{}{names}", if names.is_empty() { "" } else { ": " });
     match cascade.cause {
         CascadeCause::Owner(_) => {
             format!("{count} dependents of {what} are not deleted with it, because {reason}; {release}")
@@ -115,7 +101,7 @@ mod tests {
         let size = CascadeSize { objects: 5_001, by_resource };
         let held = |uid: &str, size| {
             let namespace = "shop".to_owned();
-            HeldCascade { cause: CascadeCause::Owner(owner(uid)), key: Uid::new(uid), namespace, size }
+            HeldCascade::new(CascadeCause::Owner(owner(uid)), Uid::new(uid), namespace, size)
         };
         let cascade = held("0d5f-1", size.clone());
         let lease = Some(("kube-system", "gc-daemon"));

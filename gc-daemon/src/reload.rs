@@ -42,15 +42,17 @@ pub fn start(
     let mut signals = Signals::new([SIGHUP]).map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
     let (changes, reloads) = bounded(0);
     let reloader = Reloader { started_with: flags.clone(), values, metrics, changes };
-    let mut applied = Ok(flags.from_file.clone());
+    let mut previous = Ok(flags.from_file.clone());
     threads::spawn("config", move || {
-        let mut previous = applied.clone();
+        let mut applied = Some(previous.clone());
         while stopped.recv_timeout(READ_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            let is_forced = 0 < signals.pending().count();
+            if 0 < signals.pending().count() {
+                applied = None;
+            }
             let current = config_file::read(&file);
-            if is_forced || (current != applied && current == previous) {
+            if current == previous && applied.as_ref() != Some(&current) {
                 reloader.reload(current.clone());
-                applied.clone_from(&current);
+                applied = Some(current.clone());
             }
             previous = current;
         }

@@ -673,6 +673,7 @@ impl Loop<'_> {
             let mut state = self.shared.state();
             state.inherit_cascades(&cascades);
             self.shared.record(&state, || Entry::Inherited(cascades));
+            self.shared.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
         }
     }
 
@@ -690,7 +691,7 @@ impl Loop<'_> {
         }
         let lease = self.election.map(Election::lease);
         let held = state.take_held_cascades(REPORTED_WAITS_MAX);
-        self.shared.context.leadership.save_cascades(cascades::to_annotation(state.cascades_to_save()));
+        self.shared.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
         drop(state);
         self.apply_output();
         for cascade in held {

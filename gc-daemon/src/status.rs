@@ -77,6 +77,8 @@ struct QueueStatus {
     processing: usize,
     /// How long the slowest worker has been processing its object.
     longest_seconds: f64,
+    /// How long the next objects have waited for a worker.
+    wait_seconds: f64,
 }
 
 impl Status {
@@ -89,6 +91,7 @@ impl Status {
             delayed: queue.waiting,
             processing: queue.processing,
             longest_seconds: queue.longest_running_processor_seconds,
+            wait_seconds: queue.longest_wait_seconds,
         });
         let large_cascades = large_cascades(sources);
         let failures = lock(&sources.failures.0).clone();
@@ -176,10 +179,13 @@ impl fmt::Display for Status {
             }
         }
         writeln!(f, "\nqueues")?;
-        for QueueStatus { name, ready, delayed, processing, longest_seconds } in &self.queues {
+        for QueueStatus { name, ready, delayed, processing, longest_seconds, wait_seconds } in &self.queues {
             let mut line = format!("  {name}: {ready} ready, {delayed} delayed, {processing} in process");
             if 0 < *processing {
                 write!(line, ", the longest for {longest_seconds:.0} s")?;
+            }
+            if 1.0 <= *wait_seconds {
+                write!(line, "; the next ones have waited for {wait_seconds:.0} s")?;
             }
             writeln!(f, "{line}")?;
         }
@@ -230,6 +236,7 @@ mod tests {
     use gc_core::api::MetaRef;
     use gc_core::{ApiResource, State};
     use gc_graph::SourceId;
+    use gc_queue::{Clock, Config, Queue};
 
     use super::*;
 
@@ -284,6 +291,17 @@ mod tests {
         .assert_eq(&status(&sources));
         sources.failures.record(&Uid::new("u"), FAILURES_MIN, None);
         assert!(status(&sources).contains("fail again and again: 0"));
+    }
+
+    #[test]
+    fn r2b_status_has_the_age_of_a_queue() {
+        let mut sources = Sources::new(State::new(gc_core::Options::default()), 1);
+        sources.to_delete = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+        for (uid, flow) in [("old", 1), ("new", 2)] {
+            sources.to_delete.add_to_flow(Uid::new(uid), flow);
+            sources.to_delete.advance(std::time::Duration::from_secs(4));
+        }
+        assert!(Status::new(&sources, &None).to_string().contains("have waited for 8 s"));
     }
 
     #[test]

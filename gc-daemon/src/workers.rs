@@ -50,6 +50,9 @@ const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An owner returns to the queue when its search has ended, and after this time in any case.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 
+/// The event loop takes over the held cascades of the previous leader within this time.
+const INHERIT_DELAY: Duration = Duration::from_secs(1);
+
 /// A queue is not searched for items without an object unless it has more than this many.
 const VOID_ITEMS_KEPT: usize = 10_000;
 
@@ -348,6 +351,10 @@ fn settle(shared: &Shared, outcome: Outcome) {
 }
 
 fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
+    // An instance that leads again can still have items in its queue (R5g).
+    if !shared.context.leadership.inherited_cascades().is_empty() {
+        return Some(Outcome::RetryAfter(INHERIT_DELAY, "the held cascades are not known yet".into()));
+    }
     let mut attempt = DeleteAttempt::new(uid.clone());
     let (mut reply, mut reading, mut has_waited) = (None, None, false);
     let (mut owner_reads, mut long_attempt) = (0, None);

@@ -108,6 +108,11 @@ impl Flows {
         self.flows[*self.turns.front()? as usize].ready.front().copied()
     }
 
+    /// The first ready item of each flow.
+    pub(crate) fn fronts(&self) -> impl Iterator<Item = u32> {
+        self.turns.iter().filter_map(|flow| self.flows[*flow as usize].ready.front().copied())
+    }
+
     /// Removes and returns the next item. Its flow gets its next turn after all others.
     pub(crate) fn pop_front(&mut self) -> Option<u32> {
         let flow = self.turns.pop_front()?;

@@ -39,6 +39,8 @@ pub struct Snapshot {
     pub unfinished_work_seconds: f64,
     /// Seconds that the longest-running worker has spent on its current item.
     pub longest_running_processor_seconds: f64,
+    /// Seconds that the items at the front of the queue have waited for a worker, at most. client-go has no such metric.
+    pub longest_wait_seconds: f64,
 }
 
 /// A histogram with client-go's buckets: 10 ns, 100 ns, … 10 s, and more.

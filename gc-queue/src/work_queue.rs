@@ -340,6 +340,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
                 longest_ns = age_ns.max(longest_ns);
             }
         }
+        let waits = self
+            .ready
+            .fronts()
+            .filter(|_| self.timing)
+            .map(|slot| self.now - self.entries[slot as usize].added_at);
         Snapshot {
             depth: self.ready.len(),
             pending_again: self.pending_again,
@@ -352,6 +357,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             work_duration_seconds: self.counters.work_duration.clone(),
             unfinished_work_seconds: to_seconds(unfinished_ns),
             longest_running_processor_seconds: to_seconds(u128::from(longest_ns)),
+            longest_wait_seconds: to_seconds(waits.max().unwrap_or_default().into()),
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Effect, Node, Observation, Uid, group_of};
+use gc_graph::{Coordinate, Effect, Node, Observation, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
@@ -89,6 +89,18 @@ impl State {
         }
     }
 
+    /// Groups the owners that a watch shows, before their resource stops being served. It may return without them.
+    pub(crate) fn group_unserved_owners(&mut self, source: SourceId) {
+        if let Some(resource) = self.watches.resource(source)
+            && 1 < self.graph.source_len(source)
+            && !self.options.cascade_limits.is_empty()
+        {
+            let kind = GroupKind { group: resource.group.clone(), kind: resource.kind.clone() };
+            let owners = self.graph.owners_of_kind(&resource.group, &resource.kind);
+            self.cascades.groups.groups.entry(kind).or_default().owners.extend(owners);
+        }
+    }
+
     /// The kind of this owner, if it was deleted together with others.
     pub(super) fn find_group(&mut self, owner: &Coordinate) -> Option<GroupKind> {
         let kind = GroupKind::of(owner);
@@ -96,13 +108,17 @@ impl State {
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
             return Some(kind);
         }
-        // After a restart, dependents of a held group can be listed late.
-        let is_late = self.graph.was_never_observed(&owner.uid)
-            && self.cascades.held.contains_key(&Root::Kind(kind.clone()));
-        if !is_late && !self.has_deleted_definition(&kind) {
+        // After a restart, dependents of a held group can be listed late. Otherwise a tenant could add invented owners.
+        let is_late = self.graph.was_never_observed(&owner.uid);
+        let belongs = match self.cascades.held.get(&Root::Kind(kind.clone())) {
+            Some(held) if is_late => held.cascade.is_inherited,
+            _ => self.has_deleted_definition(&kind),
+        };
+        if !belongs {
             return None;
         }
-        if !is_late && group.is_none_or(|group| group.next_search_at <= self.now()) {
+        if self.has_deleted_definition(&kind) && group.is_none_or(|group| group.next_search_at <= self.now())
+        {
             self.search_group(&kind);
         }
         self.cascades.groups.groups.entry(kind.clone()).or_default().owners.insert(owner.uid.clone());
@@ -120,13 +136,13 @@ impl State {
         let group = self.cascades.groups.groups.entry(kind.clone()).or_default();
         group.owners.extend(owners);
         group.next_search_at = next_search_at;
-        // An earlier count or release does not cover the new owners.
+        // An earlier count does not cover the new owners.
         self.cascades.admitted.remove(&Root::Kind(kind.clone()));
         self.prune_groups();
     }
 
     /// Removes the owners that have no dependents any more, or that exist again.
-    pub(super) fn prune_groups(&mut self) {
+    pub(crate) fn prune_groups(&mut self) {
         let mut groups = std::mem::take(&mut self.cascades.groups.groups);
         groups.retain(|kind, group| {
             let has_deleted_definition = self.has_deleted_definition(kind);

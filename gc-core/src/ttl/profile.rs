@@ -70,6 +70,25 @@ impl Profile {
         }
     }
 
+    /// A copy without the defaults for other namespaces, of which there can be thousands.
+    #[must_use]
+    pub fn for_namespace(&self, namespace: &str) -> Profile {
+        let spec = &self.spec;
+        let defaults =
+            spec.defaults.iter().filter(|it| it.namespace.as_deref().is_none_or(|it| it == namespace));
+        Profile::build(&ProfileSpec {
+            group: spec.group.clone(),
+            version: spec.version.clone(),
+            resource: spec.resource.clone(),
+            finished: spec.finished.clone(),
+            ttl: spec.ttl.clone(),
+            defaults: defaults.cloned().collect(),
+            min: spec.min,
+            propagation: spec.propagation.clone(),
+            protect_annotation: spec.protect_annotation.clone(),
+        })
+    }
+
     /// The name for logs and metrics, for example `jobs.batch`.
     pub fn name(&self) -> &str {
         &self.name

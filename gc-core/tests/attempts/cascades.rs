@@ -469,6 +469,124 @@ fn r1b_removed_limit_releases_nothing() {
     "#]]);
 }
 
+#[test]
+fn r5_refused_release_stays_void() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/1 @ns uid=1 owners=[cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        attempt 1
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        release o:3
+        both cm/4 @ns uid=4
+        later 60
+        release o:3
+        restart
+        release o:3
+        attempt 1
+        > read ns/owner -> 404
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        release o:4
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+    "#]]);
+}
+
+#[test]
+fn r5e_deleted_definition_and_restart_release_nothing() {
+    check_with_restore_limit(expect![[r#"
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @ns uid=3 owners=[w/a#a]
+        attempt a
+        > read widgets.example.com ns/a -> 404; = Widget.example.com/v1 ns/a (a) does not exist
+        apply
+        attempt 1
+        > = will be tried again in 60000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        attempt 2
+        > = will be tried again in 60000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        attempt 3
+        > = will be tried again in 300000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        graph crd/widgets.example.com uid=d deleting
+        attempt 1
+        > = will be tried again in 300000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        restart
+        attempt 1
+        > read widgets.example.com ns/a -> 404
+        > = will be tried again in 300000 ms: it waits with other restored objects: Widget a (a) was gone before it
+    "#]]);
+}
+
+#[test]
+fn r5e_release_covers_only_the_counted_objects() {
+    check_with_restore_limit(expect![[r#"
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @ns uid=3 owners=[w/a#a]
+        attempt a
+        > read widgets.example.com ns/a -> 404; = Widget.example.com/v1 ns/a (a) does not exist
+        apply
+        attempt 1
+        > = will be tried again in 60000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        attempt 2
+        > = will be tried again in 60000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        attempt 3
+        > = will be tried again in 300000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        release 3:3
+        both cm/4 @ns uid=4 owners=[w/a#a]
+        attempt 4
+        > = will be tried again in 60000 ms: it waits with other restored objects: Widget a (a) was gone before it
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+    "#]]);
+}
+
+#[test]
+fn r5f_invented_owners_do_not_join_a_group() {
+    check_with_cascade_limits(expect![[r#"
+        both w/a @ns uid=a
+        both w/b @other uid=b
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @other uid=3 owners=[w/b#b]
+        both cm/4 @other uid=4 owners=[w/b#b]
+        dead w/a @ns
+        dead w/b @other
+        relist
+        attempt 1
+        > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
+        both cm/5 @hostile uid=5 owners=[w/c#c]
+        attempt 5
+        > read widgets.example.com hostile/c -> 404; delete hostile/5 5 v1 Background -> ok; = deleted (Background)
+        release 1:4
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+    "#]]);
+}
+
+#[test]
+fn r5f_api_that_returns_empty_is_one_cascade() {
+    check_with_cascade_limits(expect![[r#"
+        live w/a @ns uid=a
+        live w/b @other uid=b
+        both cm/1 @ns uid=1 owners=[w/a#a]
+        both cm/2 @ns uid=2 owners=[w/a#a]
+        both cm/3 @other uid=3 owners=[w/b#b]
+        both cm/4 @other uid=4 owners=[w/b#b]
+        unserve w
+        dead w/a @ns
+        dead w/b @other
+        attempt 1
+        > read widgets.example.com ns/a -> 404
+        > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
+        held
+        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+    "#]]);
+}
+
 /// An object of a forest: its number, and that of its owner.
 fn line(verb: &str, (object, owner): (usize, usize)) -> Vec<String> {
     let owners = if owner < object { format!("owners=[cm/{owner}#{owner}]") } else { "owners=[]".into() };

@@ -25,6 +25,7 @@
 //! counts                        prints what the state remembers
 //! held                          prints the held cascades that are new or have changed
 //! release o:4                   checks the held cascades again, with this release
+//! unserve w                     the watch of this kind ends, because discovery lacks the kind
 //! relist                        a new list shows the objects that the server has
 //! restart                       a new process without limits lists them, and inherits the held cascades
 //! unlimited                     the limits for cascades are removed
@@ -355,6 +356,7 @@ impl World {
                 self.state.set_now(self.now);
                 self.state.recheck_cascades(&line[1..].join(" "), &mut self.effects);
             }
+            "unserve" => self.unserve(kind(&line[1])),
             "relist" => self.relist(),
             "restart" => self.restart(),
             "unlimited" => self.state.set_options(Options::default()),
@@ -387,6 +389,22 @@ impl World {
             self.observe(&Object { kind, live }, false);
         }
         self.state.end_list(SourceId(0), &mut self.effects);
+    }
+
+    fn unserve(&mut self, kind: &KindInfo) {
+        let (source, api_version) = (kind.source(), kind.resource.api_version());
+        // The kind's own watch shows its objects first.
+        for (at, live) in &self.server {
+            if *at == key(&kind.resource.resource, &live.namespace, &live.name) {
+                live.lend(&[], |it| {
+                    self.state.observe(
+                        &it.observation(source, &api_version, &kind.resource.kind),
+                        &mut self.effects,
+                    )
+                });
+            }
+        }
+        self.state.unserve(source, &mut self.effects);
     }
 
     fn restart(&mut self) {

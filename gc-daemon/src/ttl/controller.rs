@@ -172,7 +172,8 @@ impl TtlController {
     ) -> Step<Outcome> {
         let now_ms = now_ms();
         let input = self.context.copy_input(|| {
-            let (profile, resource, job) = (self.profile.clone(), resource.clone(), attempt.job().clone());
+            let (resource, job) = (resource.clone(), attempt.job().clone());
+            let profile = self.profile.for_namespace(&job.namespace).into();
             ControllerInput::JobStep { profile, resource, job, now_ms, reply: reply.clone() }
         });
         let step = attempt.step(now_ms, reply);
@@ -204,7 +205,8 @@ impl TtlController {
             WatchEvent::ListStarted => state.engine.begin_list(),
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) => {
                 let input = self.context.copy_input(|| {
-                    let (profile, fields) = (self.profile.clone(), meta.fields.to_vec());
+                    let (profile, fields) =
+                        (self.profile.for_namespace(meta.namespace).into(), meta.fields.to_vec());
                     ControllerInput::JobObserved { profile, meta: meta.to_owned(), fields }
                 });
                 self.context.record(input, || self.profile.verdict(meta).to_string());

@@ -101,14 +101,24 @@ pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
 pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
     let widgets = kinds::namespaced("gc-e2e-held.example", "v1", "widgets", "Widget");
     world.define(&widgets, &kinds::simple_definition(&widgets))?;
-    let mut dependents = Vec::new();
+    let (mut owners, mut dependents) = (Vec::new(), Vec::new());
     for i in 0..10 {
-        let owner = world.object(&widgets, &format!("owner-{i}")).create()?;
+        let owner = world.object(&widgets, &format!("owner-{i}")).held().create()?;
         dependents.extend(children(world, &owner, 2)?);
+        owners.push(owner);
     }
     let dependents: Vec<&Object> = dependents.iter().collect();
     let instance = world.start_instance(&FLAGS)?;
-    world.api().undefine(&widgets)?;
+    // The finalizers keep the owners until the watch of definitions has shown the deletion.
+    world.api().delete(
+        &format!("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{widgets}"),
+        Policy::Background,
+    )?;
+    world.eventually("gc-daemon has seen the deletion", |_| {
+        let journal = instance.page(&format!("/debug/journal?name={widgets}"))?;
+        Ok(if journal.contains("observedDeletion") { Poll::Done(()) } else { Poll::NotYet(journal) })
+    })?;
+    owners.iter().try_for_each(|owner| world.release(owner))?;
     let release = release_in_log(world, &instance)?;
     world.all_stay(&dependents)?;
     annotate_lease(world, &release)?;
