@@ -9,9 +9,9 @@ use crate::evidence::WAITING_AGE_MAX;
 use crate::state::{State, from_proof_time};
 use crate::{ApiResource, Class, DependentSearch, OwnerReference, Target};
 
-/// The longest name that can be read. HTTP libraries accept paths of up to 64 KiB, and each byte of a name may need
-/// three.
-const NAME_BYTES_MAX: usize = 20_000;
+/// The longest name that can be read, when it is escaped for a URL. gc-client and common proxies limit the first line of a
+/// request to 8 KiB. A longer request fails in a way that looks like a broken resource (F1).
+const NAME_BYTES_MAX: usize = 7_000;
 
 /// What is known about the owner in an owner reference without a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -205,7 +205,12 @@ impl State {
 /// Whether the server can be asked for an object of this name, which must be one segment of a path
 /// (`IsValidPathSegmentName` in apimachinery). An owner reference may contain any text.
 pub(crate) fn is_possible_name(name: &str) -> bool {
-    name.len() <= NAME_BYTES_MAX && !matches!(name, "" | "." | "..") && !name.contains(['/', '%'])
+    let escaped_len =
+        || name.bytes().map(|byte| if byte.is_ascii_alphanumeric() { 1 } else { 3 }).sum::<usize>();
+    name.len() <= NAME_BYTES_MAX
+        && escaped_len() <= NAME_BYTES_MAX
+        && !matches!(name, "" | "." | "..")
+        && !name.contains(['/', '%'])
 }
 
 /// Whether a watch has shown this object, in any version of its API group.

@@ -461,8 +461,15 @@ impl ReleaseAttempt {
     pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
-        // Another owner that cannot be read, such as a TokenReview, must not keep this one for ever.
         let has_failed = matches!(reply, Some(Reply::Failed(_)));
+        // A tenant can name owners that can never be read, such as a TokenReview or a ComponentStatus. They must not keep
+        // this owner. If a watched resource fails, the owner waits for its list anyway (O3).
+        if (has_failed || matches!(reply, Some(Reply::TooManyRequests { .. })))
+            && let Some(attempt) = &self.other_owners
+            && attempt.next_owner_reads(state, 1).iter().any(|owner| !owner.resource.can_watch)
+        {
+            (self.other_owners, reply) = (None, None);
+        }
         if let Some(attempt) = &mut self.other_owners {
             match attempt.step(state, now, reply.take()) {
                 Step::Call(Request::Delete { .. })

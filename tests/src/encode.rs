@@ -86,6 +86,15 @@ pub fn full_object(meta: &EncodeMeta<'_>, rest: &[u8]) -> Vec<u8> {
     })
 }
 
+/// Encodes bytes as a field within nested messages. `numbers` are the field numbers, the outermost first.
+pub fn nested(numbers: &[u8], bytes: &[u8]) -> Vec<u8> {
+    numbers.iter().rfold(bytes.to_vec(), |inner, number| {
+        let mut outer = Writer(Vec::new());
+        outer.message((*number).into(), |w| w.0.extend_from_slice(&inner));
+        outer.0
+    })
+}
+
 /// Encodes a `PartialObjectMetadataList` as the body of a response. The last page has an empty `continue_token`.
 pub fn partial_object_metadata_list(
     items: &[EncodeMeta<'_>],

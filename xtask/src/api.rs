@@ -212,7 +212,7 @@ impl Api {
         }
     }
 
-    fn send(
+    pub fn send(
         &self,
         method: Method,
         path: &str,

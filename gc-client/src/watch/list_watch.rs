@@ -43,6 +43,10 @@ const FAILURES_BEFORE_LIST: u32 = 3;
 /// response headers of a quiet watch until its first event, and then only lists show new objects.
 const UNOPENED_WATCHES_MAX: u32 = 3;
 
+/// After this many short watches in a row, a new list follows each of them. kube-apiserver ends a watch without an
+/// error if it cannot encode an event, and each watch from the same resourceVersion begins with this event.
+const SHORT_WATCHES_MAX: u32 = 3;
+
 /// A list with more pages never ends. With 5,000 objects in each page this is fifty million objects.
 const PAGES_MAX: u32 = 10_000;
 
@@ -142,6 +146,8 @@ pub struct ListWatch {
     watches_without_bookmark: u32,
     /// The number of watches in a row that failed before their response headers.
     unopened_watches: u32,
+    /// The number of watches in a row that ended early and without an event.
+    short_watches: u32,
     wait: Option<Duration>,
     /// Whether the last request got no answer at all.
     is_unanswered: bool,
@@ -165,6 +171,7 @@ impl ListWatch {
             expiries: 0,
             watches_without_bookmark: 0,
             unopened_watches: 0,
+            short_watches: 0,
             wait: None,
             is_unanswered: false,
         }
@@ -268,6 +275,12 @@ impl ListWatch {
                         self.root
                     );
                     self.start_list();
+                } else if SHORT_WATCHES_MAX <= self.short_watches {
+                    log::warn!(
+                        "{}: the server ends each watch at once, so it is listed again; check the server's log",
+                        self.root
+                    );
+                    self.start_list();
                 }
                 sink(WatchEvent::Resumed)
             }
@@ -359,6 +372,8 @@ impl ListWatch {
         self.is_unanswered = false;
         if saw_event || lasted >= WATCH_STABLE {
             self.reset_failures();
+        } else if lasted + WATCH_END_TOLERANCE < self.watch_timeout {
+            self.short_watches = self.short_watches.saturating_add(1);
         }
         // A server that shuts down ends its watches normally, and the next one may have another state (S7). If the
         // watch ended much too late, this process was suspended, and the server may have been restored in the meantime.
@@ -439,6 +454,7 @@ impl ListWatch {
     fn reset_failures(&mut self) {
         self.failures = 0;
         self.expiries = 0;
+        self.short_watches = 0;
     }
 
     fn start_list(&mut self) {

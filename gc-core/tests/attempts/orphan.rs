@@ -109,6 +109,21 @@ fn o1_an_unreadable_owner_does_not_keep_another() {
 }
 
 #[test]
+fn o1_owner_waits_only_for_watched_kinds() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/1 @ns uid=1 owners=[cs/odd#x cm/o#o]
+        #2 503
+        orphan o
+        ---
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/1 @ns uid=1 owners=[cm/odd#x cm/o#o]
+        #2 503
+        orphan o
+    "#]]);
+}
+
+#[test]
 fn o2_one_failure_keeps_the_finalizer() {
     check(expect![[r#"
         both cm/o @ns uid=o finalizers=[orphan] deleting

@@ -40,6 +40,7 @@
 //!
 //! Kinds: `cm` (v1 ConfigMap), `node` and `ns` (v1 Node and Namespace, cluster-scoped), `w` (example.com/v1 Widget,
 //! without support for strategic merge patches), `v0` (example.com/v0 Widget, a version that is no longer served).
+//! `cs` (v1 ComponentStatus) cannot be watched.
 //! These are not served: `old` and `old1` (old.example.com/v0 and v1 Old), `late` (late.example.com/v1 Late),
 //! `template` (template.openshift.io/v1 Template) and `crd` (apiextensions.k8s.io/v1 CustomResourceDefinition). `!`
 //! sets blockOwnerDeletion, and `*` sets controller.
@@ -87,7 +88,8 @@ const KINDS: &str = "
     crd apiextensions.k8s.io/v1 CustomResourceDefinition customresourcedefinitions cluster-scoped missing
     template template.openshift.io/v1 Template templates namespaced missing
     late late.example.com/v1 Late lates namespaced missing
-    ns v1 Namespace namespaces cluster-scoped served";
+    ns v1 Namespace namespaces cluster-scoped served
+    cs v1 ComponentStatus componentstatuses cluster-scoped served";
 
 static KIND_INFOS: LazyLock<Vec<KindInfo>> = LazyLock::new(|| {
     let parse = |line: &'static str| {
@@ -100,6 +102,7 @@ static KIND_INFOS: LazyLock<Vec<KindInfo>> = LazyLock::new(|| {
             resource: resource.into(),
             kind: kind.into(),
             namespaced: scope == "namespaced",
+            can_watch: short != "cs",
             ..ApiResource::default()
         };
         KindInfo { short, resource, is_served: state == "served" }
@@ -299,7 +302,7 @@ impl World {
         };
         world.repeat_discovery();
         world.state.set_now(world.now);
-        for kind in KIND_INFOS.iter().filter(|kind| kind.is_served) {
+        for kind in KIND_INFOS.iter().filter(|kind| kind.is_served && kind.resource.can_watch) {
             world.state.begin_watch(kind.source(), kind.resource.clone());
         }
         for line in text.lines() {

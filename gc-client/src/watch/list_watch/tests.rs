@@ -397,6 +397,24 @@ fn s5_very_short_watch_counts_as_failure() {
 }
 
 #[test]
+fn s5_list_skips_an_event_that_ends_watches() {
+    check(&expect![[r#"
+        start:
+        page 5:
+        ended 0.2:
+        probed 9:
+        ended 3:
+        probed 9:
+        ended 0.2:
+        probed 9:
+        page 9:
+        saw 10:
+        ended 0.2:
+        probed 10:
+    "#]]);
+}
+
+#[test]
 fn s5_406_falls_back_to_plain_json() {
     let mut list_watch = ListWatch::new(&pods(), &ReflectorOptions::default());
     let mut text = String::new();

@@ -4,6 +4,7 @@ mod cascades;
 mod chains;
 mod custom;
 mod dry_run;
+mod hostile;
 mod journal;
 mod leader_election;
 mod limits;
@@ -64,6 +65,9 @@ pub const ALL: &[Scenario] = &[
     own("aggregated_api_down", trouble::aggregated_api_down),
     // kube-controller-manager deletes malformed objects.
     own("malformed_objects", malformed::do_not_stop_collection).not_for_reference(),
+    own("job_that_ends_watches", hostile::job_that_ends_watches),
+    // kube-controller-manager can delete the dependents.
+    own("unreadable_owners", hostile::unreadable_owners).not_for_reference(),
     // kube-controller-manager needs one connection for all watches.
     own("few_open_files", limits::few_open_files).not_for_reference(),
     own("namespace_contents", namespaces::contents),

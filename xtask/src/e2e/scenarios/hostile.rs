@@ -1,0 +1,61 @@
+//! Valid objects with which a tenant could stop the deletion of others.
+
+use gc_client::Method;
+use gc_tests::encode::{EncodeMeta, full_object, nested};
+
+use crate::api::Policy;
+use crate::e2e::object::Object;
+use crate::e2e::scenarios::ttl;
+use crate::e2e::world::World;
+use crate::failure::Failure;
+use crate::kinds;
+use crate::ttl_kinds::TtlKind;
+
+const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
+
+/// S5: the API server stores this Job, but cannot encode its events as JSON, because a field is nested too deeply.
+pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
+    let batch = TtlKind::batch();
+    world.start_collector()?;
+    ttl::expires(world, &batch, "before")?;
+    let deep = "[".repeat(9_999) + &"]".repeat(9_999);
+    let managed_fields = [nested(&[1], b"manager"), nested(&[7, 1], deep.as_bytes())].concat();
+    let container = [nested(&[1], b"name"), nested(&[2], b"image")].concat();
+    let pod_spec = [nested(&[2], &container), nested(&[3], b"Never")].concat();
+    let template = [nested(&[1, 17], &managed_fields), nested(&[2], &pod_spec)].concat();
+    let meta = EncodeMeta { api_version: "batch/v1", kind: "Job", name: "deep", ..EncodeMeta::default() };
+    let job = full_object(&meta, &nested(&[2, 6], &template));
+    let jobs = batch.resource.path(world.namespace(), "");
+    let created = world.api().send(Method::POST, &jobs, PROTOBUF, PROTOBUF, &job)?;
+    if created.code != 201 {
+        return Err(Failure::new(format!("POST {jobs}: {}", created.code)));
+    }
+    let expired = ttl::expires(world, &batch, "after");
+    let path = format!("{jobs}/deep?propagationPolicy=Background");
+    world.api().send(Method::DELETE, &path, PROTOBUF, "application/json", b"{}")?;
+    expired
+}
+
+/// O1, F1: a ComponentStatus has no UID, and some names are too long for a request.
+pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
+    let name = world.namespace().to_owned();
+    let owner = world.object(&kinds::cluster_role(), &name).create()?;
+    let mut dependents = Vec::new();
+    for (kind, name) in
+        [("ComponentStatus", "etcd-0".into()), ("Node", "!".repeat(2_333)), ("Node", "!".repeat(3_000))]
+    {
+        let uid = format!("unreadable-{}", dependents.len());
+        let other = Object {
+            kind: kind.into(),
+            name,
+            uid: uid.clone(),
+            ..Object::nonexistent(&kinds::config_map(), "")
+        };
+        dependents.push(world.config_map(&uid).owner(&owner).owner(&other).create()?);
+    }
+    world.start_collector()?;
+    world.delete(&owner, Policy::Orphan)?;
+    world.all_gone(&[&owner])?;
+    world.all_stay(&dependents.iter().collect::<Vec<_>>())?;
+    dependents.iter().try_for_each(|it| world.delete(it, Policy::Background))
+}
