@@ -4,7 +4,7 @@ use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 /// Replaces clap's suggestions where they do not help. For example, it suggests `release` for `delete`.
-pub(crate) fn with_advice(mut error: clap::Error) -> clap::Error {
+pub(crate) fn with_advice(mut error: clap::Error, program: &str) -> clap::Error {
     let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
     let wrong = match error.kind() {
         ErrorKind::InvalidSubcommand => context(ContextKind::InvalidSubcommand),
@@ -12,7 +12,7 @@ pub(crate) fn with_advice(mut error: clap::Error) -> clap::Error {
         ErrorKind::TooManyValues => "too many".to_owned(),
         _ => return error,
     };
-    let is_preview = context(ContextKind::Usage).contains("kubectl gc preview");
+    let is_preview = context(ContextKind::Usage).contains(&format!("{program} preview"));
     let advice = match wrong.as_str() {
         "too many" => "name one object, as TYPE/NAME",
         "delete" => "kubectl gc deletes no objects; to see what a deletion takes along, use preview delete",
@@ -27,7 +27,7 @@ pub(crate) fn with_advice(mut error: clap::Error) -> clap::Error {
     error.remove(ContextKind::Suggested);
     if !advice.is_empty() {
         error.remove(ContextKind::SuggestedSubcommand);
-        let advice = ContextValue::StyledStrs(vec![StyledStr::from(advice)]);
+        let advice = ContextValue::StyledStrs(vec![StyledStr::from(advice.replace("kubectl gc", program))]);
         error.insert(ContextKind::Suggested, advice);
     }
     error

@@ -10,8 +10,8 @@ use jiff::SignedDuration;
 ///
 /// Only `release` and `adopt` change anything, and only after a question.
 ///
-/// The exit status is 0 if there is nothing to do, 1 after an error, 2 if something was found, and 3 if a plan has
-/// changed.
+/// The exit status is 0 if there is nothing to do, 1 after an error, 2 if something was found, and 3 if a change was
+/// refused or a plan has changed.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-gc", bin_name = "kubectl gc", version)]
 pub(crate) struct Args {
@@ -43,6 +43,34 @@ pub(crate) struct Connection {
     /// Search all namespaces. The commands that search do so anyway.
     #[arg(short = 'A', long, global = true, conflicts_with = "namespace")]
     pub(crate) all_namespaces: bool,
+
+    /// The namespace in which ui and why search for gc-daemon.
+    #[arg(long, global = true, value_name = "NAME", default_value = "kube-system")]
+    pub(crate) daemon_namespace: String,
+}
+
+/// The flags of the commands that change an object.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct Confirmation {
+    /// Do not ask.
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+    /// Only show the change and its digest.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Fail with exit status 3 if the change is not the one with this digest, which --dry-run prints.
+    #[arg(long, value_name = "DIGEST")]
+    pub(crate) expect: Option<String>,
+}
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct Ui {
+    /// The port on this machine; 0 is any free port.
+    #[arg(long, default_value_t = 0)]
+    pub(crate) port: u16,
+    /// Only print the address of the page.
+    #[arg(long)]
+    pub(crate) no_browser: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -70,7 +98,7 @@ pub(crate) enum Command {
         /// The object, as TYPE/NAME or TYPE NAME.
         #[arg(required = true, num_args = 1..=2, value_name = "TYPE/NAME")]
         object: Vec<String>,
-        /// The address of gc-daemon, which knows why an object was deleted; for example http://127.0.0.1:10262.
+        /// The address of gc-daemon, which answers faster than lists; for example http://127.0.0.1:10262.
         #[arg(long, value_name = "URL")]
         daemon: Option<String>,
     },
@@ -121,9 +149,8 @@ pub(crate) enum Command {
         /// The finalizer.
         #[arg(long, value_name = "NAME")]
         finalizer: Option<String>,
-        /// Do not ask.
-        #[arg(short, long)]
-        yes: bool,
+        #[command(flatten)]
+        confirmation: Confirmation,
     },
     /// Give an object an owner, so that it is deleted with its owner.
     Adopt {
@@ -136,10 +163,11 @@ pub(crate) enum Command {
         /// Make the owner the controller of the object. There can be only one.
         #[arg(long)]
         controller: bool,
-        /// Do not ask.
-        #[arg(short, long)]
-        yes: bool,
+        #[command(flatten)]
+        confirmation: Confirmation,
     },
+    /// Open a page in the browser that shows what is stuck, and what was deleted and why.
+    Ui(Ui),
     /// Print the possible values of the last word, for completion in a shell.
     #[command(name = "__complete", hide = true)]
     Complete {

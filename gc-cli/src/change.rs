@@ -2,14 +2,14 @@
 
 use std::io::{BufRead, Write};
 
-use gc_client::{MERGE_PATCH, Method, ObjectMeta, OwnerReference, Request, Writer};
+use gc_client::{Error, MERGE_PATCH, Method, ObjectMeta, OwnerReference, Request, Writer};
 use gc_core::explain::{KnownFinalizer, ObjectHistory};
 use gc_core::owner::{self, Owner, set_controller_reference, set_owner_reference};
 use gc_core::{Class, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Verdict};
 use gc_graph::{Uid, group_of};
 use serde_json::{Value, json};
 
-use crate::args::Format;
+use crate::args::{Confirmation, Format};
 use crate::cluster::{Cluster, Target};
 use crate::evidence::read_evidence;
 use crate::failure::Failure;
@@ -17,7 +17,7 @@ use crate::jobs::stays_until;
 use crate::json;
 use crate::owners::{has_living_owner, judge, state_of};
 use crate::section::{Label, write_rows};
-use crate::text::{name, printable};
+use crate::text::{digest, name, printable};
 use crate::why::finalizer_rows;
 
 /// What is changed in the metadata of one object.
@@ -38,7 +38,7 @@ struct Plan {
 /// Shows a change, tries it as a dry run, asks, and makes it. Nobody is asked without `input`, which is a terminal.
 pub(crate) fn change(
     cluster: &mut Cluster,
-    (object, edit, is_confirmed): (&[String], &Edit<'_>, bool),
+    (object, edit, confirmation): (&[String], &Edit<'_>, &Confirmation),
     input: Option<&mut dyn BufRead>,
     format: Format,
     out: &mut dyn Write,
@@ -50,21 +50,33 @@ pub(crate) fn change(
         write_rows(&plan.rows, out)?;
     }
     send(cluster, &target, &plan, "&dryRun=All")?;
-    if !is_confirmed && !ask(input.filter(|_| format == Format::Text), out)? {
-        writeln!(out, "Nothing was changed.")?;
-        return Ok(());
+    // Without the resourceVersion, which changes with every update of the status.
+    let fields = ["uid", "finalizers", "ownerReferences"].map(|field| &plan.metadata[field]);
+    let digest = digest(&json!([plan.title, fields]).to_string());
+    if confirmation.expect.as_ref().is_some_and(|expected| *expected != digest) {
+        return Err(Failure::Refused(
+            "the plan has changed; run the command with --dry-run instead of --expect to see it".into(),
+        ));
     }
-    // The answer can take a while, and an owner can go in the meantime. The preconditions do not detect this.
-    if self::plan(cluster, &target, edit)?.metadata != plan.metadata {
-        return Err(Failure::Changed(format!("{target} has changed in the meantime; run the command again")));
+    if !confirmation.dry_run {
+        if !confirmation.yes && !ask(input.filter(|_| format == Format::Text), out)? {
+            return Err(Failure::Refused("nothing was changed".into()));
+        }
+        // The answer can take a while, and an owner can go in the meantime. The preconditions do not detect this.
+        if self::plan(cluster, &target, edit)?.metadata != plan.metadata {
+            return Err(changed(&target));
+        }
+        send(cluster, &target, &plan, "")?;
     }
-    send(cluster, &target, &plan, "")?;
     match format {
+        Format::Text if confirmation.dry_run => {
+            writeln!(out, "\nTo make exactly this change, replace --dry-run with --expect {digest}")?;
+        }
         Format::Text => writeln!(out, "{} was changed.", printable(&target.to_string()))?,
         _ => {
             let uid = Uid::new(plan.metadata["uid"].as_str().unwrap_or_default());
             let object = cluster.inventory.graph().get(&uid).map(json::object);
-            json::write(cluster, format, json!({ "object": object }), out)?;
+            json::write(cluster, format, json!({ "object": object, "digest": digest }), out)?;
         }
     }
     Ok(())
@@ -72,7 +84,9 @@ pub(crate) fn change(
 
 fn ask(input: Option<&mut dyn BufRead>, out: &mut dyn Write) -> Result<bool, Failure> {
     let Some(input) = input else {
-        return Err(Failure::Usage("nothing was changed; to change it without a question, add --yes".into()));
+        return Err(Failure::Refused(
+            "nothing was changed; to change it without a question, add --yes".into(),
+        ));
     };
     write!(out, "\nDo you want to change it? [y/N] ")?;
     out.flush()?;
@@ -84,15 +98,23 @@ fn ask(input: Option<&mut dyn BufRead>, out: &mut dyn Write) -> Result<bool, Fai
 
 fn send(cluster: &Cluster, target: &Target, plan: &Plan, dry_run: &str) -> Result<(), Failure> {
     let path = target.resource.path(&target.namespace, &target.name);
-    Writer::new(cluster.client.clone()).send_ok(&Request {
+    let sent = Writer::new(cluster.client.clone()).send_ok(&Request {
         method: Method::PATCH,
         path: &format!("{path}?fieldManager=kubectl-gc{dry_run}"),
         accept: "application/json",
         content_type: MERGE_PATCH,
         body: json!({"metadata": plan.metadata}).to_string().as_bytes(),
         audit_id: "",
-    })?;
-    Ok(())
+    });
+    match sent {
+        Ok(_) => Ok(()),
+        Err(Error::Status(status)) if status.code == 409 => Err(changed(target)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn changed(target: &Target) -> Failure {
+    Failure::Refused(format!("{target} has changed in the meantime; run the command again"))
 }
 
 /// Fails if the change cannot be made, or if the garbage collector would then do something that nobody wants.
@@ -101,7 +123,7 @@ fn plan(cluster: &mut Cluster, target: &Target, edit: &Edit<'_>) -> Result<Plan,
     if !matches!(edit, Edit::RemoveFinalizer(_)) {
         let own = meta.being_deleted.then(|| "it".to_owned());
         if let Some(terminating) = own.or_else(|| cluster.terminating_namespace(&meta.namespace)) {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::Refused(format!(
                 "no owner can keep {target}, because {terminating} is being deleted"
             )));
         }
@@ -129,7 +151,7 @@ fn remove_finalizer(
         (finalizer, KnownFinalizer::find(finalizer))
     {
         let KnownFinalizer { loss, fix, .. } = known;
-        return Err(Failure::Usage(format!(
+        return Err(Failure::Refused(format!(
             "only the garbage collector may remove the finalizer {finalizer}; otherwise, {loss}. Instead, {fix}"
         )));
     }
@@ -181,7 +203,7 @@ fn remove_owner(
             format!("it has no other owner, so it stays until {}", stays_until(&target.resource, object))
         }
         _ if !is_gone && !has_living_owner(&others) => {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::Refused(format!(
                 "without this owner, the garbage collector deletes {target}, unless one of these exists: [{states}]; \
                  first release it from those that are gone"
             )));
@@ -211,7 +233,7 @@ fn add_owner(
     let found = cluster.target(&[owner.to_owned()])?;
     let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
     if read.being_deleted {
-        return Err(Failure::Usage(format!("{found} is being deleted, and would take {target} along")));
+        return Err(Failure::Refused(format!("{found} is being deleted, and would take {target} along")));
     }
     let api_version = found.resource.api_version();
     let owner = Owner {
@@ -223,7 +245,7 @@ fn add_owner(
     };
     let mut references = meta.owner_references.clone();
     let set = if is_controller { set_controller_reference } else { set_owner_reference };
-    set(&mut references, &owner, &meta.namespace).map_err(|error| Failure::Usage(error.to_string()))?;
+    set(&mut references, &owner, &meta.namespace).map_err(|error| Failure::Refused(error.to_string()))?;
     let role = if is_controller { "the controller" } else { "an owner" };
     Ok(Plan {
         title: format!("Make {found} {role} of {target}"),

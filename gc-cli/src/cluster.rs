@@ -10,11 +10,13 @@ use gc_client::{
     ApiResource, Client, Config, Discovery, Error, ObjectMeta, Options, Request, discover, similar_resource,
 };
 use gc_core::Kinds;
-use gc_core::explain::{Inventory, Scope};
+use gc_core::explain::{Inventory, Remaining, Scope};
+use gc_core::journal::Record;
 use gc_graph::{Coordinate, OwnerState, Uid};
 use serde_json::Value;
 
 use crate::args::Connection;
+use crate::daemon::Daemon;
 use crate::failure::Failure;
 use crate::progress::{Progress, Scan};
 use crate::text;
@@ -38,12 +40,17 @@ pub(crate) struct Cluster {
     is_namespace_given: bool,
     /// Whether `-o wide` was given, so that no names are left out.
     pub(crate) is_wide: bool,
+    pub(crate) has_color: bool,
+    /// The gc-daemon of `--daemon`.
+    pub(crate) daemon: Option<Daemon>,
+    /// Its answer about a terminating object. The resources that it has searched are not listed.
+    pub(crate) remaining: Remaining,
     /// Shows how far the lists are.
     pub(crate) progress: Option<Progress>,
     /// When the command began.
     started: Instant,
     pub(crate) inventory: Inventory,
-    listed: BTreeSet<Scope>,
+    pub(crate) listed: BTreeSet<Scope>,
     /// Resources that the user may not list.
     pub(crate) forbidden: BTreeSet<String>,
     /// Resources whose lists have failed for another reason, and APIs that are not available.
@@ -95,6 +102,9 @@ impl Cluster {
             client,
             is_namespace_given: connection.namespace.is_some(),
             is_wide: false,
+            has_color: false,
+            daemon: None,
+            remaining: Remaining::default(),
             progress: None,
             started,
             namespace: connection.namespace.clone().unwrap_or_else(|| of_context.to_owned()),
@@ -119,8 +129,24 @@ impl Cluster {
         }
     }
 
-    /// An object can only be found by its UID in the lists of all objects.
+    /// Without gc-daemon, an object can only be found by its UID in the lists of all objects.
     fn target_with_uid(&mut self, uid: &str) -> Result<Target, Failure> {
+        if let Some(daemon) = &self.daemon {
+            let records: Vec<Record> = daemon.get(&format!("/debug/journal?uid={uid}"))?;
+            if records.iter().any(|record| !record.gone.is_empty()) {
+                return Err(Failure::UnknownUid(uid.to_owned()));
+            }
+            if let Some(found) = daemon.search(uid)?.pop()
+                && let Some(resource) = self.kinds.resource_at(&found)
+                && self.client.read(resource, &found.namespace, &found.name).is_ok_and(|it| it.uid == uid)
+            {
+                return Ok(Target {
+                    resource: (**resource).clone(),
+                    namespace: found.namespace,
+                    name: found.name,
+                });
+            }
+        }
         self.list_all()?;
         let node = self.inventory.graph().get(&Uid::new(uid));
         let found = node.and_then(|node| {
@@ -197,6 +223,20 @@ impl Cluster {
             .find(|it| it.preferred && it.group == group && it.resource == resource)
     }
 
+    /// Reads a complete object. It is `null` if that is not possible.
+    pub(crate) fn read_built_in(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Value {
+        let resource = self.built_in(group, resource);
+        resource.and_then(|it| self.client.read_object(it, namespace, name).ok()).unwrap_or_default()
+    }
+
+    /// Reads a short list of complete objects.
+    pub(crate) fn list_objects(&self, path: &str) -> Result<Vec<Value>, Error> {
+        let response = self.client.send_ok(&Request::get(path, "application/json"))?;
+        let list: Value = serde_json::from_slice(&response.body)
+            .map_err(|error| Error::Decode { request: format!("GET {path}"), cause: error.to_string() })?;
+        Ok(list["items"].as_array().cloned().unwrap_or_default())
+    }
+
     /// The API server's time in seconds since the Unix epoch.
     pub(crate) fn now_s(&self) -> i64 {
         local_time_s() + self.clock_difference_s
@@ -204,10 +244,17 @@ impl Cluster {
 
     /// The names of the first objects, and the number of the others; with `-o wide`, the names of all.
     pub(crate) fn names(&self, objects: &[Uid], shown_namespace: &str) -> String {
+        self.names_among(objects, 0, shown_namespace)
+    }
+
+    /// Like [`Cluster::names`], if `objects` are examples of `count` objects.
+    pub(crate) fn names_among(&self, objects: &[Uid], count: usize, shown_namespace: &str) -> String {
         let nodes = objects.iter().filter_map(|uid| self.inventory.graph().get(uid));
         let mut names: Vec<String> = nodes.map(|node| text::node_name(node, shown_namespace)).collect();
         names.sort_unstable();
-        text::shorten(names.iter().map(String::as_str).collect(), if self.is_wide { usize::MAX } else { 3 })
+        let count = count.max(names.len());
+        names.truncate(if self.is_wide { count } else { 3 });
+        text::with_others(names.join(", "), count - names.len())
     }
 
     /// Reads an object and adds it to the inventory.
@@ -310,7 +357,9 @@ impl Cluster {
     pub(crate) fn list(&mut self, scopes: Vec<Scope>) {
         self.broken.extend(self.discovery.failed.iter().cloned());
         let mut lists: Vec<(&ApiResource, &str)> = Vec::new();
-        for resource in self.discovery.resources.iter().filter(|it| is_relevant(it)) {
+        let needs_list =
+            |it: &&ApiResource| is_relevant(it) && !self.remaining.watched.contains(&it.to_string());
+        for resource in self.discovery.resources.iter().filter(needs_list) {
             for scope in &scopes {
                 match scope {
                     Scope::Cluster => lists.push((resource, "")),

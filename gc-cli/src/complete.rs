@@ -18,6 +18,9 @@ pub(crate) fn complete(
     let args = Args::command();
     let (mut command, mut objects) = (&args, Vec::new());
     let mut connection = connection.clone();
+    let is_namespace = before
+        .last()
+        .is_some_and(|flag| ["-n", "--namespace", "--daemon-namespace"].contains(&flag.as_str()));
     let mut before = before.iter();
     while let Some(word) = before.next() {
         match word.as_str() {
@@ -41,7 +44,12 @@ pub(crate) fn complete(
             },
         }
     }
-    let values: Vec<String> = if word.starts_with('-') {
+    let values: Vec<String> = if is_namespace {
+        Cluster::connect(&connection)
+            .ok()
+            .and_then(|it| types_or_names(&it, &["namespaces"], word))
+            .unwrap_or_default()
+    } else if word.starts_with('-') {
         flags(&args).chain(flags(command)).collect()
     } else if command.has_subcommands() {
         let visible = command.get_subcommands().filter(|it| !it.is_hide_set());

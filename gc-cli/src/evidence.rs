@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use gc_client::{Error, Fields, Request};
-use gc_core::explain::{ControllerEvidence, FoundBy, Health, KnownFinalizer, Lease, age};
+use gc_core::explain::{ControllerEvidence, FOUND_MAX, FoundBy, Health, KnownFinalizer, Lease, age};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -17,15 +17,18 @@ pub(crate) fn read_evidence<'a>(
 ) -> ControllerEvidence {
     let mut evidence = ControllerEvidence { now_s: cluster.now_s(), ..ControllerEvidence::default() };
     let mut leases: BTreeSet<&str> = BTreeSet::new();
+    let mut pods: BTreeSet<&str> = BTreeSet::new();
     let mut needs_leases = false;
     for known in finalizers.into_iter().filter_map(KnownFinalizer::find) {
         match known.found_by {
             FoundBy::Leases(names) => leases.extend(names.split(',')),
-            FoundBy::Pods(_) if evidence.pods.is_none() => evidence.pods = list_pods(cluster),
-            FoundBy::Pods(_) => {}
+            FoundBy::Pods(words) => pods.extend(words.split(',')),
             FoundBy::ApiServer | FoundBy::Nothing => continue,
         }
         needs_leases = true;
+    }
+    if !pods.is_empty() {
+        evidence.pods = search_pods(cluster, &pods).or_else(|| list_pods(cluster));
     }
     if needs_leases {
         // Without the permission to list them, the user may still read some.
@@ -67,6 +70,21 @@ fn read_lease(cluster: &mut Cluster, name: &str) -> Option<Lease> {
 fn to_lease(name: String, holder: Option<&str>, renewed: Option<&str>) -> Lease {
     let renewed_s = renewed.and_then(|time| time.parse::<Timestamp>().ok()).map(Timestamp::as_second);
     Lease { name, holder: holder.unwrap_or_default().into(), renewed_s }
+}
+
+/// The pods with these words in their names, from gc-daemon. `None` if its answer may be incomplete.
+fn search_pods(cluster: &Cluster, words: &BTreeSet<&str>) -> Option<Vec<String>> {
+    let daemon = cluster.daemon.as_ref().filter(|_| cluster.remaining.watched.contains("pods"))?;
+    let mut pods = Vec::new();
+    for word in words {
+        let found = daemon.search(&format!("Pod {word}")).ok()?;
+        if FOUND_MAX <= found.len() {
+            return None;
+        }
+        let found = found.iter().filter(|it| it.kind == "Pod" && it.api_version == "v1");
+        pods.extend(found.map(|pod| format!("{}/{}", pod.namespace, pod.name)));
+    }
+    Some(pods)
 }
 
 fn list_pods(cluster: &mut Cluster) -> Option<Vec<String>> {

@@ -12,8 +12,8 @@ pub(crate) enum Failure {
     UnknownUid(String),
     /// A request failed.
     Request(Error),
-    /// The cluster has changed, and the plan that the user has seen does not apply any more.
-    Changed(String),
+    /// A change is not safe or not confirmed, or the plan that the user has seen does not apply any more.
+    Refused(String),
     /// The output cannot be written.
     Output(io::Error),
 }
@@ -33,7 +33,7 @@ impl From<Error> for Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Failure::Usage(message) | Failure::Changed(message) => write!(f, "error: {message}"),
+            Failure::Usage(message) | Failure::Refused(message) => write!(f, "error: {message}"),
             Failure::UnknownUid(uid) => write!(f, "error: no object has the UID {uid}"),
             Failure::Request(Error::Status(status)) if !status.reason.is_empty() => {
                 write!(f, "Error from server ({}): {}", status.reason, status.message)

@@ -2,13 +2,14 @@
 
 use std::io::Write;
 
-use gc_client::{Client, Config, Error, Options, Request};
+use gc_client::Error;
 use gc_core::api::escape_into;
 use gc_core::journal::{ActionName, DeletionRecord, ReasonName, Record};
 use serde_json::json;
 
-use crate::args::Format;
+use crate::args::{Connection, Format};
 use crate::cluster::{Cluster, Target, uid_in};
+use crate::daemon::{Daemon, PortForward};
 use crate::failure::Failure;
 use crate::json;
 use crate::text::{self, printable, write_table};
@@ -17,7 +18,7 @@ use crate::text::{self, printable, write_table};
 pub(crate) fn why_it_was_deleted(
     cluster: &mut Cluster,
     words: &[String],
-    daemon: Option<&str>,
+    connection: &Connection,
     failure: Failure,
     format: Format,
     out: &mut dyn Write,
@@ -39,12 +40,18 @@ pub(crate) fn why_it_was_deleted(
             (query(&target), format!("{} {:?} does not exist{place}", target.resource, target.name))
         }
     };
-    let Some(daemon) = daemon else {
-        return Err(Failure::Usage(format!(
-            "{absent}; to find out why it was deleted, add --daemon with the address of gc-daemon"
-        )));
+    let path = format!("/debug/journal?{query}");
+    let records: Vec<Record> = match &cluster.daemon {
+        Some(daemon) => daemon.get(&path)?,
+        None => {
+            let forward = PortForward::start(cluster, connection, 0).map_err(|reason| {
+                Failure::Usage(format!(
+                    "{absent}; to find out why it was deleted, add --daemon with the address of gc-daemon ({reason})"
+                ))
+            })?;
+            Daemon::new(&forward.url)?.get(&path)?
+        }
     };
-    let records = read(daemon, &query)?;
     let Some(newest) = records.iter().find(|record| is_deletion(record)) else {
         return Err(Failure::Usage(format!(
             "{absent}, and gc-daemon does not know its deletion: without --journal-file, it keeps only the \
@@ -70,17 +77,6 @@ fn query(target: &Target) -> String {
         escape_into(&mut query, value);
     }
     query
-}
-
-fn read(daemon: &str, query: &str) -> Result<Vec<Record>, Failure> {
-    let failed = |why: String| Failure::Usage(format!("--daemon {daemon}: {why}"));
-    let client = Client::new(&Config::plain(daemon), &Options::default());
-    let client = client.map_err(|error| failed(error.to_string()))?;
-    let path = format!("/debug/journal?{query}");
-    let answer = client.send_ok(&Request::get(&path, "application/json"));
-    let answer = answer.map_err(|error| failed(error.to_string()))?;
-    serde_json::from_slice(&answer.body)
-        .map_err(|error| failed(format!("the answer is not a journal of gc-daemon: {error}")))
 }
 
 /// Whether the object is gone because of this entry.

@@ -109,6 +109,7 @@ pub(crate) fn time(seconds: i64) -> String {
 pub(crate) fn outlook(outlook: Outlook) -> &'static str {
     match outlook {
         Outlook::InProgress => "InProgress",
+        Outlook::Waiting => "Waiting",
         Outlook::Unknown => "Unknown",
         Outlook::Stuck => "Stuck",
     }

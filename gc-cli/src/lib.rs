@@ -6,9 +6,11 @@ mod args;
 mod change;
 mod cluster;
 mod complete;
+mod daemon;
 mod evidence;
 mod failure;
 mod graph;
+mod holders;
 mod jobs;
 mod journal;
 mod json;
@@ -18,20 +20,24 @@ mod owners;
 mod preview;
 mod progress;
 mod section;
+mod services;
 mod text;
 mod tree;
+mod ui;
 mod users;
 mod wait;
 mod why;
 
 use std::ffi::OsString;
 use std::io::{BufRead, ErrorKind, Write};
+use std::path::Path;
 
-use clap::Parser;
+use clap::{CommandFactory, FromArgMatches};
 
 use args::{Args, Command, Format, Preview};
 use change::Edit;
 use cluster::Cluster;
+use daemon::Daemon;
 use failure::Failure;
 use preview::Deletion;
 
@@ -44,38 +50,51 @@ pub struct Terminal<'a> {
     pub input: Option<&'a mut dyn BufRead>,
     /// Shows how far a long scan is.
     pub progress: Option<Progress>,
+    /// Whether the output may have colors.
+    pub has_color: bool,
 }
 
 /// Runs one command and returns the exit status: 0 if there is nothing to do, 1 after an error, 2 if something was found,
-/// 3 if a plan has changed. The first argument is the program's name.
+/// 3 if a change was refused or a plan has changed. The first argument is the program's name.
 pub fn run(
     args: impl IntoIterator<Item = OsString>,
     terminal: Terminal<'_>,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> u8 {
-    let args = match Args::try_parse_from(args) {
+    let mut args = args.into_iter().peekable();
+    let program =
+        args.peek().and_then(|path| plugin_name(path.as_ref())).unwrap_or_else(|| "kubectl gc".into());
+    let matches = Args::command().bin_name(&program).try_get_matches_from(args);
+    let args = match matches.and_then(|matches| Args::from_arg_matches(&matches)) {
         Ok(args) => args,
         Err(error) => {
-            let error = advice::with_advice(error);
+            let error = advice::with_advice(error, &program);
             // There is nobody left to tell if this fails.
             let _ = if error.use_stderr() { write!(err, "{error}") } else { write!(out, "{error}") };
             return u8::from(error.use_stderr());
         }
     };
-    match execute(&args, terminal, out, err) {
+    match execute(&program, &args, terminal, out, err) {
         Ok(is_found) => 2 * u8::from(is_found),
         // The reader has exited, as in `kubectl gc stuck | head`.
         Err(Failure::Output(error)) if error.kind() == ErrorKind::BrokenPipe => 0,
         Err(failure) => {
             let _ = writeln!(err, "{}", text::printable(&failure.to_string()));
-            if matches!(failure, Failure::Changed(_)) { 3 } else { 1 }
+            if matches!(failure, Failure::Refused(_)) { 3 } else { 1 }
         }
     }
 }
 
+/// The command with which kubectl runs this file, for example `kubectl cascade` for `kubectl-cascade.exe` (X7).
+fn plugin_name(path: &Path) -> Option<String> {
+    let name = path.file_stem()?.to_str()?.strip_prefix("kubectl-")?;
+    Some(format!("kubectl {}", name.replace('-', " ").replace('_', "-")))
+}
+
 /// Returns whether the command has found something that needs attention.
 fn execute(
+    program: &str,
     args: &Args,
     terminal: Terminal<'_>,
     out: &mut dyn Write,
@@ -84,9 +103,9 @@ fn execute(
     let command = &args.command;
     let format = if args.output == Format::Wide { Format::Text } else { args.output };
     if matches!(format, Format::Dot | Format::Mermaid) && !matches!(command, Command::Tree { .. }) {
-        return Err(Failure::Usage(
-            "only kubectl gc tree can draw a graph; use -o text, json, yaml or name".into(),
-        ));
+        return Err(Failure::Usage(format!(
+            "only {program} tree can draw a graph; use -o text, json, yaml or name"
+        )));
     }
     if let Command::Complete { words } = command {
         return complete::complete(&args.connection, words, out).map(|()| false);
@@ -94,11 +113,12 @@ fn execute(
     let mut cluster = Cluster::connect(&args.connection)?;
     cluster.is_wide = args.output == Format::Wide;
     cluster.progress = terminal.progress;
+    cluster.has_color = terminal.has_color;
     let is_found = match command {
         Command::Why { object, daemon } => {
-            let daemon = daemon.as_deref();
+            cluster.daemon = daemon.as_deref().map(Daemon::new).transpose()?;
             why::why(&mut cluster, object, format, out).or_else(|failure| {
-                journal::why_it_was_deleted(&mut cluster, object, daemon, failure, format, out)
+                journal::why_it_was_deleted(&mut cluster, object, &args.connection, failure, format, out)
             })
         }
         Command::Tree { object } => tree::tree(&mut cluster, object, format, out).map(|()| false),
@@ -112,20 +132,23 @@ fn execute(
             lint::lint(&mut cluster, &[files.as_slice(), filename].concat(), format, out)
         }
         Command::Wait { object, timeout } => {
-            wait::wait(&mut cluster, object, *timeout, format, out).map(|()| false)
+            wait::wait(&mut cluster, program, object, *timeout, format, out).map(|()| false)
         }
         Command::Jobs => jobs::jobs(&mut cluster, format, out),
-        Command::Release { object, owner, finalizer, yes } => {
+        Command::Release { object, owner, finalizer, confirmation } => {
             let edit = match (owner, finalizer) {
                 (Some(owner), _) => Edit::RemoveOwner(owner),
                 (None, finalizer) => Edit::RemoveFinalizer(finalizer.as_deref().unwrap_or_default()),
             };
-            change::change(&mut cluster, (object, &edit, *yes), terminal.input, format, out).map(|()| false)
+            change::change(&mut cluster, (object, &edit, confirmation), terminal.input, format, out)
+                .map(|()| false)
         }
-        Command::Adopt { object, owner, controller, yes } => {
+        Command::Adopt { object, owner, controller, confirmation } => {
             let edit = Edit::AddOwner { owner, is_controller: *controller };
-            change::change(&mut cluster, (object, &edit, *yes), terminal.input, format, out).map(|()| false)
+            change::change(&mut cluster, (object, &edit, confirmation), terminal.input, format, out)
+                .map(|()| false)
         }
+        Command::Ui(flags) => ui::ui(&cluster, &args.connection, flags, out).map(|()| false),
         Command::Complete { .. } => Ok(false),
     }?;
     if !matches!(format, Format::Json | Format::Yaml) {

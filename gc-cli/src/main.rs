@@ -13,6 +13,14 @@ fn main() -> ExitCode {
     let terminal = Terminal {
         input: io::stdin().is_terminal().then_some(&mut input as &mut dyn BufRead),
         progress: io::stderr().is_terminal().then_some(progress),
+        has_color: io::stdout().is_terminal() && allows_color(),
     };
     ExitCode::from(gc_cli::run(std::env::args_os(), terminal, &mut io::stdout().lock(), &mut io::stderr()))
+}
+
+/// The old console of Windows prints escape sequences as text. It sets neither `TERM` nor `WT_SESSION`.
+fn allows_color() -> bool {
+    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+    variable("NO_COLOR").is_none()
+        && variable("TERM").or_else(|| variable("WT_SESSION")).is_some_and(|it| it != "dumb")
 }

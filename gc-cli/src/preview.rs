@@ -60,7 +60,7 @@ pub(crate) fn preview(
     let preview = cluster.inventory.preview(&cluster.kinds, &targets, policy);
     let digest = digest(&preview);
     if deletion.expected.is_some_and(|expected| expected != digest) {
-        return Err(Failure::Changed(format!(
+        return Err(Failure::Refused(format!(
             "the plan has changed, its digest is now {digest}; run the command without --expect to see it"
         )));
     }
@@ -111,11 +111,7 @@ fn digest(preview: &Preview) -> String {
     let sorted = |uids: &[Uid]| uids.iter().map(Uid::to_string).collect::<BTreeSet<_>>();
     let [deleted, released, unknown] =
         [&preview.deleted, &preview.released, &preview.unknown].map(|it| sorted(it));
-    let text = format!("{deleted:?} {released:?} {unknown:?}");
-    let hash = text.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
-    });
-    format!("{hash:016x}")
+    crate::text::digest(&format!("{deleted:?} {released:?} {unknown:?}"))
 }
 
 fn write_deleted(cluster: &Cluster, preview: &Preview, out: &mut dyn Write) -> Result<(), Failure> {

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::failure::Failure;
 use crate::json;
-use crate::text::{printable, write_table};
+use crate::text::{highlight, write_table};
 
 pub(crate) struct Section {
     /// The kind of reason, for scripts.
@@ -47,8 +47,8 @@ pub(crate) fn write_rows(rows: &[(Label, String)], out: &mut dyn Write) -> Resul
 }
 
 impl Section {
-    pub(crate) fn write(&self, out: &mut dyn Write) -> Result<(), Failure> {
-        writeln!(out, "\n{}", printable(&self.title))?;
+    pub(crate) fn write(&self, has_color: bool, out: &mut dyn Write) -> Result<(), Failure> {
+        writeln!(out, "\n{}", highlight(&self.title, self.outlook, has_color))?;
         write_rows(&self.rows, out)
     }
 

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use gc_core::explain::Outlook;
 pub(crate) use gc_graph::printable;
 use gc_graph::{Node, group_of, quoted};
 
@@ -32,7 +33,11 @@ pub(crate) fn node_name(node: Node<'_>, shown_namespace: &str) -> String {
 pub(crate) fn shorten(mut names: Vec<&str>, shown_max: usize) -> String {
     let hidden = names.len().saturating_sub(shown_max);
     names.truncate(shown_max);
-    if hidden == 0 { names.join(", ") } else { format!("{} and {hidden} more", names.join(", ")) }
+    with_others(names.join(", "), hidden)
+}
+
+pub(crate) fn with_others(names: String, others: usize) -> String {
+    if others == 0 { names } else { format!("{names} and {others} more") }
 }
 
 /// Writes rows with aligned columns, three spaces apart like kubectl. Each line begins with `indent`.
@@ -52,4 +57,22 @@ pub(crate) fn write_table(out: &mut dyn Write, indent: &str, rows: &[Vec<String>
         writeln!(out, "{}", line.trim_end())?;
     }
     Ok(())
+}
+
+/// A line in bold, and in the color of its outlook. The words must say the same as the color.
+pub(crate) fn highlight(line: &str, outlook: Outlook, has_color: bool) -> String {
+    let color = match outlook {
+        Outlook::InProgress | Outlook::Waiting => 32,
+        Outlook::Unknown => 33,
+        Outlook::Stuck => 31,
+    };
+    if has_color { format!("\x1b[1;{color}m{}\x1b[0m", printable(line)) } else { printable(line) }
+}
+
+/// The FNV-1a hash of a plan, which is the same on all machines.
+pub(crate) fn digest(plan: &str) -> String {
+    let hash = plan.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    });
+    format!("{hash:016x}")
 }

@@ -25,6 +25,7 @@ const SILENCE: Duration = Duration::from_secs(120);
 /// Prints what holds the object, whenever this changes.
 pub(crate) fn wait(
     cluster: &mut Cluster,
+    program: &str,
     words: &[String],
     timeout: Option<Duration>,
     format: Format,
@@ -67,7 +68,7 @@ pub(crate) fn wait(
             write(&text, state.is_none())?;
             (last, written) = (text, Instant::now());
         } else if SILENCE <= written.elapsed() {
-            write(&format!("nothing has changed; see kubectl gc why {shown}"), false)?;
+            write(&format!("nothing has changed; see {program} why {shown}"), false)?;
             written = Instant::now();
         }
         if state.is_none() {

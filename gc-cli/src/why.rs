@@ -4,7 +4,7 @@ use std::io::Write;
 
 use gc_client::{ApiResource, Error, ObjectMeta};
 use gc_core::explain::{
-    Cause, ControllerEvidence, FoundCause, Health, KnownFinalizer, ObjectHistory, Outlook, age,
+    Cause, ControllerEvidence, FoundBy, FoundCause, Health, KnownFinalizer, ObjectHistory, Outlook, age,
 };
 use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
@@ -14,9 +14,9 @@ use crate::cluster::{Cluster, NOT_FOUND, Target};
 use crate::evidence::{kubelet, last_warning, read_evidence};
 use crate::failure::Failure;
 use crate::section::{Label, Section};
-use crate::text::{node_name, printable};
+use crate::text::{highlight, node_name};
 use crate::users::find_users;
-use crate::{json, owners};
+use crate::{holders, json, owners, services};
 
 /// What to do if a controller has to create an object in a namespace that is being deleted.
 const NEEDS_NEW_OBJECT: &str = "clean up by hand, then remove the finalizer: the controller has to create an object, \
@@ -35,19 +35,17 @@ pub(crate) fn why(
     if !meta.being_deleted {
         return owners::why_it_stays(cluster, &target, (&meta, &object), format, out);
     }
-    let (shown, shown_namespace) = (printable(&target.to_string()), target.contents_namespace());
+    let (shown, shown_namespace) = (target.to_string(), target.contents_namespace());
     let target = Uid::new(&meta.uid);
-    cluster.list_holders(&target);
-    if find_users(cluster, std::slice::from_ref(&target)) {
-        cluster.list_holders(&target);
-    }
+    holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
     // While an API is missing, it is the reason why the target itself waits.
     let is_explained = |found: &FoundCause| !sections.is_empty() && found.objects == [target.clone()];
     let found: Vec<FoundCause> = found.into_iter().filter(|found| !is_explained(found)).collect();
     sections.extend(explain(cluster, &found, shown_namespace));
-    let outlook = sections.iter().map(|section| section.outlook).max().unwrap_or(Outlook::Unknown);
+    let outlooks = sections.iter().map(|section| section.outlook);
+    let outlook = Outlook::of_deletion(outlooks, holders::last_gone_seconds(cluster, &found));
     let deleted_s = ObjectHistory::new(&object).deleted_s;
     if format != Format::Text {
         let fields = json!({
@@ -61,8 +59,9 @@ pub(crate) fn why(
         return Ok(true);
     }
     let since = deleted_s.map(|deleted_s| age(cluster.now_s() - deleted_s)).unwrap_or_default();
-    writeln!(out, "{shown} has been terminating for {since}{}", outlook_text(outlook))?;
-    sections.iter().try_for_each(|section| section.write(out))?;
+    let verdict = format!("{shown} has been terminating for {since}{}", outlook_text(outlook));
+    writeln!(out, "{}", highlight(&verdict, outlook, cluster.has_color))?;
+    sections.iter().try_for_each(|section| section.write(cluster.has_color, out))?;
     Ok(true)
 }
 
@@ -94,7 +93,7 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
         if let Some(deleted_s) = deleted_s {
             section.title = format!("{}: {}", age(cluster.now_s() - deleted_s), section.title);
         }
-        section.write(out)?;
+        section.write(cluster.has_color, out)?;
     }
     Ok(!targets.is_empty())
 }
@@ -127,6 +126,7 @@ fn causes_as_json(cluster: &Cluster, sections: &[Section]) -> Value {
 fn outlook_text(outlook: Outlook) -> &'static str {
     match outlook {
         Outlook::InProgress => " and is in progress. Nobody has to act.",
+        Outlook::Waiting => " and waits for a controller that works on it. Nobody has to act yet.",
         Outlook::Unknown => ". It may still be in progress; nothing proves that it is stuck.",
         Outlook::Stuck => " and is stuck. Somebody has to act.",
     }
@@ -155,7 +155,8 @@ fn section(cluster: &Cluster, evidence: &ControllerEvidence, found: &FoundCause,
     }
     rows.extend(history.messages.into_iter().map(|message| (Label::STATUS, message)));
     rows.extend(event.map(|event| (Label::EVENT, event)));
-    let title = title(&found.cause, &cluster.names(&found.objects, namespace));
+    let title =
+        title(&found.cause, &cluster.names_among(&found.objects, holders::count(cluster, found), namespace));
     Section { cause, title, rows, objects: found.objects.clone(), outlook }
 }
 
@@ -169,7 +170,12 @@ fn add_rows(
 ) -> (&'static str, Outlook) {
     match cause {
         Cause::Finalizer(finalizer) => {
-            let health = evidence.health(finalizer, history);
+            let mut health = evidence.health(finalizer, history);
+            let has_no_sign =
+                KnownFinalizer::find(finalizer).is_none_or(|it| it.found_by == FoundBy::Nothing);
+            if has_no_sign && matches!(health, Health::Unknown(_)) {
+                health = services::health(cluster, finalizer, object).unwrap_or(health);
+            }
             rows.extend(finalizer_rows(finalizer, &health));
             ("Finalizer", health.outlook())
         }
@@ -201,7 +207,7 @@ fn add_rows(
                 ),
                 (_, Some(end_s)) => {
                     let end = json::time(end_s);
-                    (format!("wait until the end of the grace period at {end}"), Outlook::InProgress)
+                    (format!("wait until the end of the grace period at {end}"), Outlook::Waiting)
                 }
                 _ => {
                     ("look at the events of the pod, and at the log of the kubelet".into(), Outlook::Unknown)
@@ -345,8 +351,7 @@ fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) ->
 fn missing_version(cluster: &Cluster, version: &str, reason: &str) -> Section {
     let (group, short) = version.split_once('/').unwrap_or(("", version));
     let name = format!("{short}.{group}");
-    let services = cluster.built_in("apiregistration.k8s.io", "apiservices");
-    let service = services.and_then(|it| cluster.client.read_object(it, "", &name).ok()).unwrap_or_default();
+    let service = cluster.read_built_in("apiregistration.k8s.io", "apiservices", "", &name);
     let conditions = service.pointer("/status/conditions").and_then(Value::as_array);
     let available = conditions.into_iter().flatten().find(|it| it["type"] == "Available");
     let message = available.and_then(|it| it["message"].as_str()).unwrap_or(reason);

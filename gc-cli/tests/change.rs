@@ -65,7 +65,7 @@ fn x6_release_of_the_last_living_owner_is_refused() {
         cm/child @shop owners=[cm/owner, cm/gone]
         $ release cm/child --owner cm/owner
         > error: without this owner, the garbage collector deletes configmap/child, unless one of these exists: [configmap/gone (gone)]; first release it from those that are gone
-        > exit status 1
+        > exit status 3
         > owners ["owner", "gone"], finalizers null
         $ release cm/child --owner cm/gone
         > Remove the owner configmap/gone from configmap/child
@@ -117,7 +117,7 @@ fn x6_release_leaves_finalizers_of_the_garbage_collector() {
         cm/child @shop finalizers=[orphan, example.com/hold] deleting
         $ release cm/child --finalizer orphan
         > error: only the garbage collector may remove the finalizer orphan; otherwise, the dependents are deleted, although they should stay. Instead, find the dependent that cannot be changed, for example because a webhook or a quota refuses it
-        > exit status 1
+        > exit status 3
         > owners [], finalizers ["example.com/hold","orphan"]
         $ release cm/child --finalizer example.com/other
         > error: configmap/child has no finalizer "example.com/other"; it has example.com/hold, orphan
@@ -158,7 +158,7 @@ fn x6_adopt_refuses_terminating_and_unreachable_owners() {
         cm/child @shop
         $ adopt cm/child --owner cm/owner
         > error: configmap/owner is being deleted, and would take configmap/child along
-        > exit status 1
+        > exit status 3
         > owners [], finalizers null
         $ adopt cm/child --owner cm/elsewhere
         > Error from server (NotFound): configmaps "elsewhere" not found
@@ -166,7 +166,7 @@ fn x6_adopt_refuses_terminating_and_unreachable_owners() {
         > owners [], finalizers null
         $ adopt node/a --owner cm/living
         > error: a cluster-scoped dependent cannot have an owner in a namespace ("shop"): it would never be collected
-        > exit status 1
+        > exit status 3
         > owners [], finalizers null
     "#]]);
 }
@@ -176,9 +176,9 @@ fn x6_nothing_changes_without_confirmation() {
     let (front, _) = start("cm/child @shop finalizers=[example.com/hold]");
     let args = "release cm/child --finalizer example.com/hold";
     let no = run_with(&front, args, Some(&mut &b"\n"[..])).0;
-    assert!(no.ends_with("[y/N] Nothing was changed.\nexit status 0\n"), "{no}");
+    assert!(no.ends_with("[y/N] error: nothing was changed\nexit status 3\n"), "{no}");
     let nobody = run_with(&front, args, None).0;
-    assert!(nobody.ends_with("add --yes\nexit status 1\n"), "{nobody}");
+    assert!(nobody.ends_with("add --yes\nexit status 3\n"), "{nobody}");
     assert_eq!(child(&front), "owners [], finalizers [\"example.com/hold\"]\n");
     let json = run_with(&front, &format!("{args} --yes -o json"), None).0;
     assert!(json.contains("\"name\": \"child\""), "{json}");
@@ -212,11 +212,11 @@ fn x6_owners_of_doomed_objects_cannot_be_changed() {
         cm/child @shop owners=[cm/owner] finalizers=[example.com/hold] deleting
         $ release cm/child --owner cm/owner
         > error: no owner can keep configmap/child, because it is being deleted
-        > exit status 1
+        > exit status 3
         > owners ["owner"], finalizers ["example.com/hold"]
         $ adopt cm/child --owner cm/owner
         > error: no owner can keep configmap/child, because it is being deleted
-        > exit status 1
+        > exit status 3
         > owners ["owner"], finalizers ["example.com/hold"]
         ---
         cm/owner @shop
@@ -225,7 +225,7 @@ fn x6_owners_of_doomed_objects_cannot_be_changed() {
         delete ns/shop
         $ release cm/child --owner cm/owner
         > error: no owner can keep configmap/child, because namespace/shop is being deleted
-        > exit status 1
+        > exit status 3
         > owners ["owner"], finalizers null
     "#]]);
 }
@@ -240,7 +240,7 @@ fn x6_release_needs_to_know_the_other_owners() {
         forbidden widgets/gone
         $ release cm/child --owner cm/owner
         > error: without this owner, the garbage collector deletes configmap/child, unless one of these exists: [widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from those that are gone
-        > exit status 1
+        > exit status 3
         > owners ["owner", "gone"], finalizers null
         $ release cm/child --owner widget.example.com/gone
         > Remove the owner widget.example.com/gone from configmap/child
@@ -250,4 +250,21 @@ fn x6_release_needs_to_know_the_other_owners() {
         > exit status 0
         > owners ["owner"], finalizers null
     "#]]);
+}
+
+#[test]
+fn x6_digest_of_the_dry_run_must_match() {
+    let (front, _) = start("cm/child @shop finalizers=[example.com/a, example.com/b]");
+    let release = |args: &str| {
+        run_with(&front, &format!("release cm/child --yes --finalizer example.com/{args}"), None)
+    };
+    let digest = |name| release(&format!("{name} --dry-run")).1.split_whitespace().last().unwrap().to_owned();
+    let (a, b) = (digest("a"), digest("b"));
+    assert!(release(&format!("a --expect {b}")).0.ends_with("exit status 3\n"), "another change");
+    assert!(release(&format!("a --expect {a}")).0.ends_with("exit status 0\n"));
+    assert!(
+        release(&format!("b --expect {b}")).0.ends_with("exit status 3\n"),
+        "it is the last finalizer now"
+    );
+    assert_eq!(child(&front), "owners [], finalizers [\"example.com/b\"]\n");
 }

@@ -171,3 +171,18 @@ fn x1_all_contents_of_a_namespace_are_searched() {
     let causes = inventory.causes(&[Uid::new("ns")]);
     assert!(causes.iter().any(|it| it.cause == Cause::Finalizer("example.com/hold".into())));
 }
+
+#[test]
+fn x1d_progress_counts_for_two_minutes() {
+    use Outlook::{InProgress, Stuck, Unknown, Waiting};
+    let working =
+        evidence().health("example.com/x", &object("example.com/x", "operator", "11:59:30")).outlook();
+    for (causes, last_gone_seconds, expected) in [
+        ([working, Unknown], Some(120), InProgress),
+        ([working, Unknown], Some(121), Unknown),
+        ([working, InProgress], None, Waiting),
+        ([working, Stuck], Some(0), Stuck),
+    ] {
+        assert_eq!(Outlook::of_deletion(causes.into_iter(), last_gone_seconds), expected);
+    }
+}

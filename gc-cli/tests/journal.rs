@@ -16,17 +16,21 @@ fn why(args: &str, entry: &Value, expected: &Expect) {
     let args = format!("why {args} --daemon http://{}", daemon.local_addr().unwrap());
     let entries = if entry.is_array() { entry.clone() } else { json!([entry]) };
     let page = entries.to_string();
-    let served = thread::Builder::new().name("daemon".into()).spawn(move || {
+    let serve = move |_| {
         let (mut connection, _) = daemon.accept().unwrap();
         let mut request = [0; 4096];
         let length = connection.read(&mut request).unwrap();
         let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", page.len());
         connection.write_all((head + &page).as_bytes()).unwrap();
         String::from_utf8_lossy(&request[..length]).lines().next().unwrap_or_default().to_owned()
-    });
+    };
+    // For a UID, the first request finds out that no lists are needed.
+    let (query, requests) = if args.contains("pod/") { ("resource=", 1) } else { ("uid=", 2) };
+    let served = thread::Builder::new()
+        .name("daemon".into())
+        .spawn(move || (0..requests).map(serve).collect::<String>());
     expected.assert_eq(&run_reading(&start("cm/other @shop"), &args));
     let request = served.unwrap().join().unwrap();
-    let query = if args.contains("pod/") { "resource=" } else { "uid=" };
     assert!(request.starts_with(&format!("GET /debug/journal?{query}")), "{request}");
 }
 
@@ -149,7 +153,7 @@ fn x1b_without_a_daemon_there_is_a_hint() {
     check(&expect![[r#"
         cm/web @shop
         $ why pod/gone
-        > error: pods "gone" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon
+        > error: pods "gone" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon (gc-daemon does not run in the namespace kube-system)
         > exit status 1
         $ why pod/gone --daemon nowhere
         > error: --daemon nowhere: GET /debug/journal: not sent: invalid format

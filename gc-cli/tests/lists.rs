@@ -251,7 +251,11 @@ fn x3_long_scans_show_their_progress() {
     let (front, _) = start("cm/a @shop\ncm/b @shop");
     let write = |text: &str| SHOWN.lock().unwrap().push_str(text);
     let run = |after| {
-        run_on(&front, "stuck", Terminal { input: None, progress: Some(Progress { after, write }) });
+        run_on(
+            &front,
+            "stuck",
+            Terminal { progress: Some(Progress { after, write }), ..Terminal::default() },
+        );
         std::mem::take(&mut *SHOWN.lock().unwrap())
     };
     let shown = run(Duration::ZERO);

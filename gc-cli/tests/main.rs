@@ -3,6 +3,7 @@
 
 mod causes;
 mod change;
+mod daemon;
 mod formats;
 mod health;
 mod jobs;

@@ -188,6 +188,10 @@ fn x5_completion_of_commands_flags_types_and_names() {
         > --cascade
         > :4
         > exit status 0
+        $ __complete -- stuck -n sh
+        > shop
+        > :4
+        > exit status 0
         $ __complete -- why deployments
         > deployments.apps
         > :4

@@ -4,7 +4,7 @@ use expect_test::expect;
 use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 use jiff::SignedDuration;
 
-use crate::world::{check, run, start};
+use crate::world::{check, run, run_on, start};
 
 #[test]
 fn x1_namespace_with_a_broken_conversion_webhook() {
@@ -62,7 +62,7 @@ fn x1_pod_on_a_node_that_is_not_ready() {
 }
 
 #[test]
-fn x1_pod_within_its_grace_period_is_in_progress() {
+fn x1_pod_within_its_grace_period_is_waiting() {
     let (front, _) = start(
         r#"node/a
         status node/a {"conditions": [{"type": "Ready", "status": "True"}]}
@@ -72,7 +72,7 @@ fn x1_pod_within_its_grace_period_is_in_progress() {
     let delete = Request::new(Method::Delete, "/api/v1/namespaces/shop/pods/web?gracePeriodSeconds=600");
     assert_eq!(front.with(|server| server.handle(Timestamp::now(), &delete)).code, 200);
     let output = run(&front, "why pod/web").0;
-    assert!(output.contains("is in progress. Nobody has to act."), "{output}");
+    assert!(output.contains("waits for a controller"), "{output}");
     assert!(output.contains("wait until the end of the grace period at 20"), "{output}");
 }
 
@@ -180,7 +180,7 @@ fn x1_errors_match_those_of_kubectl() {
     check(&expect![[r#"
         cm/web @shop
         $ why cm/nothing
-        > error: configmaps "nothing" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon
+        > error: configmaps "nothing" does not exist in the namespace "shop"; to find out why it was deleted, add --daemon with the address of gc-daemon (gc-daemon does not run in the namespace kube-system)
         > exit status 1
         $ why thing/web
         > error: the server doesn't have a resource type "thing"
@@ -265,8 +265,55 @@ fn x1_object_can_be_named_by_its_uid() {
     assert!(output.starts_with("configmap/a has been terminating for 3d."), "{output}");
     let output = run(&front, "why 00000000-0000-0000-0000-000000000000").0;
     expect![[r#"
-        error: no object has the UID 00000000-0000-0000-0000-000000000000; to find out why it was deleted, add --daemon with the address of gc-daemon
+        error: no object has the UID 00000000-0000-0000-0000-000000000000; to find out why it was deleted, add --daemon with the address of gc-daemon (gc-daemon does not run in the namespace kube-system)
         exit status 1
     "#]]
     .assert_eq(&output);
+}
+
+#[test]
+fn x1d_object_that_goes_meanwhile_shows_progress() {
+    let world = "cm/a @shop\ncm/b @shop\nstopped namespace-controller\ndelete ns/shop\n";
+    let why = |more: &str| run(&start(&format!("{world}{more}")).0, "why ns/shop").0;
+    assert!(why("").contains("nothing proves"));
+    assert!(why("vanishes */configmaps/b").contains("and is in progress"));
+}
+
+#[test]
+fn x1_controller_is_found_by_its_service() {
+    let world = r#"define EndpointSlice endpointslices.discovery.k8s.io
+        define Hooks mutatingwebhookconfigurations.admissionregistration.k8s.io cluster
+        define Widget widgets.db.example.com
+        widgets/a @shop finalizers=[example.com/hold] deleting
+        answer */ops/endpointslices?*%3Dup {"items": [{"endpoints": [{"conditions": {"ready": true}}]}]}
+        answer */ops/endpointslices?*%3Ddown {"items": [{"endpoints": [{"conditions": {"ready": false}}]}]}"#;
+    let controller = |answer: &str| {
+        let service = |name| format!(r#"{{"service": {{"namespace": "ops", "name": "{name}"}}}}"#);
+        let answer = answer.replace("UP", &service("up")).replace("DOWN", &service("down"));
+        let output = run(&start(&format!("{world}\nanswer {answer}")).0, "why widget/a").0;
+        format!("{}\n", output.lines().find(|line| line.contains("Controller")).unwrap().trim())
+    };
+    let answers = [
+        r#"*/widgets.db.example.com {"spec": {"conversion": {"webhook": {"clientConfig": UP}}}}"#,
+        r#"*/apiservices/v1.db.example.com {"spec": DOWN}"#,
+        r#"*configurations {"items": [{"webhooks": [{"name": "check.example.com", "clientConfig": UP}]}]}"#,
+        r#"*configurations {"items": [{"webhooks": [{"name": "other-example.com", "clientConfig": UP}]}]}"#,
+    ];
+    expect![[r#"
+        Controller   unknown; the definition widgets.db.example.com uses service/up -n ops, which is ready
+        Controller   unknown; the API service v1.db.example.com uses service/down -n ops, which has no ready endpoint
+        Controller   unknown; the webhook check.example.com uses service/up -n ops, which is ready
+        Controller   unknown; nothing shows who has added the finalizer
+    "#]].assert_eq(&answers.map(controller).concat());
+}
+
+#[test]
+fn x3_color_adds_nothing_to_the_words() {
+    let (front, _) = start("lease kube-system/gc-daemon 1h\ncm/a @shop finalizers=[foreground] deleting");
+    let output =
+        |args, has_color| run_on(&front, args, gc_cli::Terminal { has_color, ..Default::default() }).0;
+    let red = output("why cm/a", true);
+    assert!(red.starts_with("\x1b[1;31mconfigmap/a "), "{red}");
+    assert_eq!(red.replace("\x1b[1;31m", "").replace("\x1b[0m", ""), output("why cm/a", false));
+    assert!(!output("why cm/a -o json", true).contains('\x1b'));
 }

@@ -14,6 +14,9 @@
 //! status node/a {"conditions": []}                   the status of an object
 //! condition pod/a @shop Ready MESSAGE                a condition, which has changed since the object was deleted
 //! warning pod/a @shop Failed MESSAGE                 an event about an object, half an hour ago
+//! daemon NAME node-1                                 a running pod of gc-daemon
+//! answer */pods/a {"kind": "Pod"}                    the response to GET requests for a path
+//! vanishes */pods/a                                  an object is in lists, but gone when it is read
 //! stopped namespace-controller                       nobody deletes the contents of namespaces
 //! down metrics.k8s.io/v1beta1                        an aggregated API does not respond
 //! broken challenges.acme.cert-manager.io             the conversion webhook of a resource fails
@@ -26,6 +29,7 @@
 //! and `---` begins a new cluster.
 
 use std::io::BufRead;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::{env, fs, process};
 
@@ -116,11 +120,11 @@ pub fn run(front: &Front, args: &str) -> (String, String) {
 
 /// Runs a command whose questions get this answer.
 pub fn run_with(front: &Front, args: &str, input: Option<&mut dyn BufRead>) -> (String, String) {
-    run_on(front, args, Terminal { input, progress: None })
+    run_on(front, args, Terminal { input, ..Terminal::default() })
 }
 
-/// Runs a command on a terminal.
-pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, String) {
+/// Writes a kubeconfig, which the caller deletes.
+pub fn kubeconfig(front: &Front) -> PathBuf {
     static NUMBER: AtomicU32 = AtomicU32::new(0);
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
     let file = env::temp_dir().join(format!("kubectl-gc-{}-{number}", process::id()));
@@ -131,6 +135,12 @@ pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, Str
         "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": "shop"}}],
     });
     fs::write(&file, config.to_string()).unwrap();
+    file
+}
+
+/// Runs a command on a terminal.
+pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, String) {
+    let file = kubeconfig(front);
     let args = format!("kubectl-gc --kubeconfig {} {args}", file.display());
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let status = gc_cli::run(args.split_whitespace().map(Into::into), terminal, &mut out, &mut err);
@@ -140,7 +150,8 @@ pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, Str
     (format!("{out}{}exit status {status}\n", text(err)), out)
 }
 
-fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
+/// Applies one line of a world.
+pub fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
     let (verb, rest) = line.split_once(' ').unwrap_or((line, ""));
     let words: Vec<&str> = rest.split(' ').collect();
     match (verb, words.as_slice()) {
@@ -202,6 +213,29 @@ fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
         ("status" | "condition" | "warning", _) => say(server, then, verb, (&words, rest)),
         ("invalid", [what, message @ ..]) => refuse(server, what, 422, &message.join(" ")),
         ("stopped" | "down" | "broken" | "refused" | "forbidden", [what]) => break_part(server, verb, what),
+        _ => apply_other(server, then, line),
+    }
+}
+
+fn apply_other(server: &mut ApiServer, then: Timestamp, line: &str) {
+    match line.splitn(3, ' ').collect::<Vec<_>>()[..] {
+        ["daemon", name, node] => {
+            let path = "/api/v1/namespaces/kube-system/pods";
+            let metadata = json!({"name": name, "labels": {"app.kubernetes.io/name": "gc-daemon"}});
+            send(
+                server,
+                then,
+                Method::Post,
+                path,
+                &json!({"metadata": metadata, "spec": {"nodeName": node}}),
+            );
+            set_status(server, then, &format!("{path}/{name}"), json!({"phase": "Running"}));
+        }
+        ["answer", path, body] => {
+            let effect = Effect::Json(serde_json::from_str(body).unwrap());
+            server.faults.push(FaultRule::new(path, effect).for_method(Method::Get));
+        }
+        ["vanishes", path] => server.faults.push(FaultRule::new(path, Effect::NotFound)),
         _ => server.load(then, line).unwrap(),
     }
 }

@@ -58,20 +58,29 @@ pub(crate) struct Terminating {
 #[derive(Clone, Debug)]
 struct Deletion {
     first_seen: Duration,
+    /// A list has shown the deletion first, so it can be much older than `first_seen`.
+    is_from_list: bool,
     finalizers: Box<[Box<str>]>,
 }
 
 impl Terminating {
-    pub fn observe(&mut self, now: Duration, meta: &MetaRef<'_>) {
+    pub fn observe(&mut self, now: Duration, meta: &MetaRef<'_>, is_from_list: bool) {
         if !meta.being_deleted {
             return;
         }
         let uid = Uid::new(meta.uid);
-        let first_seen = self.objects.get(&uid).map(|known| known.first_seen);
-        if first_seen.is_some() || self.objects.len() < OBJECTS_MAX {
+        let known = self.objects.get(&uid).map(|known| (known.first_seen, known.is_from_list));
+        if known.is_some() || self.objects.len() < OBJECTS_MAX {
             let finalizers = meta.finalizers.iter().take(FINALIZERS_MAX).map(|it| shorten(it)).collect();
-            self.objects.insert(uid, Deletion { first_seen: first_seen.unwrap_or(now), finalizers });
+            let (first_seen, is_from_list) = known.unwrap_or((now, is_from_list));
+            self.objects.insert(uid, Deletion { first_seen, is_from_list, finalizers });
         }
+    }
+
+    /// The finalizers of an object. `None` if some may be missing.
+    pub fn finalizers(&self, uid: &Uid) -> Option<Vec<String>> {
+        let finalizers = &self.objects.get(uid)?.finalizers;
+        (finalizers.len() < FINALIZERS_MAX).then(|| finalizers.iter().map(ToString::to_string).collect())
     }
 
     pub fn forget(&mut self, uid: &Uid) {
@@ -89,12 +98,13 @@ impl Terminating {
 }
 
 impl State {
-    /// The controllers that objects have waited for since at least a minute, the one with the oldest object first.
+    /// The controllers that objects may have waited for since at least a minute, the one with the oldest object first.
     pub fn holders(&self, now: Duration) -> Vec<Holder> {
         let mut waiting: BTreeMap<&str, Vec<(Duration, Node<'_>)>> = BTreeMap::new();
         for (uid, deletion) in &self.terminating.objects {
             let age = now.saturating_sub(deletion.first_seen);
-            let node = self.graph.get(uid).filter(|node| AGE_MIN <= age && node.is_being_deleted());
+            let may_be_old = deletion.is_from_list || AGE_MIN <= age;
+            let node = self.graph.get(uid).filter(|node| may_be_old && node.is_being_deleted());
             let Some(node) = node else { continue };
             let own = deletion.finalizers.iter().map(|finalizer| &**finalizer);
             let implied = match (node.api_version(), node.kind()) {
@@ -144,7 +154,7 @@ mod tests {
         let mut state = State::new(Options::default());
         for (kind, name, finalizers) in objects {
             let meta = MetaRef { name, uid: name, being_deleted: true, finalizers, ..MetaRef::default() };
-            state.terminating.observe(Duration::ZERO, &meta);
+            state.terminating.observe(Duration::ZERO, &meta, false);
             state.observe(&meta.observation(SourceId(0), "v1", kind), &mut Vec::new());
         }
         assert_eq!(state.holders(AGE_MIN / 2), []);
@@ -178,7 +188,11 @@ mod tests {
         let mut terminating = Terminating::default();
         for n in 0..=OBJECTS_MAX {
             let uid = &n.to_string();
-            terminating.observe(Duration::ZERO, &MetaRef { uid, being_deleted: true, ..MetaRef::default() });
+            terminating.observe(
+                Duration::ZERO,
+                &MetaRef { uid, being_deleted: true, ..MetaRef::default() },
+                false,
+            );
         }
         assert_eq!(terminating.len(), OBJECTS_MAX);
         terminating.forget(&Uid::new("7"));

@@ -127,6 +127,12 @@ impl WatchProgress {
         resources.into_iter().map(|(_, resource)| Arc::clone(resource)).collect()
     }
 
+    /// The names of the resources whose watches are caught up.
+    pub(crate) fn caught_up(&self, now: Duration) -> HashMap<SourceId, String> {
+        let watches = self.watches.iter().filter(|(_, watch)| watch.behind(now, now).is_none());
+        watches.map(|(source, watch)| (*source, watch.resource.to_string())).collect()
+    }
+
     /// A list begins.
     pub(crate) fn begin_list(&mut self, source: SourceId, began_at: Duration, now: Duration) {
         if let Some(watch) = self.watches.get_mut(&source) {

@@ -10,6 +10,7 @@ use gc_tests::fuzz::{self, Memory, Plan, Target, ensure, ensure_one_line, outlin
 use crate::flags::Flags;
 use crate::health::Health;
 use crate::metrics::{Metrics, Sources};
+use crate::serve::access::Viewer;
 use crate::serve::{Pages, answer};
 use crate::status::Status;
 
@@ -170,7 +171,7 @@ const HTTP_HEAD: Target = Target {
             graph_dot: Arc::new(|uids| format!("{uids:?}")),
             has_reasons: true,
         };
-        let answered = answer(head, &pages, &|_, _| Ok(())).to_bytes();
+        let answered = answer(head, &pages, &|_, _| Ok(Viewer::Unrestricted)).to_bytes();
         let text = String::from_utf8(answered).map_err(|_| "the answer is not valid UTF-8")?;
         let (head_of_answer, body) = text.split_once("\r\n\r\n").ok_or("the answer has no header")?;
         let length = head_of_answer.lines().find_map(|line| line.strip_prefix("Content-Length: "));

@@ -9,7 +9,7 @@ use gc_client::WatchEvent;
 use gc_core::api::MetaBatch;
 use gc_core::journal::{ActionName, Journal, Query, RECORDS_MAX, Reason, Record, Summary};
 use gc_core::{Reply, Request, RequestEnd, State};
-use gc_graph::SourceId;
+use gc_graph::{Coordinate, SourceId};
 use jiff::Timestamp;
 
 use crate::journal_file::JournalFile;
@@ -123,6 +123,12 @@ impl SharedJournal {
         // The event loop needs the journal while the state is locked, so a copy is searched.
         let journal = lock(&self.journal).clone();
         journal.summary(self.now())
+    }
+
+    /// How many seconds ago an object has gone that this terminating object waited for.
+    pub fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
+        let journal = lock(&self.journal).clone();
+        journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
     }
 
     /// The number of entries.

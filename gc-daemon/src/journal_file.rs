@@ -6,7 +6,6 @@
 use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -144,7 +143,7 @@ impl Rotating {
     }
 
     fn open(&self) -> io::Result<File> {
-        File::options().create(true).append(true).mode(0o600).open(&self.path)
+        crate::os::private_file().create(true).append(true).open(&self.path)
     }
 
     fn write_lines(&mut self, lines: &[u8]) {

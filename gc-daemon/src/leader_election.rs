@@ -13,26 +13,14 @@ use gc_core::api::MetaBatch;
 use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, Next, Timing};
 use jiff::Timestamp;
 use log::{info, warn};
-use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 
 use crate::cascades::RELEASE_ANNOTATION;
+use crate::os::current_time;
 use crate::requests::status_code;
 use crate::threads::{self, lock};
 
 const JSON: &str = "application/json";
-
-/// A clock that does not stop while the machine is suspended, since another instance can take the Lease over meanwhile.
-/// On Linux, `Instant` stops.
-#[cfg(target_os = "linux")]
-const CLOCK: ClockId = ClockId::Boottime;
-#[cfg(not(target_os = "linux"))]
-const CLOCK: ClockId = ClockId::Monotonic;
-
-fn current_time() -> Duration {
-    // The clock begins with the system, so its time is never negative.
-    Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default()
-}
 
 /// The Lease and its durations, from the flags.
 #[derive(Clone, Debug, PartialEq, Eq)]

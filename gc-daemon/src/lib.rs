@@ -24,6 +24,7 @@ pub mod logging;
 mod metrics;
 pub mod namespaces;
 pub mod open_files;
+mod os;
 mod permits;
 mod readers;
 mod reads;

@@ -23,7 +23,6 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Metric, Registry};
-use rustix::time::{ClockId, clock_gettime};
 
 use crate::deletion_log::DeletionLog;
 use crate::health::Health;
@@ -261,7 +260,7 @@ impl Collector for ScrapeCollector {
         if let Some(bytes) = resident_bytes(&String::from_utf8_lossy(&status)) {
             gauge(&mut encoder, "process_resident_memory_bytes", "Resident memory size in bytes", &bytes)?;
         }
-        let cpu_time = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
+        let cpu_time = crate::os::cpu_time().unwrap_or_default();
         let help = "Total user and system CPU time spent in seconds";
         encoder
             .encode_descriptor("process_cpu_seconds", help, None, MetricType::Counter)?

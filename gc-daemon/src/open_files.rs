@@ -5,18 +5,23 @@
 //! the workers and the health checks, and the rest is for watches. So a liveness probe never fails because of missing
 //! file descriptors.
 
+#[cfg(unix)]
 use log::{debug, warn};
+#[cfg(unix)]
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Enough for the maximum number of watches (65,536) and everything else.
+#[cfg(unix)]
 const WANTED: u64 = 1 << 17;
 /// macOS rejects a higher soft limit, even if the hard limit is higher.
+#[cfg(unix)]
 const WANTED_ON_MACOS: u64 = 10_240;
 /// File descriptors for everything except watches and the workers' requests. Up to about 40 are needed: standard
 /// streams, the HTTP server and its connections, lists in progress, discovery, and the pipes of a credential plugin.
 const OTHERS: u64 = 48;
 
 /// Raises the soft limit of this process, as far as this is useful and allowed.
+#[cfg(unix)]
 pub fn raise_limit() {
     let limit = getrlimit(Resource::Nofile);
     let hard = limit.maximum.unwrap_or(WANTED);
@@ -33,7 +38,10 @@ pub fn raise_limit() {
 
 /// The number of files that this process may have open at the same time.
 pub fn limit() -> u64 {
-    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
+    #[cfg(unix)]
+    return getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    #[cfg(not(unix))]
+    u64::MAX
 }
 
 /// The error message for an operation that needs more file descriptors than the limit allows.

@@ -6,7 +6,6 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -237,7 +236,7 @@ impl Files {
             }
         }
         let path = self.directory.join(format!("{next:08}.jsonl"));
-        let file = File::options().create_new(true).append(true).mode(0o600).open(&path)?;
+        let file = crate::os::private_file().create_new(true).append(true).open(&path)?;
         (self.file, self.bytes) = (Some(BufWriter::new(file)), 0);
         let at = start.now();
         let start = Line { at, what: Entry::Start(Box::new(start)) };

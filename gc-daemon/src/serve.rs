@@ -20,6 +20,8 @@ use std::thread::{Builder, JoinHandle};
 use std::time::{Duration, Instant};
 
 use gc_core::State;
+use gc_core::explain::Remaining;
+use gc_graph::Uid;
 use rustls::ServerConnection;
 use serde::Serialize;
 
@@ -30,7 +32,7 @@ use crate::logging;
 use crate::metrics::{self, Metrics};
 use crate::status::Status;
 use crate::threads::{STACK_BYTES, lock};
-use access::Access;
+use access::{Access, Viewer};
 use certificate::Certificate;
 
 /// The maximum number of open connections, each with a thread. If there are more, the oldest one that is not getting a
@@ -60,6 +62,10 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 const IGNORED_BYTES_MAX: usize = 64 * 1024;
 /// The pause after a failed `accept`. The usual reason is too many open files, which takes some time to change.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The time between two server-sent events.
+const EVENT_INTERVAL: Duration = Duration::from_secs(2);
+/// A stream of events ends after this time, before [`ANSWER_TIMEOUT`]. The page then opens a new one.
+const STREAM_TIME_MAX: Duration = Duration::from_secs(45);
 /// The maximum number of UIDs in a request for a part of the graph. For more objects, the whole graph is more useful.
 const UIDS_MAX: usize = 100;
 
@@ -315,15 +321,7 @@ impl Shared {
             Ok(head) if HEAD_BYTES_MAX < head.len() => {
                 Answer::error(431, "the head of the request is larger than 8 KiB")
             }
-            Ok(head) => answer(&head, &self.pages, &|path, authorization| {
-                self.wait_for_turn(id)?;
-                let Some(security) = &self.security else { return Ok(()) };
-                let checked = security.access.check(authorization, path, Instant::now());
-                checked.map_err(|(code, why)| {
-                    self.end_turn(id);
-                    Answer::error(code, &why)
-                })
-            }),
+            Ok(head) => return self.send_page(id, &head, stream),
             Err(e) if e.kind() == io::ErrorKind::TimedOut => {
                 Answer::error(408, "no complete request came within 5 seconds")
             }
@@ -331,6 +329,34 @@ impl Shared {
         };
         stream.write_all(&answer.to_bytes())?;
         stream.flush()
+    }
+
+    /// Sends a page, or a stream of events. Each event needs a turn and a permission like a new request. Between two
+    /// events, the connection can be closed in favour of another one.
+    fn send_page(&self, id: u64, head: &[u8], stream: &mut impl Write) -> io::Result<()> {
+        let next = || answer(head, &self.pages, &|path, authorization| self.admit(id, path, authorization));
+        let (start, first) = (Instant::now(), next());
+        stream.write_all(&first.to_bytes())?;
+        stream.flush()?;
+        while first.content_type == live_page::EVENTS && !first.head_only && start.elapsed() < STREAM_TIME_MAX
+        {
+            self.end_turn(id);
+            let is_open = |open: &mut BTreeMap<u64, Connection>| open.contains_key(&id);
+            drop(self.changed.wait_timeout_while(lock(&self.connections), EVENT_INTERVAL, is_open));
+            let Answer { code: 200, body, .. } = next() else { break };
+            stream.write_all(body.as_bytes())?;
+            stream.flush()?;
+        }
+        Ok(())
+    }
+
+    fn admit(&self, id: u64, path: &str, authorization: &[u8]) -> Result<Viewer<'_>, Answer> {
+        self.wait_for_turn(id)?;
+        let Some(security) = &self.security else { return Ok(Viewer::Unrestricted) };
+        security.access.check(authorization, path, Instant::now()).map_err(|(code, why)| {
+            self.end_turn(id);
+            Answer::error(code, &why)
+        })
     }
 
     /// Waits until fewer than [`PAGES_MAX`] others get a page. Fails if the connection was closed in the meantime.
@@ -434,7 +460,7 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
 }
 
 /// Decides whether a client gets a page that is no health check, from its path and the header `Authorization`.
-type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<(), Answer>;
+type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<Viewer<'a>, Answer>;
 
 /// Returns the response to a request's head.
 pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
@@ -482,8 +508,12 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     }
     let accepts = |media_type: &str| values("accept").any(|accept| names(accept, media_type));
     let authorization = values("authorization").next().unwrap_or_default();
-    let admitted = if is_health_check { Ok(()) } else { admit(path, authorization) };
-    let page = || admitted.map_or_else(|refusal| refusal, |()| page(path, &query, &accepts, pages));
+    let admitted = if is_health_check { Ok(Viewer::Unrestricted) } else { admit(path, authorization) };
+    let page = || match admitted {
+        Ok(viewer) => live_page::data(path, &query, pages, &viewer)
+            .unwrap_or_else(|| page(path, &query, &accepts, pages)),
+        Err(refusal) => refusal,
+    };
     let page = catch_unwind(AssertUnwindSafe(page)).unwrap_or_else(|_| {
         log::error!("a panic while making the page {path}; the server continues");
         Answer::error(500, "this page could not be made; the log says more")
@@ -560,9 +590,19 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
             Ok(records) => Answer::json(&records),
             Err(error) => Answer::error(400, &error),
         },
-        _ => live_page::data(path, query, pages)
-            .unwrap_or_else(|| Answer::error(404, "no such page; / lists them")),
+        "/debug/remaining" => Answer::json(&remaining(query, pages)),
+        _ => Answer::error(404, "no such page; / lists them"),
     }
+}
+
+/// The objects that hold a terminating object, for `kubectl gc why` (X1c).
+fn remaining(query: &[(String, String)], pages: &Pages) -> Option<Remaining> {
+    let uid = Uid::new(&query.iter().find(|(key, _)| key == "uid")?.1);
+    let state = lock(&pages.state);
+    let remaining = Remaining::new(&state, &uid, pages.journal.now())?;
+    let target = state.graph().get(&uid)?.coordinate();
+    drop(state);
+    Some(Remaining { last_gone_seconds: pages.journal.last_gone_seconds(&target), ..remaining })
 }
 
 pub(crate) struct Answer {
@@ -612,10 +652,13 @@ impl Answer {
             405 => "Allow: GET, HEAD\r\n",
             _ => "",
         };
-        let length = body.len();
+        let length = match *content_type {
+            live_page::EVENTS => String::new(),
+            _ => format!("Content-Length: {}\r\n", body.len()),
+        };
         let policy = if *content_type == live_page::HTML { live_page::POLICY } else { "default-src 'none'" };
         let head = format!(
-            "HTTP/1.1 {code} {reason}\r\n{hint}Content-Type: {content_type}\r\nContent-Length: {length}\r\n\
+            "HTTP/1.1 {code} {reason}\r\n{hint}Content-Type: {content_type}\r\n{length}\
              X-Content-Type-Options: nosniff\r\nContent-Security-Policy: {policy}\r\n\
              Cache-Control: no-cache, private\r\nConnection: close\r\n\r\n"
         );

@@ -1,58 +1,162 @@
-//! `cargo xtask play --browser`: opens gc-daemon's live page in Chromium.
+//! `cargo xtask play --browser`: uses gc-daemon's live page in Chromium, and saves a screenshot.
 
 use std::error::Error;
-use std::io;
-use std::process::{Command, Stdio};
+use std::io::{BufRead, BufReader, Write};
+use std::path::Path;
+use std::process::{Child, ChildStdout, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
 
-use gc_tests::sim::Timestamp;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use gc_tests::http::Front;
+use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
+use serde_json::{Value, json};
 
-use crate::directory::Directory;
-use crate::play::Playground;
+use crate::collector::Collector;
+use crate::directory::{Directory, target};
 
-/// The API server accepts this name for a ClusterRole.
-const HOSTILE_NAME: &str = "<b>role<b>";
-/// Texts that must be in the document after the script has run. The first two come from gc-daemon's state.
-const EXPECTED: [&str; 3] = ["Everything is well", "&lt;b&gt;role&lt;b&gt;", "example-dependent"];
-/// The exit code of `timeout` if the program does not exist.
-const NOT_FOUND: i32 = 127;
-/// Chromium ends after this time on its virtual clock, which does not run while a request is in flight.
-const VIRTUAL_TIME_MS: u32 = 3_000;
+const PODS: usize = 100_000;
+const PODS_PER_SET: usize = 100;
+/// The API server accepts the name of this ClusterRole.
+const WORLD: &str = "clusterrole/<b>role<b>
+    clusterrole/example-dependent owners=[clusterrole/<b>role<b>]
+    svc/frontend @shop finalizers=[service.kubernetes.io/load-balancer-cleanup] deleting
+    deploy/web @shop
+";
+/// Each step takes a few seconds at most. The rest is for busy machines.
+const STEP_DEADLINE: Duration = Duration::from_secs(40);
 
 /// Runs the check. Succeeds with a message if Chromium is not installed.
 pub fn run() -> Result<(), Box<dyn Error>> {
-    let playground = Playground::start(Directory::new("play-browser")?)?;
-    let uid = playground.server.with(|server| {
-        let role = format!("clusterrole/{HOSTILE_NAME}");
-        let dependent = format!("clusterrole/example-dependent owners=[{role}]");
-        server.load(Timestamp::now(), &format!("{role}\n{dependent}"))?;
-        let role = server.object("clusterroles.rbac.authorization.k8s.io", "", HOSTILE_NAME);
-        Ok::<_, Box<dyn Error>>(role.and_then(|role| role["metadata"]["uid"].as_str().map(str::to_owned)))
-    })?;
-    let page =
-        format!("http://127.0.0.1:{}/ui#{}", playground.collector.port, uid.ok_or("the role has no UID")?);
-    // A browser that hangs must not stop the check.
-    let mut chromium = Command::new("timeout");
-    chromium.args(["60", "chromium"]);
-    // The sandbox does not work in most containers. This page is ours.
-    chromium.args(["--headless", "--no-sandbox", "--disable-gpu", "--dump-dom"]);
-    chromium.arg(format!("--virtual-time-budget={VIRTUAL_TIME_MS}"));
-    chromium.arg(format!("--user-data-dir={}", playground.directory().join("chromium").display()));
-    let output = match chromium.arg(page).stdin(Stdio::null()).output() {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
-        Ok(output) if output.status.code() != Some(NOT_FOUND) => output,
-        _ => {
-            println!("SKIPPED: chromium is not installed");
-            return Ok(());
+    if !env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(|it| it.join("chromium").is_file()) {
+        println!("SKIPPED: chromium is not installed");
+        return Ok(());
+    }
+    let directory = Directory::new("play-browser")?;
+    let mut server = ApiServer::started_at(1, Timestamp::now());
+    server.load(Timestamp::now(), WORLD)?;
+    let sets = PODS / PODS_PER_SET;
+    for set in 0..sets {
+        server.load(Timestamp::now(), &format!("rs/web-{set} @shop owners=[deploy/web]"))?;
+        // Without the UID, the server would search all ReplicaSets for each pod.
+        let owner = server.object("replicasets.apps", "shop", &format!("web-{set}")).unwrap_or_default();
+        let uid = owner["metadata"]["uid"].as_str().ok_or("the ReplicaSet has no UID")?;
+        for pod in 0..PODS_PER_SET {
+            server
+                .load(Timestamp::now(), &format!("pod/web-{set}-{pod} @shop owners=[rs/web-{set}#{uid}]"))?;
         }
-    };
-    let document = String::from_utf8_lossy(&output.stdout);
-    if document.contains("<b>") {
-        return Err(format!("the name of an object has become HTML:\n{document}").into());
     }
-    if let Some(missing) = EXPECTED.iter().find(|text| !document.contains(**text)) {
-        let errors = String::from_utf8_lossy(&output.stderr);
-        return Err(format!("the page does not show {missing:?}:\n{document}\n{errors}").into());
+    let server = Front::start(server)?;
+    let collector = Collector::start(&server.url(), directory.path())?;
+    let mut tab = Tab::open(directory.path(), &format!("http://127.0.0.1:{}/ui", collector.port))?;
+    tab.wait_for("verdict", "Garbage is collected, but 1 object is still terminating")?;
+    tab.wait_for("waiting", "Service shop/frontend")?;
+    tab.search("example-dependent")?;
+    // As HTML, the name would not be a part of the text.
+    tab.wait_for("relatives", "<b>role<b>")?;
+    tab.search("deployment web")?;
+    tab.wait_for("relatives", &format!("{} more", sets - 10))?;
+    let drawn = tab.evaluate("document.querySelectorAll('.graph a').length")?;
+    if drawn != 50 {
+        return Err(format!("the graph has {drawn} objects instead of 50").into());
     }
-    println!("The live page works in Chromium.");
+    let delete = Request::new(Method::Delete, "/apis/apps/v1/namespaces/shop/replicasets/web-7");
+    server.with(|server| server.handle(Timestamp::now(), &delete));
+    tab.wait_for("deletions", &format!("{} objects", PODS_PER_SET + 1))?;
+    tab.wait_for("relatives", &format!("{} more", sets - 11))?;
+    if tab.evaluate("document.querySelector('.graph').scrollTop")? == 0 {
+        return Err("after an update, the graph has scrolled away from the selected object".into());
+    }
+    tab.search("web-7-42")?;
+    tab.wait_for("found", "because ReplicaSet web-7 was deleted")?;
+    tab.search("replicaset web-420")?;
+    tab.wait_for("relatives", "shop/web-420-")?;
+    let screenshot = tab.call("Page.captureScreenshot", &json!({ "captureBeyondViewport": true }))?;
+    let file = target()?.join("live-page.png");
+    fs::write(&file, BASE64_STANDARD.decode(screenshot["data"].as_str().unwrap_or_default())?)?;
+    drop(collector);
+    tab.wait_for("verdict", "This page cannot be updated")?;
+    println!("The live page works in Chromium with {PODS} pods. Screenshot: {}", file.display());
     Ok(())
+}
+
+/// A page in a headless Chromium, which is controlled with the DevTools protocol.
+struct Tab {
+    chromium: Child,
+    replies: BufReader<ChildStdout>,
+    session: Value,
+}
+
+impl Tab {
+    fn open(directory: &Path, url: &str) -> Result<Tab, Box<dyn Error>> {
+        // The protocol uses the file descriptors 3 and 4. A browser that hangs must not stop the check.
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"exec timeout 180 chromium "$@" 3<&0 4>&1 >/dev/null 2>&1"#, "sh"]);
+        // The sandbox does not work in most containers. This page is ours.
+        command.args(["--headless", "--no-sandbox", "--disable-gpu", "--remote-debugging-pipe"]);
+        command.args([
+            "--disable-background-networking",
+            "--disable-component-update",
+            "--hide-scrollbars",
+            "--window-size=1200,900",
+        ]);
+        command.arg(format!("--user-data-dir={}", directory.join("chromium").display())).arg("about:blank");
+        let mut chromium = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let replies = BufReader::new(chromium.stdout.take().ok_or("Chromium has no output")?);
+        let mut tab = Tab { chromium, replies, session: "".into() };
+        let mut target = tab.call("Target.createTarget", &json!({ "url": "about:blank" }))?;
+        target["flatten"] = true.into();
+        tab.session = tab.call("Target.attachToTarget", &target)?["sessionId"].take();
+        tab.call("Page.navigate", &json!({ "url": url }))?;
+        Ok(tab)
+    }
+
+    fn call(&mut self, method: &str, params: &Value) -> Result<Value, Box<dyn Error>> {
+        let request = json!({ "id": 1, "sessionId": self.session, "method": method, "params": params });
+        self.chromium
+            .stdin
+            .as_ref()
+            .ok_or("Chromium has no input")?
+            .write_all(format!("{request}\0").as_bytes())?;
+        for message in (&mut self.replies).split(0) {
+            let message: Value = serde_json::from_slice(&message?)?;
+            // Events have no ID.
+            if message["id"] == 1 {
+                return Ok(message.get("result").cloned().ok_or_else(|| format!("{method}: {message}"))?);
+            }
+        }
+        Err(format!("Chromium ended during {method}").into())
+    }
+
+    fn evaluate(&mut self, script: &str) -> Result<Value, Box<dyn Error>> {
+        Ok(self.call("Runtime.evaluate", &json!({ "expression": script }))?["result"]["value"].take())
+    }
+
+    fn search(&mut self, text: &str) -> Result<Value, Box<dyn Error>> {
+        self.evaluate(&format!("document.getElementById('text').value = {text:?}"))?;
+        self.evaluate("document.querySelector('#search button').click()")
+    }
+
+    /// Waits until the element with this ID contains a text, and prints how long that took.
+    fn wait_for(&mut self, id: &str, expected: &str) -> Result<(), Box<dyn Error>> {
+        let start = Instant::now();
+        loop {
+            let text = self.evaluate(&format!("document.getElementById({id:?})?.textContent"))?;
+            if text.as_str().is_some_and(|text| text.contains(expected)) {
+                println!("{:5.2} s  {id}: {expected}", start.elapsed().as_secs_f64());
+                return Ok(());
+            }
+            if STEP_DEADLINE < start.elapsed() {
+                return Err(format!("#{id} does not show {expected:?}, but {text}").into());
+            }
+            thread::sleep(Duration::from_millis(50));
+        }
+    }
+}
+
+impl Drop for Tab {
+    fn drop(&mut self) {
+        // `wait` closes the pipe, and Chromium then ends.
+        self.chromium.wait().ok();
+    }
 }

@@ -55,7 +55,7 @@ const STOP_DEADLINE: Duration = Duration::from_secs(10);
 pub struct Playground {
     // Fields are dropped in this order: gc-daemon ends before its server and its files.
     pub collector: Collector,
-    pub server: Front,
+    _server: Front,
     directory: Directory,
 }
 
@@ -70,7 +70,7 @@ impl Playground {
         let server = Front::start(server)?;
         let collector = Collector::start(&server.url(), directory.path())?;
         fs::write(directory.path().join("kubeconfig"), kubeconfig(&server.url()))?;
-        Ok(Playground { collector, server, directory })
+        Ok(Playground { collector, _server: server, directory })
     }
 
     pub fn directory(&self) -> &Path {

@@ -60,7 +60,7 @@ fn crates_depend_in_one_direction() {
         ("gc-core", &["gc-graph"]),
         ("gc-client", &["gc-core"]),
         ("gc-daemon", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
-        ("gc-cli", &["gc-client", "gc-core", "gc-graph"]),
+        ("gc-cli", &["gc-client", "gc-core", "gc-daemon", "gc-graph"]),
         ("tests", &["gc-client", "gc-core", "gc-graph", "gc-queue"]),
         ("playground", &["gc-client", "gc-graph", "gc-tests"]),
         ("xtask", &["gc-client", "gc-tests"]),
@@ -421,8 +421,9 @@ fn time_series() -> BTreeSet<String> {
 fn r11_alerts_dashboard_and_docs_use_existing_metrics() {
     let known = time_series();
     let prefixes: BTreeSet<&str> = known.iter().filter_map(|name| name.split('_').next()).collect();
-    let files = ["docs", "deploy/monitoring"].map(|folder| fs::read_dir(root().join(folder)).unwrap());
-    let paths = files.into_iter().flatten().map(|entry| entry.unwrap().path());
+    let files = ["docs", "docs/kubectl-gc", "deploy/monitoring"]
+        .map(|folder| fs::read_dir(root().join(folder)).unwrap());
+    let paths = files.into_iter().flatten().map(|entry| entry.unwrap().path()).filter(|path| path.is_file());
     for path in paths.filter(|path| path.extension().is_none_or(|extension| extension != "png")) {
         let text = fs::read_to_string(&path).unwrap();
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');

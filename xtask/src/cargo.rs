@@ -47,6 +47,11 @@ pub fn build_release_daemon() -> Result<PathBuf, Failure> {
     build("release", "gc-daemon", "--bin", "gc-daemon")
 }
 
+/// Builds kubectl-gc like a release and returns the path of the binary.
+pub fn build_release_cli() -> Result<PathBuf, Failure> {
+    build("release", "gc-cli", "--bin", "kubectl-gc")
+}
+
 /// Builds the example program that measures gc-queue, and returns the path of the binary.
 pub fn build_queue_example() -> Result<PathBuf, Failure> {
     build("release", "gc-queue", "--example", "speed")

@@ -127,6 +127,8 @@ pub struct Collector {
     duty: Duty,
     process: Process,
     api: Api,
+    /// The address of its pages.
+    pub url: String,
 }
 
 impl Launcher {
@@ -210,7 +212,13 @@ impl Launcher {
         let log = self.dir.join(format!("collector-{}.log", self.started));
         let process = Process::start("the collector", command, &log)?;
         let is_reference = matches!(self.program, Program::Reference(_));
-        Ok(Collector { is_reference, duty: self.duty.clone(), process, api: Api::connect(&config)? })
+        Ok(Collector {
+            is_reference,
+            duty: self.duty.clone(),
+            process,
+            api: Api::connect(&config)?,
+            url: config.server().to_owned(),
+        })
     }
 }
 

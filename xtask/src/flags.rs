@@ -43,6 +43,8 @@ pub enum Command {
     Assumptions(Assumptions),
     /// Measure gc-daemon and the garbage collector of kube-controller-manager on the same real API server
     Bench(Bench),
+    /// Measure kubectl gc why on a real API server with 200 kinds, with and without gc-daemon
+    BenchWhy(BenchWhy),
     /// Send damaged input to every parser of external data
     Fuzz(Fuzz),
     /// Change the code of gc-queue, gc-core and gc-graph in a thousand small ways, and check that the tests notice;
@@ -207,6 +209,20 @@ pub struct Assumptions {
     /// Print the facts with their checks, and exit
     #[arg(long)]
     pub list: bool,
+}
+
+/// `cargo xtask bench-why`
+#[derive(Args, Debug)]
+pub struct BenchWhy {
+    /// The number of objects
+    #[arg(long, default_value_t = 100_000)]
+    pub objects: usize,
+    /// Use this gc-daemon instead of building a release
+    #[arg(long, value_name = "FILE")]
+    pub daemon: Option<PathBuf>,
+    /// Use this kubectl-gc instead of building a release
+    #[arg(long, value_name = "FILE")]
+    pub cli: Option<PathBuf>,
 }
 
 /// `cargo xtask bench`

@@ -66,6 +66,7 @@ fn run(command: &Command) -> Result<bool, Failure> {
         Command::Soak(flags) => chaos::soak::run(flags),
         Command::Assumptions(flags) => assumptions::run(flags),
         Command::Bench(flags) => bench::run(flags),
+        Command::BenchWhy(flags) => bench::why::run(flags),
         Command::Fuzz(flags) => fuzz::run(flags),
         Command::Mutants(flags) => mutants::run(flags),
     }

@@ -7,6 +7,8 @@ use super::{FoundBy, KnownFinalizer};
 
 /// A controller that has changed the object within this time is at work.
 const RECENT_S: i64 = 10 * 60;
+/// A deletion is in progress if one of its objects has gone within this time.
+const PROGRESS_S: u64 = 2 * 60;
 /// A Lease that was not renewed for this time has no holder. Leases last for seconds. The rest is for clocks that
 /// differ.
 const LEASE_EXPIRED_S: i64 = 5 * 60;
@@ -29,12 +31,25 @@ pub enum Health {
 /// Whether somebody has to act.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Outlook {
-    /// A controller is working on it.
+    /// Some of the remaining objects have gone within the last two minutes, or none are left.
     InProgress,
+    /// The controller runs, and has changed the object a short time ago.
+    Waiting,
     /// Nothing shows whether a controller is working on it. A long time alone proves nothing.
     Unknown,
     /// The controller that has to release the object does not run.
     Stuck,
+}
+
+impl Outlook {
+    /// The outlook of a deletion, from those of its causes and from the age of its last progress.
+    pub fn of_deletion(causes: impl Iterator<Item = Outlook>, last_gone_seconds: Option<u64>) -> Outlook {
+        match causes.max() {
+            Some(Outlook::Stuck) => Outlook::Stuck,
+            Some(_) if last_gone_seconds.is_some_and(|seconds| seconds <= PROGRESS_S) => Outlook::InProgress,
+            worst => worst.unwrap_or(Outlook::Unknown),
+        }
+    }
 }
 
 impl Health {
@@ -52,7 +67,7 @@ impl Health {
     /// Whether somebody has to act for an object that waits for this controller.
     pub fn outlook(&self) -> Outlook {
         match self {
-            Health::Working(_) => Outlook::InProgress,
+            Health::Working(_) => Outlook::Waiting,
             Health::Running(_) | Health::Missing(_) | Health::Unknown(_) => Outlook::Unknown,
             Health::Stopped(_) => Outlook::Stuck,
         }

@@ -180,6 +180,6 @@ pub(crate) fn is_namespace(node: Node<'_>) -> bool {
     node.kind() == "Namespace" && node.api_version() == "v1"
 }
 
-fn is_definition(node: Node<'_>) -> bool {
+pub(crate) fn is_definition(node: Node<'_>) -> bool {
     node.kind() == "CustomResourceDefinition" && group_of(node.api_version()) == "apiextensions.k8s.io"
 }

@@ -27,13 +27,15 @@ mod health;
 mod inventory;
 mod preview;
 mod relatives;
+mod remaining;
 
 pub use causes::{Cause, FoundCause};
 pub use finalizers::{FoundBy, KnownFinalizer};
 pub use health::{ControllerEvidence, FieldManager, Health, Lease, ObjectHistory, Outlook, age};
 pub use inventory::{Inventory, Scope};
 pub use preview::Preview;
-pub use relatives::{Relative, RelativeState, Relatives, search};
+pub use relatives::{FOUND_MAX, Relative, RelativeState, Relatives, search};
+pub use remaining::Remaining;
 
 /// The API server keeps a definition until all of its objects are gone.
 pub const DEFINITION_FINALIZER: &str = "customresourcecleanup.apiextensions.k8s.io";

@@ -15,7 +15,7 @@ const DEPENDENTS_MAX: usize = 10;
 /// The state is locked during the search. Reading this many owner references takes a few milliseconds.
 const REFERENCES_MAX: usize = 20_000;
 /// A search by name returns this many objects at most.
-const FOUND_MAX: usize = 20;
+pub const FOUND_MAX: usize = 20;
 /// The state is locked while each word is compared with each object.
 const WORDS_MAX: usize = 5;
 

@@ -100,6 +100,26 @@ impl Journal {
         }
     }
 
+    /// When an object was last seen to go that was in this namespace, of this definition, or below this owner.
+    pub fn last_gone(&self, target: &Coordinate) -> Option<Duration> {
+        let is_content = |entry: &Entry| match target.kind.as_str() {
+            "Namespace" => *entry.namespace == target.name,
+            "CustomResourceDefinition" => entry.resource.to_string() == target.name,
+            _ => false,
+        };
+        let is_below = |entry: &Entry| {
+            entry.owners.iter().any(|it| it.uid == target.uid)
+                || self.causes(entry).iter().any(|it| it.uid == target.uid)
+        };
+        let mut last = None;
+        for entry in self.entries.iter().rev() {
+            if last < entry.gone_at && (is_content(entry) || is_below(entry)) {
+                last = entry.gone_at;
+            }
+        }
+        last
+    }
+
     fn root_cause(&self, root: &Uid, group: &Group<'_>) -> Option<RootCause> {
         let deletion = self.causes(group.example?).pop().or_else(|| self.deletion(root))?;
         let entry = self.deletion_entry(root);

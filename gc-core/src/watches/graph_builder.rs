@@ -123,7 +123,7 @@ impl GraphBuilder {
                     if let Some(malformed) = meta.malformed {
                         report_malformed(state, &seen, malformed, out);
                     }
-                    state.terminating.observe(received_at, &meta);
+                    state.terminating.observe(received_at, &meta, matches!(event, WatchEvent::Listed(_)));
                     state.observe(&seen, &mut out.effects);
                 });
             }

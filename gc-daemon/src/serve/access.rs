@@ -1,12 +1,13 @@
 //! Decides who may read a page on the secure port (R13). As for kube-controller-manager, the API server knows the answer.
 
+use std::cell::Cell;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use gc_client::{Client, Config, Options, Review};
 use hashbrown::HashMap;
 use log::warn;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::threads::lock;
 
@@ -19,13 +20,77 @@ const PERMISSIONS_MAX: usize = 100;
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum number of questions per second, so that nobody can slow down the API server by trying tokens.
 const REVIEWS_PER_SECOND: f32 = 20.0;
+/// The maximum number of questions about the objects of one response. Other objects stay hidden until a later response.
+const REVIEWS_PER_RESPONSE_MAX: u32 = 20;
+/// How long an answer about objects counts. An open page can collect 300 answers in this time.
+const DECISION_LASTS: Duration = Duration::from_secs(30);
+/// More answers than the rate limit allows within [`DECISION_LASTS`].
+const DECISIONS_MAX: usize = 1_000;
 
 /// Asks the API server who may read which page.
 pub struct Access {
     client: Client,
-    /// The tokens and paths that were allowed, and since when. Refusals are not stored, so that a new permission works at
-    /// once, and so that nobody can fill this memory with invalid tokens.
-    allowed: Mutex<HashMap<(String, String), Instant>>,
+    /// The tokens and paths that were allowed, since when, and for which user. Refusals are not stored, so that a new
+    /// permission works at once, and so that nobody can fill this memory with invalid tokens.
+    allowed: Mutex<HashMap<(String, String), (Instant, Value)>>,
+    /// The answers to the questions of [`Viewer`], by the text of the question.
+    decisions: Mutex<HashMap<String, (Instant, bool)>>,
+}
+
+/// The client of one request (R14b).
+pub enum Viewer<'a> {
+    /// A client of the plain port, who may see everything.
+    Unrestricted,
+    /// A user of the secure port.
+    User { access: &'a Access, user: Value, now: Instant, reviews_left: Cell<u32> },
+}
+
+impl Viewer<'_> {
+    /// Whether the client may list a resource such as `deployments.apps`. An empty namespace means all.
+    pub fn may_list(&self, resource: &str, namespace: &str) -> bool {
+        let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
+        let attributes =
+            json!({ "verb": "list", "group": group, "resource": resource, "namespace": namespace });
+        self.may_list_all() || self.may("resourceAttributes", attributes)
+    }
+
+    /// Whether the client may list all resources in all namespaces.
+    pub fn may_list_all(&self) -> bool {
+        self.may("resourceAttributes", json!({ "verb": "list", "group": "*", "resource": "*" }))
+    }
+
+    /// Whether the client may get another page.
+    pub fn may_get(&self, path: &str) -> bool {
+        self.may("nonResourceAttributes", json!({ "verb": "get", "path": path }))
+    }
+
+    fn may(&self, field: &str, attributes: Value) -> bool {
+        let Viewer::User { access, user, now, reviews_left } = self else { return true };
+        let spec = access_review(user, field, attributes);
+        let counts = |since: &Instant| now.saturating_duration_since(*since) < DECISION_LASTS;
+        if let Some((_, is_allowed)) =
+            lock(&access.decisions).get(&spec.to_string()).filter(|it| counts(&it.0))
+        {
+            return *is_allowed;
+        }
+        // After a failure, none are left, so that a response waits for one timeout at most.
+        let Some(left) = reviews_left.take().checked_sub(1) else { return false };
+        let Ok(status) = access.client.review(Review::SubjectAccess, &spec) else { return false };
+        reviews_left.set(left);
+        let is_allowed = status["allowed"] == true;
+        let mut decisions = lock(&access.decisions);
+        decisions.retain(|_, (since, _)| counts(since));
+        if decisions.len() < DECISIONS_MAX {
+            decisions.insert(spec.to_string(), (*now, is_allowed));
+        }
+        is_allowed
+    }
+}
+
+fn access_review(user: &Value, field: &str, attributes: Value) -> Value {
+    let mut spec = json!({ "user": user["username"], "uid": user["uid"], "groups": user["groups"], "extra": user["extra"] });
+    spec[field] = attributes;
+    spec
 }
 
 /// An HTTP status and the reason, on one line.
@@ -43,7 +108,7 @@ impl Access {
         let options =
             Options { max_in_flight: super::PAGES_MAX, qps, burst, response_timeout, ..options.clone() };
         let client = Client::new(config, &options).map_err(|error| error.to_string())?;
-        Ok(Access { client, allowed: Mutex::default() })
+        Ok(Access { client, allowed: Mutex::default(), decisions: Mutex::default() })
     }
 
     /// Checks whether the owner of the token in the header `Authorization` may get this path.
@@ -51,25 +116,27 @@ impl Access {
     /// # Errors
     ///
     /// The page must not be served. This is also the case if the API server does not answer.
-    pub fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<(), Refusal> {
+    pub fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<Viewer<'_>, Refusal> {
         let Some(token) = bearer_token(authorization) else {
             return Err((401, "send a token in the header: Authorization: Bearer TOKEN".to_owned()));
         };
         let permission = (token.to_owned(), path.to_owned());
         let counts = |since: &Instant| now.saturating_duration_since(*since) < PERMISSION_LASTS;
-        if lock(&self.allowed).get(&permission).is_some_and(counts) {
-            return Ok(());
+        let viewer =
+            |user| Viewer::User { access: self, user, now, reviews_left: REVIEWS_PER_RESPONSE_MAX.into() };
+        if let Some((_, user)) = lock(&self.allowed).get(&permission).filter(|it| counts(&it.0)) {
+            return Ok(viewer(user.clone()));
         }
-        self.ask(token, path)?;
+        let user = self.ask(token, path)?;
         let mut allowed = lock(&self.allowed);
-        allowed.retain(|_, since| counts(since));
+        allowed.retain(|_, (since, _)| counts(since));
         if allowed.len() < PERMISSIONS_MAX {
-            allowed.insert(permission, now);
+            allowed.insert(permission, (now, user.clone()));
         }
-        Ok(())
+        Ok(viewer(user))
     }
 
-    fn ask(&self, token: &str, path: &str) -> Result<(), Refusal> {
+    fn ask(&self, token: &str, path: &str) -> Result<Value, Refusal> {
         let review = |review, spec| {
             self.client.review(review, &spec).map_err(|error| {
                 // Everybody who can reach the port can cause this line, but the log repeats it only once a minute.
@@ -86,10 +153,7 @@ impl Access {
             return Err((401, "the API server does not accept this token".to_owned()));
         }
         let user = &owner["user"];
-        let spec = json!({
-            "user": user["username"], "uid": user["uid"], "groups": user["groups"], "extra": user["extra"],
-            "nonResourceAttributes": { "path": path, "verb": "get" },
-        });
+        let spec = access_review(user, "nonResourceAttributes", json!({ "path": path, "verb": "get" }));
         if review(Review::SubjectAccess, spec)?["allowed"] != true {
             let name = &user["username"];
             return Err((
@@ -97,7 +161,7 @@ impl Access {
                 format!("{name} may not get {path}; bind a ClusterRole with this nonResourceURL"),
             ));
         }
-        Ok(())
+        Ok(user.clone())
     }
 
     /// Ends all waiting for the API server.

@@ -1,14 +1,19 @@
-//! The live page (R14): its files, and the data that its script reads. `/status` has the rest of the data.
+//! The live page (R14): its files, and the data that its script reads.
 //!
-//! The script asks every few seconds. A stream of events would occupy a connection and a thread for each open page, and
-//! the server has [few of them](super::CONNECTIONS_MAX).
+//! The data names only objects that the client may list (R14b). The state is never locked while the API server is asked.
 
+use gc_core::Holder;
 use gc_core::explain::{Relatives, search};
-use gc_graph::Uid;
+use gc_core::journal::{Record, Summary};
+use gc_graph::{Coordinate, Uid};
+use serde_json::{Value, json};
 
+use super::access::Viewer;
 use super::{Answer, Pages};
 use crate::threads::lock;
 
+/// The content type of server-sent events.
+pub const EVENTS: &str = "text/event-stream";
 /// The content type of the page itself.
 pub const HTML: &str = "text/html; charset=utf-8";
 /// The names of objects are hostile input. The page never converts text to HTML, and the browser would refuse it. It also
@@ -28,23 +33,103 @@ pub fn file(path: &str) -> Option<Answer> {
 }
 
 /// Returns the data for a part of the page.
-pub fn data(path: &str, query: &[(String, String)], pages: &Pages) -> Option<Answer> {
+pub fn data(path: &str, query: &[(String, String)], pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
     let parameter = |name| query.iter().find(|(key, _)| key == name).map_or("", |(_, value)| value);
-    // The state is not locked any more when the answer is encoded.
+    let view = View { pages, viewer };
     Some(match path {
-        "/ui/waiting" => {
-            let holders = lock(&pages.state).holders(pages.journal.now());
-            Answer::json(&holders)
+        "/ui/events" => {
+            let data =
+                json!({ "status": view.status(), "waiting": view.waiting(), "deletions": view.deletions() });
+            Answer::ok(EVENTS, format!("data: {data}\n\n"))
         }
-        "/ui/deletions" => Answer::json(&pages.journal.summary()),
+        "/ui/status" => Answer::json(&view.status()),
+        "/ui/waiting" => Answer::json(&view.waiting()),
+        "/ui/deletions" => Answer::json(&view.deletions()),
         "/ui/search" => {
-            let found = search(lock(&pages.state).graph(), parameter("text"));
+            let mut found = search(lock(&pages.state).graph(), parameter("text"));
+            found.retain(|object| view.is_visible(object));
             Answer::json(&found)
         }
-        "/ui/relatives" => {
-            let relatives = Relatives::new(lock(&pages.state).graph(), &Uid::new(parameter("uid")));
-            Answer::json(&relatives)
-        }
+        "/ui/relatives" => Answer::json(&view.relatives(&Uid::new(parameter("uid")))),
+        "/ui/journal" => Answer::json(&view.journal(parameter("name"))),
         _ => return None,
     })
+}
+
+/// The data that one client may see.
+struct View<'a> {
+    pages: &'a Pages,
+    viewer: &'a Viewer<'a>,
+}
+
+impl View<'_> {
+    fn is_visible(&self, object: &Coordinate) -> bool {
+        self.may_list(&object.api_version, &object.kind, &object.namespace)
+    }
+
+    fn may_list(&self, api_version: &str, kind: &str, namespace: &str) -> bool {
+        self.viewer.may_list_all() || {
+            let resource = lock(&self.pages.state).kinds().resolve(api_version, kind).cloned();
+            resource.is_some_and(|it| {
+                self.viewer.may_list(&it.to_string(), if it.namespaced { namespace } else { "" })
+            })
+        }
+    }
+
+    /// The messages of `/status` can name any object. Without the permission for that page, only numbers are left.
+    fn status(&self) -> Value {
+        let mut status = json!((self.pages.status)());
+        if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
+            for (name, field) in fields {
+                match name.as_str() {
+                    "version" | "leader" => {}
+                    "notReady" if *field == "" => {}
+                    "notReady" => *field = "reason withheld".into(),
+                    _ => {
+                        *field =
+                            field.get("count").map(|count| json!({ "count": count, "items": [] })).into();
+                    }
+                }
+            }
+        }
+        status["isDryRun"] = self.pages.flags.iter().any(|flag| flag == "dry-run=true").into();
+        status
+    }
+
+    fn waiting(&self) -> Vec<Holder> {
+        let mut holders = lock(&self.pages.state).holders(self.pages.journal.now());
+        for holder in &mut holders {
+            holder.objects.retain(|it| self.is_visible(&it.object));
+            if holder.objects.is_empty() {
+                *holder = Holder { count: holder.count, ..Holder::default() };
+            }
+        }
+        holders
+    }
+
+    fn deletions(&self) -> Summary {
+        let mut summary = self.pages.journal.summary();
+        summary.causes.retain(|cause| self.is_visible(&cause.object));
+        summary
+    }
+
+    fn relatives(&self, uid: &Uid) -> Relatives {
+        let mut relatives = Relatives::new(lock(&self.pages.state).graph(), uid);
+        if !relatives.objects.first().is_some_and(|it| self.is_visible(&it.object)) {
+            return Relatives { objects: Vec::new(), is_complete: true };
+        }
+        for hidden in relatives.objects.iter_mut().filter(|it| !self.is_visible(&it.object)) {
+            hidden.object = Coordinate { name: "(no permission)".into(), ..Coordinate::default() };
+        }
+        relatives
+    }
+
+    fn journal(&self, name: &str) -> Vec<Record> {
+        let mut records = self.pages.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
+        records.retain(|record| self.viewer.may_list(&record.resource, &record.namespace));
+        for Record { causes, namespace, .. } in &mut records {
+            causes.retain(|cause| self.may_list(&cause.api_version, &cause.kind, namespace));
+        }
+        records
+    }
 }

@@ -213,6 +213,51 @@ fn r14_parts_of_the_page_are_json() {
 }
 
 #[test]
+fn r14_event_streams_send_changes_and_block_nobody() {
+    use std::io::{BufRead, BufReader};
+    let sources = Sources::new(State::new(gc_core::Options::default()), 1);
+    let health = Arc::clone(&sources.health);
+    let server = start(Pages { status: Arc::new(move || Status::new(&sources, &None)), ..pages() });
+    let open = |_| {
+        let mut stream = TcpStream::connect(server.local_addr()).unwrap();
+        stream.set_read_timeout(Some(STREAM_TIME_MAX / 2)).unwrap();
+        stream.write_all(b"GET /ui/events HTTP/1.1\r\n\r\n").unwrap();
+        let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
+        let head: String = lines.by_ref().take_while(|line| !line.is_empty()).collect();
+        assert!(head.contains("text/event-stream") && !head.contains("Content-Length"), "{head}");
+        assert!(lines.next().unwrap().contains(r#""notReady":"starting""#));
+        lines
+    };
+    let mut streams: Vec<_> = (0..=CONNECTIONS_MAX).map(open).collect();
+    assert!(get(&server, "/metrics").starts_with("HTTP/1.1 200"));
+    health.set_ready();
+    assert!(
+        streams.pop().unwrap().any(|line| line.starts_with("data: ") && line.contains(r#""notReady":"""#))
+    );
+}
+
+#[test]
+fn r14b_decisions_expire_and_failures_hide_objects() {
+    let front = Front::start(ApiServer::new(7)).unwrap();
+    let access = Access::new(&Config::plain(&front.url()), &Options::default()).unwrap();
+    let start = Instant::now();
+    let may_list = |name: &str, after_s, reviews_left: u32, answer: Option<bool>| {
+        let rule =
+            |allowed| FaultRule::new("*reviews", Effect::Json(json!({"status": {"allowed": allowed}})));
+        front.with(|server| server.faults = answer.into_iter().map(rule).collect());
+        let (user, now) = (json!({ "username": name }), start + Duration::from_secs(after_s));
+        Viewer::User { access: &access, user, now, reviews_left: reviews_left.into() }
+            .may_list("pods", "shop")
+    };
+    assert!(!may_list("jane", 0, 2, None), "the API server fails");
+    assert!(!may_list("jane", 0, 0, Some(true)), "no question is left");
+    assert!(may_list("jane", 0, 2, Some(true)));
+    assert!(may_list("jane", 29, 2, Some(false)), "the answer is cached");
+    assert!(!may_list("joe", 29, 2, Some(false)), "but not for another user");
+    assert!(!may_list("jane", 30, 2, Some(false)));
+}
+
+#[test]
 fn r14_names_of_other_sites_are_refused() {
     let server = start(pages());
     let code = |path: &str, host: &str| {
@@ -460,7 +505,7 @@ fn r13_api_server_decides_who_reads_a_page() {
         front.with(|server| server.faults = answers.iter().map(rule).collect());
         let now = start + Duration::from_secs(after_s);
         match access.check(authorization.as_bytes(), "/metrics", now) {
-            Ok(()) => "allowed\n".to_owned(),
+            Ok(_) => "allowed\n".to_owned(),
             Err((code, why)) => format!("{code} {why}\n"),
         }
     };

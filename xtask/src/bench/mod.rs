@@ -21,6 +21,7 @@ mod scale;
 mod standing;
 mod testbed;
 mod ttl;
+pub mod why;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -48,7 +48,8 @@ pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> R
     Ok(())
 }
 
-fn resource(number: usize) -> ApiResource {
+/// The custom resource with this number.
+pub fn resource(number: usize) -> ApiResource {
     let group = format!("group-{}.example.com", number % GROUPS);
     kinds::namespaced(&group, "v1", &format!("widgets{number}"), &format!("Widget{number}"))
 }

@@ -200,6 +200,11 @@ impl Running {
         self.collector.kill();
     }
 
+    /// The address of its pages.
+    pub fn url(&self) -> &str {
+        &self.collector.url
+    }
+
     /// The whole log.
     pub fn log(&self) -> String {
         self.collector.process().whole_log()

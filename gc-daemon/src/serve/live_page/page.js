@@ -1,6 +1,6 @@
 // Names of objects are hostile input. They only become text nodes and attributes without code, never HTML.
 
-const POLL_MS = 5000;
+const RECONNECT_MS = 2000;
 const byId = (id) => document.getElementById(id);
 const create = (node, attributes, children) => {
   Object.entries(attributes).forEach(([name, value]) => node.setAttribute(name, value));
@@ -23,13 +23,14 @@ const link = (object) => html("a", { href: `#${encodeURIComponent(object.uid)}` 
 
 /// The token for the secure port. It is lost when the page is closed.
 let token = "";
-async function get(address) {
-  const headers = { Accept: "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
-  const response = await fetch(address, { headers });
+async function request(address, signal) {
+  const headers = token ? { Authorization: `Bearer ${token}` } : {};
+  const response = await fetch(address, { headers, signal });
   if (response.status === 401) byId("login").hidden = false;
   if (!response.ok) throw new Error((await response.text()).trim());
-  return response.json();
+  return response;
 }
+const get = async (address) => (await request(address)).json();
 
 /// Replaces the content of an element if its data has changed, so that a selection stays as long as possible.
 const shown = new Map();
@@ -42,6 +43,7 @@ function show(id, data, render) {
   if (focused) [...element.querySelectorAll("a")].find((it) => it.getAttribute("href") === focused)?.focus();
 }
 const note = (text) => html("p", { class: "note" }, text);
+const withheld = (count) => note(`${number(count)} not shown, because you have no permission.`);
 
 function showWaiting(holders) {
   // Without the exact ages, the data changes only once a minute.
@@ -49,11 +51,11 @@ function showWaiting(holders) {
     ...it, objects: it.objects.map((object) => ({ ...object, seconds: age(object.seconds) })),
   }));
   show("waiting", data, () => data.length === 0 ? note("Nothing is stuck.") : [
-    ...data.map(({ finalizer, controller, fix, count, objects }) => html("article", {},
+    ...data.map(({ finalizer, controller, fix, count, objects }) => objects.length === 0 ? withheld(count) : html("article", {},
       html("h3", {}, `${plural(count, "object")} ${count === 1 ? "waits" : "wait"} for ${controller || "an unknown controller"}`),
       finalizer ? html("p", {}, "Finalizer ", html("code", {}, finalizer)) : "",
       fix ? html("p", {}, `To let it finish: ${fix}.`) : "",
-      html("ul", {}, objects.map((object) => html("li", {}, link(object), html("span", {}, object.seconds)))),
+      html("ul", {}, objects.map((object) => html("li", {}, link(object), html("span", {}, `at least ${object.seconds}`)))),
       count > objects.length ? note(`and ${number(count - objects.length)} more`) : "")),
     html("p", { class: "note" }, "To find out whether the controller runs: ", html("code", {}, "kubectl gc why TYPE/NAME")),
   ]);
@@ -67,14 +69,15 @@ function showStatus(status) {
     html("p", {}, command ? message.slice(0, -command.length) : message, since && ` (since ${time(since)})`),
     command && html("code", { class: "command", tabindex: "0" }, command));
   show("held", status.heldCascades, ({ count, items }) =>
-    count === 0 ? note("No deletion is held.") : items.map(problem));
+    count === 0 ? note("No deletion is held.") : items.length === 0 ? withheld(count) : items.map(problem));
   const lists = [
     ["cannot be listed or watched", status.failingKinds], ["is not served", status.unservedKinds],
     ["fails again and again", status.failingObjects], ["waits to be orphaned", status.waitingOrphanedOwners],
     ["is malformed", status.malformedObjects],
   ].filter(([, { count }]) => count > 0);
   show("problems", lists, () => lists.length === 0 ? note("There are none.") :
-    lists.flatMap(([what, { items }]) => items.map((it) => problem({ ...it, name: `${it.name} ${what}` }))));
+    lists.flatMap(([what, { count, items }]) => items.length === 0 ? withheld(count) :
+      items.map((it) => problem({ ...it, name: `${it.name} ${what}` }))));
   return lists.reduce((sum, [, { count }]) => sum + count, 0);
 }
 
@@ -175,35 +178,41 @@ function draw(objects) {
   return svg("svg", { width, height, viewBox: `0 0 ${width} ${height}` }, lines, boxes.map(draw));
 }
 
-/// Scrolls to the selected object, unless the user may have scrolled already.
+/// Scrolls to the selected object. If the same object was shown before, the graph keeps its position.
 let scrolledTo = "";
-function center(uid) {
+function center(uid, position) {
   const selected = document.querySelector(".graph .selected rect");
-  if (!selected || scrolledTo === uid) return;
-  scrolledTo = uid;
+  if (!selected) return;
   const graph = selected.closest(".graph");
-  graph.scrollLeft = selected.x.baseVal.value - (graph.clientWidth - WIDTH) / 2;
-  graph.scrollTop = selected.y.baseVal.value - (graph.clientHeight - HEIGHT) / 2;
+  graph.scrollTo(position && scrolledTo === uid ? position : {
+    left: selected.x.baseVal.value - (graph.clientWidth - WIDTH) / 2,
+    top: selected.y.baseVal.value - (graph.clientHeight - HEIGHT) / 2,
+  });
+  scrolledTo = uid;
 }
 
 async function showRelatives() {
   const uid = decodeURIComponent(location.hash.slice(1));
   if (!uid) return show("relatives", "", () => []);
   const data = await get(`/ui/relatives?uid=${encodeURIComponent(uid)}`);
-  show("relatives", { uid, data }, () => data.objects.length === 0 ? note("This object does not exist any more.") : [
+  // The user may have selected another object in the meantime.
+  if (uid !== decodeURIComponent(location.hash.slice(1))) return;
+  const before = document.querySelector(".graph");
+  const position = before && { left: before.scrollLeft, top: before.scrollTop };
+  show("relatives", { uid, data }, () => data.objects.length === 0 ? note("This object does not exist any more, or you may not see it.") : [
     html("p", { class: "note" }, "Owners are on the left, dependents on the right. ",
       html("a", { href: `/ui/relatives?uid=${encodeURIComponent(uid)}` }, "JSON")),
     html("div", { class: "graph", tabindex: "0", role: "group", "aria-label": "Owners and dependents" }, draw(data.objects)),
     data.isComplete ? "" : note("There are more dependents than the numbers say."),
   ].filter((it) => it));
-  center(uid);
+  if (!before?.isConnected) center(uid, position);
 }
 
 async function find(text) {
   const found = await get(`/ui/search?text=${encodeURIComponent(text)}`);
   location.hash = found.length === 1 ? encodeURIComponent(found[0].uid) : "";
   if (found.length > 0) return show("found", found, () => html("ul", {}, found.map((it) => html("li", {}, link(it)))));
-  const records = await get(`/debug/journal?name=${encodeURIComponent(text.split("/").at(-1).trim())}`);
+  const records = await get(`/ui/journal?name=${encodeURIComponent(text.split("/").at(-1).trim())}`);
   const deleted = records.filter(({ action }) => ["delete", "observedDeletion"].includes(action)).slice(0, 5);
   show("found", [text, deleted], () => deleted.length === 0 ? note("No object has this name.") : deleted.map((it) => {
     const cause = it.causes.at(-1);
@@ -224,45 +233,63 @@ function judge(status, stuck, problems) {
     problems && `there ${problems === 1 ? "is" : "are"} ${plural(problems, "other problem")}`,
   ].filter((it) => it);
   const list = parts.join(", ").replace(/, ([^,]*)$/, " and $1");
+  if (status.isDryRun) {
+    const found = [list, status.notReady].filter((it) => it).join("; ");
+    return showVerdict(found ? "warning" : "good", `Only observing: ${found || "nothing is stuck"}.`);
+  }
   if (status.notReady) return showVerdict("bad", `Garbage is not collected: ${status.notReady}`);
   if (list) return showVerdict("warning", `Garbage is collected, but ${list}.`);
-  if (stuck === undefined) return showVerdict("warning", "Garbage is collected. It is not known whether objects are stuck.");
   return showVerdict("good", "Everything is well. Garbage is collected, and nothing is stuck.");
 }
 
-async function update() {
-  const failed = (id) => (error) => show(id, error.message, note);
-  const [status, stuck] = await Promise.all([
-    get("/status?format=json"),
-    get("/ui/waiting").then(showWaiting).catch(failed("waiting")),
-    get("/ui/deletions").then(showDeletions).catch(failed("deletions")),
-    showRelatives().catch(failed("relatives")),
-  ]);
-  judge(status, stuck, showStatus(status));
+const updateRelatives = () => showRelatives().catch((error) => show("relatives", error.message, note));
+
+function update({ status, waiting, deletions }) {
+  showDeletions(deletions);
+  judge(status, showWaiting(waiting), showStatus(status));
   const about = [`gc-daemon ${status.version}`, status.leader, `updated at ${time(new Date())}`];
   show("about", about.filter((it) => it).join(" · "), (text) => text);
+  return updateRelatives();
 }
 
-async function refresh() {
-  await update().catch((error) => byId("login").hidden ?
-    showVerdict("bad", `This page cannot be updated: ${error.message}`) : showVerdict("none", "Sign in to see this page."));
+/// Reads server-sent events until the stream ends. EventSource cannot send the token.
+async function readEvents(signal) {
+  const reader = (await request("/ui/events", signal)).body.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const events = (rest + chunk.value).split("\n\n");
+    rest = events.pop();
+    if (events.length > 0) await update(JSON.parse(events.at(-1).slice("data:".length)));
+  }
 }
 
-async function poll() {
-  if (!document.hidden) await refresh();
-  setTimeout(poll, POLL_MS);
+/// Replaces the stream. A hidden tab has none, because a browser opens only six connections to a server.
+let connection;
+async function connect() {
+  connection?.abort();
+  connection = new AbortController();
+  const { signal } = connection;
+  while (!signal.aborted && !document.hidden && byId("login").hidden) {
+    await readEvents(signal).catch((error) => {
+      if (signal.aborted) return;
+      if (byId("login").hidden) showVerdict("bad", `This page cannot be updated: ${error.message}`);
+      else showVerdict("none", "Sign in to see this page.");
+    });
+    await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
+  }
 }
 
 byId("login").addEventListener("submit", (event) => {
   event.preventDefault();
   token = byId("token").value.trim();
   byId("login").hidden = true;
-  refresh();
+  connect();
 });
 byId("search").addEventListener("submit", (event) => {
   event.preventDefault();
   const text = byId("text").value.trim();
   if (text) find(text).catch((error) => show("found", error.message, note));
 });
-addEventListener("hashchange", refresh);
-poll();
+addEventListener("hashchange", updateRelatives);
+document.addEventListener("visibilitychange", connect);
+connect();

@@ -71,6 +71,7 @@ pub const ALL: &[Scenario] = &[
     // kube-controller-manager does not say who leads.
     own("leader_election", leader_election::takes_over).not_for_reference(),
     // kube-controller-manager allows everybody to read its metrics here.
+    own("live_page", secure_port::hides_objects).not_for_reference(),
     own("secure_port", secure_port::checks_permissions).not_for_reference(),
     // kube-controller-manager has no limit for cascades.
     own("large_cascade_waits", cascades::wait_for_a_release).not_for_reference(),

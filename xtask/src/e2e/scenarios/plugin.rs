@@ -30,6 +30,7 @@ pub fn of_kubectl(world: &mut World<'_>) -> Result<(), Failure> {
     let deleted = deleted.map(|kind| format!("{kind}/web -n {}\n", world.namespace())).concat();
     expect(world, 0, "gc preview delete deploy web -o name", &deleted)?;
     expect(world, 0, "__complete gc why deployments/w", "deployments/web\n:4")?;
+    expect(world, 0, "__complete gc stuck -n kube-sys", "kube-system\n:4")?;
 
     world.delete(&chain.deployment, Policy::Foreground)?;
     world.becomes(&chain.pod, "is being deleted", |state| state.being_deleted)?;

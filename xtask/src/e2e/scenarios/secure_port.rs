@@ -3,11 +3,13 @@
 use gc_client::{Client, Config, Options, Request};
 use serde_json::json;
 
+use crate::api::Policy;
+use crate::e2e::object::Object;
 use crate::e2e::world::World;
 use crate::failure::Failure;
-use crate::kubeconfig;
 use crate::poll::Poll;
 use crate::rig::free_ports;
+use crate::{kinds, kubeconfig};
 
 /// Both accounts can get a token, but only one of them has the role from `deploy/rbac.yaml`.
 const ACCOUNTS: &str = "
@@ -44,10 +46,7 @@ pub fn checks_permissions(world: &mut World<'_>) -> Result<(), Failure> {
         (&prometheus, "/metrics", 200),
         (&prometheus, "/debug/journal", 403),
     ] {
-        let file = world.kubeconfig().with_file_name("secure-port.kubeconfig");
-        let token = Some(token).filter(|token| !token.is_empty());
-        kubeconfig::write(&file, &format!("https://127.0.0.1:{port}"), None, token)?;
-        let client = Client::new(&Config::from_kubeconfig(&file, None)?, &Options::default())?;
+        let client = client(world, port, token)?;
         // The API server needs a moment until a new role applies.
         world.eventually(&format!("{path} answers {expected}"), |_| {
             let answer = client.send(&Request::get(path, ""))?;
@@ -56,6 +55,85 @@ pub fn checks_permissions(world: &mut World<'_>) -> Result<(), Failure> {
         })?;
     }
     Ok(())
+}
+
+/// A tenant may open the live page, and list the ConfigMaps of one namespace.
+const TENANT: &str = "
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: tenant, namespace: e2e-live-page}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: tenant, namespace: e2e-live-page}
+rules: [{apiGroups: [''], resources: [configmaps], verbs: [list]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: tenant, namespace: e2e-live-page}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tenant}
+subjects: [{kind: ServiceAccount, name: tenant}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: e2e-live-page}
+rules: [{nonResourceURLs: ['/ui/*'], verbs: [get]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: e2e-live-page}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: e2e-live-page}
+subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
+";
+
+/// Each part of the live page names private objects on the plain port, but not to a tenant (R14b).
+pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
+    for path in world.api().create_manifests(TENANT)? {
+        world.remove_at_the_end(path);
+    }
+    let other = world.second_namespace()?;
+    let own = world.config_map("held-own").held().create()?;
+    let private = world.config_map("held-private").in_namespace(&other).held().create()?;
+    world.object(&kinds::service_account(), "private").owner(&own).create()?;
+    let unserved =
+        Object::nonexistent(&kinds::namespaced("private.example", "v1", "things", "Thing"), &other);
+    world.config_map("waiting").in_namespace(&other).owner(&unserved).create()?;
+    let gone = [
+        world.config_map("gone-private").in_namespace(&other).create()?,
+        world.config_map("gone-own").create()?,
+    ];
+    [&own, &private].into_iter().try_for_each(|it| world.delete(it, Policy::Background))?;
+    let [port] = free_ports::<1>()?;
+    let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
+    gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
+    let tenant = client(world, port, &token(world, "tenant")?)?;
+    for (path, expected) in [
+        ("/ui/waiting", "held-own"),
+        ("/ui/search?text=held", "held-own"),
+        (&format!("/ui/relatives?uid={}", own.uid), "held-own"),
+        (&format!("/ui/relatives?uid={}", private.uid), r#""objects": []"#),
+        ("/ui/deletions", "gone-own"),
+        ("/ui/journal", "gone-own"),
+        ("/ui/status", "unservedKinds"),
+    ] {
+        let seen = world.eventually(&format!("{path} shows {expected}"), |_| {
+            let all = instance.page(path)?;
+            let seen = String::from_utf8_lossy(&tenant.send(&Request::get(path, ""))?.body).into_owned();
+            let is_ready = all.contains("private") && seen.contains(expected);
+            Ok(if is_ready { Poll::Done(seen) } else { Poll::NotYet(all + &seen) })
+        })?;
+        if seen.contains("private") {
+            return Err(Failure::new(format!("{path} shows too much to a tenant: {seen}")));
+        }
+    }
+    Ok(())
+}
+
+fn client(world: &World<'_>, port: u16, token: &str) -> Result<Client, Failure> {
+    let file = world.kubeconfig().with_file_name(format!("secure-port-{port}.kubeconfig"));
+    let token = Some(token).filter(|token| !token.is_empty());
+    kubeconfig::write(&file, &format!("https://127.0.0.1:{port}"), None, token)?;
+    Ok(Client::new(&Config::from_kubeconfig(&file, None)?, &Options::default())?)
 }
 
 fn token(world: &World<'_>, account: &str) -> Result<String, Failure> {

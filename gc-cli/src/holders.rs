@@ -1,0 +1,86 @@
+//! Finds the objects that hold a terminating object: in the graph of gc-daemon if possible (X1c), otherwise in lists.
+
+use std::collections::BTreeSet;
+
+use gc_client::Error;
+use gc_core::explain::{Cause, FoundCause, Remaining};
+use gc_graph::{Node, Uid};
+
+use crate::cluster::Cluster;
+use crate::failure::Failure;
+use crate::users::find_users;
+
+/// How many objects are read again, to see whether a deletion makes progress.
+const SAMPLE_MAX: usize = 10;
+
+/// Adds all holders to the inventory. Unless `needs_all` is set, some may only be counted, see [`count`].
+pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
+    let mut from_daemon = BTreeSet::from([target.clone()]);
+    if let Some(daemon) = &cluster.daemon
+        && let Some(mut remaining) =
+            daemon.get::<Option<Remaining>>(&format!("/debug/remaining?uid={target}"))?
+    {
+        if needs_all && !remaining.not_deleted.is_empty() {
+            remaining = Remaining { last_gone_seconds: remaining.last_gone_seconds, ..Remaining::default() };
+        }
+        for (name, objects) in std::mem::take(&mut remaining.objects) {
+            let Some(resource) = cluster.resource(&name).cloned() else { continue };
+            objects.iter().for_each(|meta| cluster.observe(&resource, meta));
+            from_daemon.extend(objects.iter().map(|meta| Uid::new(&meta.uid)));
+        }
+        cluster.remaining = remaining;
+    }
+    list(cluster, target);
+    // gc-daemon has not searched below objects that it does not watch, or that only use a claim.
+    let is_unsearched = |node: Node<'_>| {
+        node.is_being_deleted()
+            && !from_daemon.contains(&node.uid())
+            && !cluster.inventory.scopes(&node.uid()).is_empty()
+    };
+    if !cluster.remaining.watched.is_empty() && cluster.inventory.graph().nodes().any(is_unsearched) {
+        cluster.remaining.watched.clear();
+        cluster.remaining.not_deleted.clear();
+        cluster.listed.clear();
+        list(cluster, target);
+    }
+    Ok(())
+}
+
+fn list(cluster: &mut Cluster, target: &Uid) {
+    cluster.list_holders(target);
+    if find_users(cluster, std::slice::from_ref(target)) {
+        cluster.list_holders(target);
+    }
+}
+
+/// The number of objects with this cause, including those that gc-daemon has only counted.
+pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
+    let Cluster { inventory, remaining, .. } = cluster;
+    if let Cause::NotDeleted(finalizer) = found.cause
+        && let Some(counted) = remaining.not_deleted.get(finalizer)
+    {
+        let resources =
+            found.objects.iter().filter_map(|uid| inventory.resource(inventory.graph().get(uid)?));
+        return counted + resources.filter(|it| !remaining.watched.contains(&it.to_string())).count();
+    }
+    found.objects.len()
+}
+
+/// How long ago a holder has gone. The API server keeps no history, so without gc-daemon this finds only objects that
+/// have gone since they were listed.
+pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Option<u64> {
+    let is_gone = |node: Node<'_>| {
+        cluster.inventory.resource(node).is_some_and(|resource| {
+            let read = cluster.client.read(resource, node.namespace(), node.name());
+            matches!(read, Err(Error::Status(status)) if status.proves_absent(resource, node.name()))
+        })
+    };
+    if cluster.listed.is_empty() {
+        // The object waits only for its own finalizers.
+        return None;
+    }
+    let sample = causes.iter().flat_map(|found| &found.objects).take(SAMPLE_MAX);
+    let mut sample = sample.filter_map(|uid| cluster.inventory.graph().get(uid));
+    let has_listed = cluster.remaining.watched.is_empty();
+    if has_listed && sample.any(is_gone) { Some(0) } else { cluster.remaining.last_gone_seconds }
+}

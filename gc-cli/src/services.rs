@@ -1,0 +1,61 @@
+//! Finds the controller of a finalizer by the Service behind its definition, its API service or its webhook (X1).
+
+use gc_core::explain::Health;
+use gc_graph::group_of;
+use serde_json::Value;
+
+use crate::cluster::Cluster;
+
+/// Whether the Service with the finalizer's domain has a ready endpoint. Without one, the controller does not count as
+/// stopped, because a webhook can run in a pod of its own.
+pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Option<Health> {
+    let (source, service) = find(cluster, finalizer.split('/').next()?, object)?;
+    let (namespace, name) = (service["namespace"].as_str()?, service["name"].as_str()?);
+    let mut path = cluster.built_in("discovery.k8s.io", "endpointslices")?.path(namespace, "");
+    path.push_str("?labelSelector=kubernetes.io%2Fservice-name%3D");
+    gc_core::api::escape_into(&mut path, name);
+    let slices = cluster.list_objects(&path).ok()?;
+    let mut endpoints = slices.iter().filter_map(|slice| slice["endpoints"].as_array()).flatten();
+    let service = format!("{source} uses service/{name} -n {namespace}");
+    Some(if endpoints.any(|endpoint| endpoint["conditions"]["ready"] != false) {
+        Health::Running(format!("{service}, which is ready"))
+    } else {
+        Health::Missing(format!("{service}, which has no ready endpoint"))
+    })
+}
+
+/// The object that names the Service, in words, and its reference to the Service.
+fn find(cluster: &Cluster, domain: &str, object: &Value) -> Option<(String, Value)> {
+    // Unrelated programs share these domains.
+    if !domain.contains('.') || ["kubernetes.io", "k8s.io", "x-k8s.io"].contains(&domain) {
+        return None;
+    }
+    let is_in = |name: &str, domain: &str| format!(".{name}").ends_with(&format!(".{domain}"));
+    let api_version = object["apiVersion"].as_str()?;
+    let group = group_of(api_version);
+    if is_in(group, domain) || is_in(domain, group) {
+        let resource = cluster.kinds.resolve(api_version, object["kind"].as_str()?)?;
+        let definition = cluster.read_built_in(
+            "apiextensions.k8s.io",
+            "customresourcedefinitions",
+            "",
+            &resource.to_string(),
+        );
+        if let Some(service) = definition.pointer("/spec/conversion/webhook/clientConfig/service") {
+            return Some((format!("the definition {resource}"), service.clone()));
+        }
+        let name = format!("{}.{group}", resource.version);
+        let api_service = cluster.read_built_in("apiregistration.k8s.io", "apiservices", "", &name);
+        if let Some(service) = api_service.pointer("/spec/service").filter(|it| it.is_object()) {
+            return Some((format!("the API service {name}"), service.clone()));
+        }
+    }
+    ["validatingwebhookconfigurations", "mutatingwebhookconfigurations"].into_iter().find_map(|resource| {
+        let path = cluster.built_in("admissionregistration.k8s.io", resource)?.path("", "");
+        let configurations = cluster.list_objects(&path).ok()?;
+        configurations.iter().filter_map(|it| it["webhooks"].as_array()).flatten().find_map(|webhook| {
+            let name = webhook["name"].as_str().filter(|name| is_in(name, domain))?;
+            Some((format!("the webhook {name}"), webhook.pointer("/clientConfig/service")?.clone()))
+        })
+    })
+}

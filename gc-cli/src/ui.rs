@@ -1,0 +1,90 @@
+//! `kubectl gc ui`: opens the live page of gc-daemon, or serves the same page from a dry run in this process (X8).
+
+use std::ffi::OsString;
+use std::io::Write;
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::process::{Command, Stdio};
+use std::thread;
+use std::time::Duration;
+
+use gc_daemon::flags::Flags;
+
+use crate::args::{Connection, Ui};
+use crate::cluster::Cluster;
+use crate::daemon::PortForward;
+use crate::failure::Failure;
+use crate::text::printable;
+
+/// Runs until the user interrupts the program, or until the page fails.
+pub(crate) fn ui(
+    cluster: &Cluster,
+    connection: &Connection,
+    args: &Ui,
+    out: &mut dyn Write,
+) -> Result<(), Failure> {
+    if connection.namespace.is_some() {
+        return Err(Failure::Usage(
+            "the page shows all namespaces; leave out -n, or use stuck -n NAMESPACE".into(),
+        ));
+    }
+    match PortForward::start(cluster, connection, args.port) {
+        Ok(mut forward) => {
+            writeln!(out, "Forwarding to {}.", printable(&forward.pod))?;
+            open(&forward.url, args, out)?;
+            forward.wait();
+            Err(Failure::Usage(format!("lost the connection to {}; run the command again", forward.pod)))
+        }
+        Err(reason) => {
+            writeln!(out, "Watching the cluster from this machine: {}.", printable(&reason))?;
+            serve(connection, args, out)
+        }
+    }
+}
+
+fn serve(connection: &Connection, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
+    let address = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).and_then(|it| it.local_addr());
+    let address =
+        address.map_err(|error| Failure::Usage(format!("--port {}: {error}; use a free port", args.port)))?;
+    let bind = format!("--metrics-bind-address={address}");
+    let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
+    let mut flags = flags.map(OsString::from).to_vec();
+    flags.extend(connection.kubeconfig.iter().flat_map(|file| ["--kubeconfig".into(), file.into()]));
+    flags.extend(connection.context.iter().flat_map(|name| ["--context".into(), name.into()]));
+    let flags = Flags::from_args(flags).map_err(|exit| Failure::Usage(exit.text))?;
+    #[cfg(unix)]
+    gc_daemon::open_files::raise_limit();
+    // The dry run stops when this function returns and drops the sender.
+    let (_stop, stopped) = crossbeam_channel::bounded(0);
+    let run = move || gc_daemon::daemon::daemon(&flags, &stopped);
+    let dry_run = thread::Builder::new().name("event-loop".into()).spawn(run);
+    let dry_run = dry_run.map_err(|error| Failure::Usage(format!("cannot start a thread: {error}")))?;
+    while !dry_run.is_finished() {
+        if TcpStream::connect(address).is_ok() {
+            open(&format!("http://{address}"), args, out)?;
+            break;
+        }
+        thread::sleep(Duration::from_millis(10));
+    }
+    dry_run.join().unwrap_or_else(|_| Err("the dry run has panicked".into())).map_err(Failure::Usage)
+}
+
+fn open(url: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
+    let url = format!("{url}/ui");
+    writeln!(out, "The page is at {url} until you press Ctrl-C.")?;
+    out.flush()?;
+    let program = match std::env::consts::OS {
+        "macos" => "open",
+        "windows" => "explorer",
+        _ => "xdg-open",
+    };
+    if !args.no_browser {
+        // Without a browser, the user still has the address.
+        let _ = Command::new(program)
+            .arg(url)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn();
+    }
+    Ok(())
+}

@@ -1,0 +1,190 @@
+//! `kubectl gc ui`, and `why` beside gc-daemon. The dry run inside `ui` is the gc-daemon of these tests.
+
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::symlink;
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
+
+use expect_test::expect;
+use gc_client::{Client, Config, Options, Request};
+use gc_tests::http::Front;
+use gc_tests::sim::{Method, Timestamp};
+
+use crate::world::{apply, kubeconfig, run, start};
+
+/// The program `kubectl-gc`, whose `PATH` has only the scripts in `tests/bin`.
+struct Plugin {
+    kubeconfig: PathBuf,
+    ui: Option<Child>,
+}
+
+impl Plugin {
+    fn new(front: &Front) -> Plugin {
+        Plugin { kubeconfig: kubeconfig(front), ui: None }
+    }
+
+    fn command(&self, args: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-gc"));
+        command.args(args.split(' ')).args(["--context=test", "--kubeconfig"]).arg(&self.kubeconfig);
+        command.env("PATH", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/bin"));
+        command.env("OPENED", self.kubeconfig.with_extension("opened"));
+        command
+    }
+
+    /// Starts `ui`, and returns its address when it has listed everything.
+    fn start_ui(&mut self) -> String {
+        let ui = self.ui.insert(self.command("ui").stdout(Stdio::piped()).spawn().unwrap());
+        let line = BufReader::new(ui.stdout.as_mut().unwrap()).lines().nth(1).unwrap().unwrap();
+        let page = line.split(' ').find(|word| word.starts_with("http://")).unwrap();
+        eventually(page, || fs::read_to_string(self.kubeconfig.with_extension("opened")).unwrap_or_default());
+        let url = page.strip_suffix("/ui").unwrap();
+        eventually("ready: yes", || get(url, "/status"));
+        url.to_owned()
+    }
+}
+
+impl Drop for Plugin {
+    fn drop(&mut self) {
+        if let Some(ui) = &mut self.ui {
+            let _ = (ui.kill(), ui.wait());
+        }
+        let _ = [self.kubeconfig.clone(), self.kubeconfig.with_extension("opened")].map(fs::remove_file);
+    }
+}
+
+fn get(url: &str, path: &str) -> String {
+    let client = Client::new(&Config::plain(url), &Options::default()).unwrap();
+    String::from_utf8(client.send_ok(&Request::get(path, "")).unwrap().body).unwrap()
+}
+
+#[track_caller]
+fn eventually(expected: &str, read: impl Fn() -> String) {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while !read().contains(expected) {
+        assert!(Instant::now() < deadline, "expected {expected:?} in {}", read());
+        thread::sleep(Duration::from_millis(100));
+    }
+}
+
+fn change(front: &Front, lines: &str) {
+    front.with(|server| lines.lines().for_each(|line| apply(server, Timestamp::now(), line.trim())));
+}
+
+#[test]
+fn x8_ui_without_a_daemon_changes_nothing() {
+    let (front, _) =
+        start("cm/garbage @shop owners=[cm/gone]\ncm/held @shop finalizers=[example.com/hold] deleting");
+    front.with(|server| server.forget_requests());
+    let mut plugin = Plugin::new(&front);
+    let url = plugin.start_ui();
+    assert!(get(&url, "/ui").starts_with("<!doctype html>"));
+    assert!(get(&url, "/ui/status").contains(r#""isDryRun": true"#));
+    assert!(get(&url, "/ui/waiting").contains(r#""name": "held""#), "an old deletion is shown at once");
+    eventually("wouldDelete", || get(&url, "/ui/journal?name=garbage"));
+    assert!(front.with(|server| server.requests().all(|request| request.method == Method::Get)));
+}
+
+#[test]
+fn x8_x1b_port_of_the_leader_is_forwarded() {
+    let (front, _) = start("cm/old @shop\nlease kube-system/gc-daemon 1s");
+    let mut plugin = Plugin::new(&front);
+    let url = plugin.start_ui();
+    change(&front, "daemon a node-0\ndaemon b node-1\ndaemon c node-2\ndelete cm/old @shop");
+    let output = |args: &str| {
+        let output = plugin.command(args).env("FORWARDED", &url["http://".len()..]).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        text.replace(&url, "URL").replace(plugin.kubeconfig.to_str().unwrap(), "FILE")
+    };
+    expect![[r#"
+        Forwarding to pod/b.
+        The page is at URL/ui until you press Ctrl-C.
+        kubectl port-forward --address=127.0.0.1 --namespace kube-system pod/b 0:10262 --context test --kubeconfig FILE
+        error: lost the connection to pod/b; run the command again
+    "#]].assert_eq(&output("ui --no-browser"));
+    eventually("configmap/old was deleted at ", || output("why cm/old"));
+}
+
+#[test]
+fn x1c_daemon_gives_the_same_answers_without_lists() {
+    let others: String = (0..9).map(|n| format!("cm/c{n} @shop\n")).collect();
+    let (front, _) = start(&format!(
+        "{others}define Widget widgets.example.com
+         widgets/w @other finalizers=[finalizer.keda.sh]
+         pod/keda-operator-1 @other
+         deploy/web @shop finalizers=[foreground] deleting
+         rs/web @shop owners=[deploy/web!] finalizers=[foreground] deleting
+         pod/web @shop owners=[rs/web!] finalizers=[example.com/hold] deleting
+         cm/top @db finalizers=[foreground] deleting
+         pvc/data @db owners=[cm/top!] finalizers=[kubernetes.io/pvc-protection] deleting
+         uses pod/db @db data
+         cm/many @db finalizers=[foreground] deleting
+         cm/nine @db owners=[cm/many!] finalizers=[a/1, a/2, a/3, a/4, a/5, a/6, a/7, a/8, a/9] deleting
+         stopped namespace-controller
+         delete crd/widgets.example.com
+         delete ns/shop"
+    ));
+    let mut plugin = Plugin::new(&front);
+    let url = plugin.start_ui();
+    let deployment = front.with(|server| server.object("deployments.apps", "shop", "web")).unwrap();
+    let compare = |object: &str| {
+        let expected = run(&front, &format!("why {object}")).0;
+        assert!(expected.ends_with("exit status 2\n"), "{expected}");
+        front.with(|server| server.forget_requests());
+        assert_eq!(run(&front, &format!("why {object} --daemon {url}")).0, expected);
+        let is_list = |it: &&gc_tests::sim::LogEntry| it.target.ends_with("?limit=5000");
+        format!("lists: {}.", front.with(|server| server.requests().filter(is_list).count()))
+    };
+    let uid = deployment["metadata"]["uid"].as_str().unwrap();
+    for object in ["ns/shop", "deploy/web -o json", "crd/widgets.example.com", "cm/top -n db", uid] {
+        // New watches count as caught up after a second.
+        eventually("lists: 0.", || compare(object));
+    }
+    // The answers of gc-daemon would be incomplete.
+    for object in ["ns/shop -o wide", "ns/shop -o name", "cm/many -n db"] {
+        assert_ne!(compare(object), "lists: 0.");
+    }
+}
+
+#[test]
+fn x1d_journal_shows_that_a_deletion_progresses() {
+    let (front, _) = start(
+        "cm/a @shop finalizers=[foreground] deleting
+         cm/b @shop finalizers=[foreground] deleting
+         cm/a1 @shop owners=[cm/a!]
+         cm/held @shop owners=[cm/a!, cm/b!] finalizers=[example.com/hold] deleting",
+    );
+    let mut plugin = Plugin::new(&front);
+    let url = plugin.start_ui();
+    let why = |name| run(&front, &format!("why cm/{name} --daemon {url}")).0;
+    assert!(why("a").contains("nothing proves"));
+    change(&front, "delete cm/a1 @shop");
+    eventually("and is in progress", || why("a"));
+    assert!(why("b").contains("nothing proves"));
+}
+
+#[test]
+fn x7_plugin_has_the_name_of_its_file() {
+    let directory = env::temp_dir().join(format!("kubectl-gc-name-{}", std::process::id()));
+    fs::create_dir(&directory).unwrap();
+    let root = env!("CARGO_MANIFEST_DIR");
+    let [program, completion] = ["kubectl-cascade", "kubectl_complete-cascade"].map(|it| directory.join(it));
+    symlink(env!("CARGO_BIN_EXE_kubectl-gc"), &program).unwrap();
+    symlink(format!("{root}/../deploy/kubectl_complete-gc"), &completion).unwrap();
+    let path = format!("{root}/tests/bin:{}", env::var("PATH").unwrap());
+    let errors = [completion, program]
+        .map(|it| Command::new(it).arg("delete").env("PATH", &path).output().unwrap().stderr);
+    fs::remove_dir_all(&directory).unwrap();
+    expect![[r#"
+        kubectl cascade __complete -- delete
+        error: unrecognized subcommand 'delete'
+
+          tip: kubectl cascade deletes no objects; to see what a deletion takes along, use preview delete
+
+        Usage: kubectl cascade [OPTIONS] <COMMAND>
+
+        For more information, try '--help'.
+    "#]]
+    .assert_eq(&String::from_utf8(errors.concat()).unwrap());
+}

@@ -1,0 +1,41 @@
+//! What differs between operating systems. On Windows, this crate only runs the dry run of `kubectl gc ui`.
+
+use std::fs::{File, OpenOptions};
+use std::time::Duration;
+
+#[cfg(unix)]
+use rustix::time::{ClockId, clock_gettime};
+
+/// Options for a file that only its owner may read. On Windows, it inherits the permissions of its directory.
+pub fn private_file() -> OpenOptions {
+    let options = &mut File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(options, 0o600);
+    options.clone()
+}
+
+/// The CPU time of this process, if the system reports it.
+pub fn cpu_time() -> Option<Duration> {
+    #[cfg(unix)]
+    return Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok();
+    #[cfg(not(unix))]
+    None
+}
+
+/// A clock that does not stop while the machine is suspended, since another instance can take the Lease over meanwhile.
+/// On Linux, `Instant` stops.
+#[cfg(unix)]
+pub fn current_time() -> Duration {
+    #[cfg(target_os = "linux")]
+    const CLOCK: ClockId = ClockId::Boottime;
+    #[cfg(not(target_os = "linux"))]
+    const CLOCK: ClockId = ClockId::Monotonic;
+    // The clock begins with the system, so its time is never negative.
+    Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default()
+}
+
+#[cfg(not(unix))]
+pub fn current_time() -> Duration {
+    static START: std::sync::OnceLock<std::time::Instant> = std::sync::OnceLock::new();
+    START.get_or_init(std::time::Instant::now).elapsed()
+}

@@ -1,0 +1,104 @@
+//! `cargo xtask bench-why`: how long `kubectl gc why` takes on a real API server, with and without gc-daemon (X1c).
+//!
+//! This is the worst case: all objects are custom resources in one namespace, so each of them can matter.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Instant;
+
+use serde_json::json;
+
+use crate::api::Policy;
+use crate::bench::load::CONNECTIONS;
+use crate::bench::median;
+use crate::bench::scale::resource;
+use crate::bench::testbed::Testbed;
+use crate::cargo::{build_release_cli, build_release_daemon};
+use crate::dirs::RunDir;
+use crate::failure::{Doing, Failure};
+use crate::threads::in_parallel;
+use crate::{flags, kinds, rig};
+
+const KINDS: usize = 200;
+const NAMESPACE: &str = "shop";
+const ROUNDS: usize = 5;
+const GOAL_S: f64 = 3.0;
+const GOAL_WITH_DAEMON_S: f64 = 0.2;
+
+/// Prints the times. Returns whether all medians meet their goals.
+pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
+    let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
+    let cli = flags.cli.clone().map_or_else(build_release_cli, Ok)?;
+    let dir = RunDir::new("gc-bench-why")?;
+    let mut testbed = Testbed::new(rig::binaries()?, &daemon, dir.path())?;
+    eprintln!("creating {} objects of {KINDS} kinds", flags.objects);
+    let uid = fill(&testbed, flags.objects)?;
+    let mut running = testbed.start_ours(&["--dry-run"])?;
+    testbed.api().delete(&kinds::config_map().path(NAMESPACE, "gone"), Policy::Background)?;
+    running.wait_until_quiet()?;
+    let held = "Finalizer example.com/hold on configmap/held";
+    let all = format!(" and {} more", flags.objects.saturating_sub(3));
+    let kubeconfig = testbed.rig.admin_kubeconfig();
+    let mut is_met = true;
+    println!("{:<24}{:<11}{:>8}{:>9}{:>7}", "why", "gc-daemon", "median", "slowest", "goal");
+    for (name, object, expected) in [
+        ("foreground deletion", "cm/owner", held),
+        ("the same by UID", uid.as_str(), held),
+        ("terminating namespace", "ns/shop", all.as_str()),
+        ("deleted object", "cm/gone", "was deleted at"),
+    ] {
+        let with = ["--daemon", running.url()];
+        let modes = [("no", &[][..], GOAL_S), ("yes", &with[..], GOAL_WITH_DAEMON_S)];
+        // Only gc-daemon knows deleted objects.
+        for (mode, more, goal) in modes.into_iter().skip(usize::from(object == "cm/gone")) {
+            let args = [&["why", object, "-n", NAMESPACE], more].concat();
+            let times = (0..ROUNDS).map(|_| time(&cli, &kubeconfig, &args, expected));
+            let times = times.collect::<Result<Vec<f64>, Failure>>()?;
+            let (median, slowest) =
+                (median(&times).unwrap_or(f64::MAX), times.into_iter().fold(0.0, f64::max));
+            let verdict = if median <= goal { "met" } else { "MISSED" };
+            println!("{name:<24}{mode:<11}{median:>6.2} s{slowest:>7.2} s{goal:>5.1} s  {verdict}");
+            is_met &= median <= goal;
+        }
+    }
+    Ok(is_met)
+}
+
+/// Creates the objects, and deletes an owner and the namespace. Returns the UID of the owner.
+fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String, Failure> {
+    let api = testbed.api();
+    api.create_namespace(NAMESPACE)?;
+    testbed.loader.define(KINDS, resource)?;
+    (0..KINDS).try_for_each(|kind| api.wait_until_served(&resource(kind)))?;
+    in_parallel(CONNECTIONS, objects, |n| {
+        let resource = resource(n % KINDS);
+        let metadata =
+            json!({ "name": format!("object-{n}"), "labels": { "app.kubernetes.io/name": "checkout" } });
+        let object =
+            json!({ "apiVersion": resource.api_version(), "kind": resource.kind, "metadata": metadata });
+        testbed.loader.create(&resource.path(NAMESPACE, ""), &object.to_string()).map(drop)
+    })?;
+    let maps = kinds::config_map();
+    let create = |metadata| api.create(&maps.path(NAMESPACE, ""), &json!({ "metadata": metadata }));
+    create(json!({ "name": "gone" }))?;
+    let owner = create(json!({ "name": "owner" }))?;
+    let owners = [kinds::reference_to(&maps, &owner, true)];
+    create(json!({ "name": "held", "finalizers": ["example.com/hold"], "ownerReferences": owners }))?;
+    api.delete(&maps.path(NAMESPACE, "owner"), Policy::Foreground)?;
+    api.delete(&maps.path(NAMESPACE, "held"), Policy::Background)?;
+    api.delete(&kinds::namespace().path("", NAMESPACE), Policy::Background)?;
+    Ok(owner["metadata"]["uid"].as_str().unwrap_or_default().to_owned())
+}
+
+/// The seconds from the start of the program to its end. Fails if the answer is wrong or incomplete.
+fn time(cli: &Path, kubeconfig: &Path, args: &[&str], expected: &str) -> Result<f64, Failure> {
+    let start = Instant::now();
+    let output = Command::new(cli).args(args).env("KUBECONFIG", kubeconfig).output();
+    let seconds = start.elapsed().as_secs_f64();
+    let output = output.doing(|| format!("cannot run {}", cli.display()))?;
+    let [text, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    if !text.contains(expected) || !errors.is_empty() {
+        return Err(Failure::new(format!("{}: expected {expected:?}\n{text}{errors}", args.join(" "))));
+    }
+    Ok(seconds)
+}
