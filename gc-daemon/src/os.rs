@@ -1,6 +1,7 @@
 //! What differs between operating systems. On Windows, this crate only runs the dry run of `kubectl gc ui`.
 
 use std::fs::{File, OpenOptions};
+use std::io;
 use std::time::Duration;
 
 #[cfg(unix)]
@@ -38,4 +39,15 @@ pub fn current_time() -> Duration {
 pub fn current_time() -> Duration {
     static START: std::sync::OnceLock<std::time::Instant> = std::sync::OnceLock::new();
     START.get_or_init(std::time::Instant::now).elapsed()
+}
+
+/// Returns a function that says whether the process has received SIGHUP since its last call.
+pub fn watch_sighup() -> io::Result<impl FnMut() -> bool> {
+    #[cfg(unix)]
+    {
+        let mut signals = signal_hook::iterator::Signals::new([signal_hook::consts::SIGHUP])?;
+        Ok(move || 0 < signals.pending().count())
+    }
+    #[cfg(not(unix))]
+    Ok(|| false)
 }

@@ -92,7 +92,7 @@ impl View<'_> {
                 }
             }
         }
-        status["isDryRun"] = self.pages.flags.iter().any(|flag| flag == "dry-run=true").into();
+        status["isDryRun"] = lock(&self.pages.flags).get("dry-run").is_some_and(|it| it == "true").into();
         status
     }
 
