@@ -9,13 +9,11 @@ use std::time::Duration;
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, never};
 use log::{info, warn};
-use signal_hook::consts::SIGHUP;
-use signal_hook::iterator::Signals;
 
 use crate::flags::Flags;
 use crate::metrics::Metrics;
 use crate::threads::{self, lock};
-use crate::{config_file, logging};
+use crate::{config_file, logging, os};
 
 /// The flags that can change while the program runs.
 const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
@@ -39,14 +37,14 @@ pub fn start(
     let (stop, stopped) = bounded(0);
     // A pipe can be read only once.
     let Some(file) = flags.config.clone().filter(|file| file.is_file()) else { return Ok((never(), stop)) };
-    let mut signals = Signals::new([SIGHUP]).map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
+    let mut has_sighup = os::watch_sighup().map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
     let (changes, reloads) = bounded(0);
     let reloader = Reloader { started_with: flags.clone(), values, metrics, changes };
     let mut previous = Ok(flags.from_file.clone());
     threads::spawn("config", move || {
         let mut applied = Some(previous.clone());
         while stopped.recv_timeout(READ_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            if 0 < signals.pending().count() {
+            if has_sighup() {
                 applied = None;
             }
             let current = config_file::read(&file);
