@@ -143,6 +143,8 @@ pub(crate) struct Cascades {
     /// The objects of released cascades with several owners, until all of them are deleted. Only an operator adds entries.
     #[serde(with = "crate::recording::pairs")]
     released_objects: HashMap<Root, HashSet<Uid>>,
+    /// Owners of restored objects that an attempt has found absent, for as long as the graph has them as virtual nodes.
+    absent_virtual_owners: HashSet<Uid>,
     pruned_at: Duration,
 }
 
@@ -241,6 +243,9 @@ impl State {
         let mut roots: Vec<Root> = earlier.into_iter().chain([own.clone()]).filter(is_held).collect();
         roots.extend(self.find_group(&owner).map(Root::Kind));
         roots.extend(is_restored.then_some(restored));
+        if is_restored && self.graph.get(&owner.uid).is_some() {
+            self.cascades.absent_virtual_owners.insert(owner.uid.clone());
+        }
         if roots.is_empty() {
             roots.push(own);
         }
@@ -315,7 +320,8 @@ impl State {
                 self.graph.cascade_of_owners(self.owners_in_group(kind), CASCADE_LIMIT_MAX, visit)
             }
             Root::Restored(namespace) => {
-                self.graph.cascade_of_never_observed(namespace, CASCADE_LIMIT_MAX, visit)
+                let is_absent = |owner: &Uid| self.cascades.absent_virtual_owners.contains(owner);
+                self.graph.cascade_of_never_observed(namespace, is_absent, CASCADE_LIMIT_MAX, visit)
             }
         }
     }
@@ -365,6 +371,7 @@ impl State {
     pub fn has_cascades_to_recheck(&self) -> bool {
         !self.cascades.held.is_empty()
             || !self.cascades.groups.is_empty()
+            || !self.cascades.absent_virtual_owners.is_empty()
             || !self.cascades.released_objects.is_empty()
     }
 
@@ -378,6 +385,9 @@ impl State {
         if self.cascades.pruned_at + RECOUNT_INTERVAL <= now {
             self.cascades.pruned_at = now;
             self.prune_groups();
+            self.cascades
+                .absent_virtual_owners
+                .retain(|uid| self.graph.get(uid).is_some_and(Node::is_virtual));
             self.cascades.released_objects.retain(|_, objects| {
                 objects.iter().any(|uid| self.graph.get(uid).is_some_and(|it| !it.is_being_deleted()))
             });

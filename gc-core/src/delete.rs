@@ -55,6 +55,8 @@ pub struct DeleteAttempt {
     deleted_version: String,
     /// Whether the references were made non-blocking (D9). A webhook may have restored them.
     has_unblocked: bool,
+    /// False if the caller drops the deletion, so that no limit applies to it (R5).
+    is_deletion_sent: bool,
     /// The evidence for the owners' classes.
     evidence: Evidence,
     /// Evidence from the moment at which the request in flight was created. Its reply proves nothing about a later
@@ -116,9 +118,15 @@ impl DeleteAttempt {
             decisions: 0,
             deleted_version: String::new(),
             has_unblocked: false,
+            is_deletion_sent: true,
             evidence: Evidence::default(),
             request_evidence: Evidence::default(),
         }
+    }
+
+    /// An attempt whose caller sends reads and patches, but never a deletion.
+    pub(crate) fn without_deletion(uid: Uid) -> DeleteAttempt {
+        DeleteAttempt { is_deletion_sent: false, ..DeleteAttempt::new(uid) }
     }
 
     /// The node's UID.
@@ -496,7 +504,9 @@ impl DeleteAttempt {
                 item.target
             ));
         }
-        if let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references) {
+        if self.is_deletion_sent
+            && let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
+        {
             return Step::Done(held);
         }
         let resource_version = decision.live.resource_version.clone();

@@ -347,7 +347,7 @@ impl OrphanAttempt {
         let patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
         let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
         let other_owners = has_lost_another_owner(state, &dependent.uid, &self.uid)
-            .then(|| Box::new(DeleteAttempt::new(dependent.uid.clone())));
+            .then(|| Box::new(DeleteAttempt::without_deletion(dependent.uid.clone())));
         ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
     }
 

@@ -190,14 +190,20 @@ impl Graph {
 
     /// Like [`Graph::cascade`], for the objects in `namespace` with an owner that is proved absent and was never observed.
     /// An empty namespace means cluster-scoped objects. Reads all nodes.
+    ///
+    /// `is_absent` decides about virtual owners. An absent owner stays virtual if another object names it wrongly.
     pub fn cascade_of_never_observed<'g>(
         &'g self,
         namespace: &str,
+        is_absent: impl Fn(&Uid) -> bool,
         references_max: usize,
         visit: impl FnMut(Node<'g>),
     ) -> bool {
         let is_in_namespace = |dependent| self.store.namespace(dependent) == namespace;
-        let is_root = |index: &u32| self.store.is(*index, ABSENT) && self.store.is(*index, NEVER_OBSERVED);
+        let is_root = |index: &u32| {
+            self.store.is(*index, NEVER_OBSERVED)
+                && (self.store.is(*index, ABSENT) || is_absent(&self.store.to_uid(*index)))
+        };
         let roots: Vec<u32> = self.store.indexes().filter(is_root).collect();
         self.cascade_of(&roots, HashSet::new(), is_in_namespace, references_max, visit)
     }

@@ -587,6 +587,47 @@ fn r5f_api_that_returns_empty_is_one_cascade() {
     "#]]);
 }
 
+/// A tenant names the same UID in a way that can never be read.
+#[test]
+fn r5e_owner_that_stays_virtual_counts() {
+    check_with_restore_limit(expect![[r#"
+        both cm/1 @ns uid=1 owners=[cm/a#a]
+        both cm/2 @ns uid=2 owners=[cm/a#a]
+        both cm/3 @ns uid=3 owners=[cm/a#a]
+        both cm/4 @hostile uid=4 owners=[late/a#a]
+        attempt 1
+        > read ns/a -> 404
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
+        attempt 2
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
+        attempt 3
+        > = will be tried again in 300000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
+        held
+        > restored in ns, first 3: CascadeSize { objects: 3, by_resource: {"configmaps": 3} }; 1 in total
+    "#]]);
+}
+
+#[test]
+fn r5_o1_held_cascade_keeps_no_orphaned_owner() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/1 @ns uid=1 owners=[cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        attempt 1
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        both node/n uid=n finalizers=[orphan] deleting
+        both cm/5 @ns uid=5 owners=[cm/owner#o node/wrong#n]
+        orphan n
+        > read nodes wrong -> 404
+        > patch ns/5 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"n"}],"uid":"5"}} -> 5 v1'
+        > - 5: stays; 1 owner references removed; read nodes n -> n v1; patch nodes n n v1 remove finalizers/0 -> n v1'
+        > = finalizer orphan removed
+    "#]]);
+}
+
 /// An object of a forest: its number, and that of its owner.
 fn line(verb: &str, (object, owner): (usize, usize)) -> Vec<String> {
     let owners = if owner < object { format!("owners=[cm/{owner}#{owner}]") } else { "owners=[]".into() };

@@ -115,11 +115,18 @@ fn o1_owner_waits_only_for_watched_kinds() {
         both cm/1 @ns uid=1 owners=[cs/odd#x cm/o#o]
         #2 503
         orphan o
+        > read ns/1 -> 1 v1; read componentstatuses odd -> the server answered 503
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > - 1: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > = finalizer orphan removed
         ---
         both cm/o @ns uid=o finalizers=[orphan] deleting
         both cm/1 @ns uid=1 owners=[cm/odd#x cm/o#o]
         #2 503
         orphan o
+        > read ns/1 -> 1 v1; read ns/odd -> the server answered 503
+        > - 1: will be tried again: owner ConfigMap odd: the server answered 503
+        > = will be tried again: a dependent was not orphaned: owner ConfigMap odd: the server answered 503
     "#]]);
 }
 

@@ -399,18 +399,18 @@ fn s5_very_short_watch_counts_as_failure() {
 #[test]
 fn s5_list_skips_an_event_that_ends_watches() {
     check(&expect![[r#"
-        start:
-        page 5:
-        ended 0.2:
-        probed 9:
-        ended 3:
-        probed 9:
-        ended 0.2:
-        probed 9:
-        page 9:
+        start: list ""
+        page 5: watch 5
+        ended 0.2: ended, wait 282 ms, probing, probe
+        probed 9: resumed, watch 5
+        ended 3: ended, probing, probe
+        probed 9: resumed, watch 5
+        ended 0.2: ended, wait 773 ms, probing, probe
+        probed 9: resumed, list ""
+        page 9: watch 9
         saw 10:
-        ended 0.2:
-        probed 10:
+        ended 0.2: ended, probing, probe
+        probed 10: resumed, watch 10
     "#]]);
 }
 
