@@ -1,11 +1,12 @@
-# An image that contains only the statically linked program:
+# An image that contains only the statically linked program, its license and its SBOM:
 #
-#   rustup target add x86_64-unknown-linux-musl
-#   cargo build --release -p gc-daemon --target x86_64-unknown-linux-musl
-#   docker build -f deploy/Dockerfile -t gc-daemon:0.1.0 .
+#   cargo xtask dist linux-amd64
+#   docker build -f deploy/Dockerfile -t gc-daemon:0.1.0 target/dist
 #
-# The C compiler for this target is in the package musl-tools of Debian and Ubuntu.
+# For ARM, build linux-arm64, and use `docker buildx build --platform=linux/arm64`.
 FROM scratch
-COPY target/x86_64-unknown-linux-musl/release/gc-daemon /gc-daemon
+# Only BuildKit sets this argument by itself.
+ARG TARGETARCH
+ADD gc-daemon-linux-${TARGETARCH:-amd64}.tar.gz /
 USER 65532:65532
 ENTRYPOINT ["/gc-daemon"]

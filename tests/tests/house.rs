@@ -335,7 +335,7 @@ fn each_assumption_about_servers_has_a_check() {
 
 /// Whether a word is the ID of a requirement, such as `S3` or `G5b`.
 fn is_requirement_id(word: &str) -> bool {
-    let number = word.get(1..).unwrap_or_default().trim_end_matches('b');
+    let number = word.get(1..).unwrap_or_default().trim_end_matches(['b', 'c', 'd', 'e']);
     word.starts_with(['D', 'F', 'G', 'N', 'O', 'P', 'Q', 'R', 'S', 'T', 'X'])
         && (1..=2).contains(&number.len())
         && number.bytes().all(|b| b.is_ascii_digit())
@@ -362,6 +362,10 @@ fn every_requirement_is_defined_and_tested() {
             }
         }
         let functions = source.lines().filter_map(|line| line.trim_start().strip_prefix("fn "));
+        tested.extend(functions.flat_map(requirements_of_test));
+    }
+    for script in ["xtask/scripts/deploy", "xtask/scripts/dist"].map(read) {
+        let functions = script.lines().filter_map(|line| line.strip_suffix("() {"));
         tested.extend(functions.flat_map(requirements_of_test));
     }
     for (id, text) in definitions {
@@ -402,6 +406,19 @@ fn r10_static_pod_matches_the_deployment() {
     let settings = settings.replace("\n    ", "\n").replacen("    ", "", 1);
     let pod = read("deploy/static-pod.yaml");
     assert!(pod.ends_with(&settings), "the container in deploy/static-pod.yaml must end with\n{settings}");
+}
+
+#[test]
+fn r10c_chart_and_manifests_have_the_current_version() {
+    for (file, key) in [
+        ("deploy/chart/Chart.yaml", "version: "),
+        ("deploy/chart/Chart.yaml", "appVersion: "),
+        ("deploy/deployment.yaml", "image: gc-daemon:"),
+        ("deploy/static-pod.yaml", "image: gc-daemon:"),
+    ] {
+        let line = format!("{key}{}\n", env!("CARGO_PKG_VERSION"));
+        assert!(read(file).contains(&line), "{file} must contain {line}");
+    }
 }
 
 /// The names of all time series. A test of gc-daemon creates the file from its metrics.

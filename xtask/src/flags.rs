@@ -45,6 +45,10 @@ pub enum Command {
     Bench(Bench),
     /// Send damaged input to every parser of external data
     Fuzz(Fuzz),
+    /// Build the archives of a release into target/dist, and check them
+    Dist(Dist),
+    /// Test the Helm chart, the Kustomize base and the image on a real API server, and test the alert rules
+    Deploy(Deploy),
     /// Change the code of gc-queue, gc-core and gc-graph in a thousand small ways, and check that the tests notice;
     /// takes an hour or more
     Mutants(Mutants),
@@ -250,6 +254,29 @@ pub struct Fuzz {
     /// Test only this input, in hexadecimal, as printed by a failure
     #[arg(long, value_name = "HEX", requires = "target")]
     pub input: Option<String>,
+}
+
+/// `cargo xtask dist`
+#[derive(Args, Debug)]
+pub struct Dist {
+    /// linux-amd64, linux-arm64, darwin-arm64 or windows-amd64; by default all of them
+    pub platforms: Vec<String>,
+    /// Build everything a second time in another directory, and check that the files are the same
+    #[arg(long)]
+    pub verify: bool,
+}
+
+/// `cargo xtask deploy`
+#[derive(Args, Debug)]
+pub struct Deploy {
+    #[command(flatten)]
+    pub servers: Servers,
+    /// Run only the tests whose name contains this
+    #[arg(long, value_name = "NAME")]
+    pub only: Option<String>,
+    /// Build the image from the archive in target/dist instead of a debug build
+    #[arg(long)]
+    pub dist: bool,
 }
 
 /// `cargo xtask mutants`

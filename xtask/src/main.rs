@@ -25,6 +25,7 @@ mod process;
 mod random;
 mod rig;
 mod rig_command;
+mod scripts;
 mod simulate;
 mod suite;
 mod threads;
@@ -67,6 +68,8 @@ fn run(command: &Command) -> Result<bool, Failure> {
         Command::Assumptions(flags) => assumptions::run(flags),
         Command::Bench(flags) => bench::run(flags),
         Command::Fuzz(flags) => fuzz::run(flags),
+        Command::Dist(flags) => Err(scripts::dist(flags)),
+        Command::Deploy(flags) => scripts::deploy(flags),
         Command::Mutants(flags) => mutants::run(flags),
     }
 }

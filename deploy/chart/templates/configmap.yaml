@@ -1,0 +1,14 @@
+{{- if hasKey .Values.config "dry-run" }}
+{{- fail "config.dry-run: set dryRun instead, which also makes the permissions read-only" }}
+{{- end }}
+{{- range keys (pick .Values.config "secure-port" "leader-elect-resource-namespace") }}
+{{- fail (printf "config.%s: the chart sets this flag; remove it" .) }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "gc-daemon.name" . }}
+  namespace: {{ .Release.Namespace }}
+data:
+  config.yaml: |
+    {{- merge (dict "apiVersion" "gc-daemon/v1") .Values.config | toYaml | nindent 4 }}

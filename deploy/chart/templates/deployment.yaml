@@ -1,0 +1,118 @@
+{{- /* deploy/deployment.yaml explains these objects. `cargo xtask deploy` compares both files. */}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ include "gc-daemon.name" . }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "gc-daemon.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  strategy:
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "gc-daemon.labels" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "gc-daemon.labels" . | nindent 8 }}
+      annotations:
+        # Replaces the pods when a setting changes that gc-daemon cannot reload.
+        checksum/config: {{ omit .Values.config "v" "cascade-limit" "orphan-wait-limit" | toJson | sha256sum | quote }}
+    spec:
+      serviceAccountName: {{ include "gc-daemon.serviceAccount" . }}
+      priorityClassName: {{ .Values.priorityClassName | quote }}
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      affinity:
+        {{- if .Values.controlPlaneOnly }}
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: node-role.kubernetes.io/control-plane
+                operator: Exists
+        {{- end }}
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - topologyKey: kubernetes.io/hostname
+            labelSelector:
+              matchLabels:
+                {{- include "gc-daemon.labels" . | nindent 16 }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      volumes:
+      - name: config
+        configMap:
+          name: {{ include "gc-daemon.name" . }}
+      {{- with .Values.extraVolumes }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
+      containers:
+      - name: gc-daemon
+        image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+        args:
+        - --secure-port=10263
+        - --config=/etc/gc-daemon/config.yaml
+        {{- if .Values.dryRun }}
+        - --dry-run
+        {{- else }}
+        - --leader-elect-resource-namespace={{ .Release.Namespace }}
+        {{- end }}
+        volumeMounts:
+        # The whole directory, because the kubelet does not update a file that is mounted with subPath.
+        - name: config
+          mountPath: /etc/gc-daemon
+          readOnly: true
+        {{- with .Values.extraVolumeMounts }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities:
+            drop: ["ALL"]
+        ports:
+        - name: https
+          containerPort: 10263
+        livenessProbe:
+          httpGet:
+            scheme: HTTPS
+            port: https
+            path: /livez
+          periodSeconds: 10
+          failureThreshold: 6
+        readinessProbe:
+          httpGet:
+            scheme: HTTPS
+            port: https
+            path: /readyz
+          periodSeconds: 5
+        {{- with .Values.resources }}
+        resources: {{- toYaml . | nindent 10 }}
+        {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "gc-daemon.name" . }}
+  namespace: {{ .Release.Namespace }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "gc-daemon.labels" . | nindent 6 }}

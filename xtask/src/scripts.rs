@@ -1,0 +1,31 @@
+//! `cargo xtask dist` and `cargo xtask deploy`. They mostly call other programs, so they are shell scripts.
+
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+use crate::dirs;
+use crate::failure::{Doing, Failure};
+use crate::flags::{Deploy, Dist};
+use crate::rig::{Rig, binaries_of};
+
+/// Replaces this process with `scripts/dist`. Returns only if the script cannot be started.
+pub fn dist(flags: &Dist) -> Failure {
+    let error = script("dist").args(&flags.platforms).args(flags.verify.then_some("--verify")).exec();
+    Failure::new(format!("cannot start xtask/scripts/dist: {error}"))
+}
+
+/// Starts the rig and runs `scripts/deploy`. Returns whether no test has failed.
+pub fn deploy(flags: &Deploy) -> Result<bool, Failure> {
+    let rig = Rig::start(binaries_of(&flags.servers, &[])?)?;
+    let mut tests = script("deploy");
+    tests.arg(rig.admin_kubeconfig()).arg(flags.dist.to_string()).args(&flags.only);
+    let status = tests.status().doing(|| "cannot start xtask/scripts/deploy".into())?;
+    if !status.success() {
+        dirs::keep();
+    }
+    Ok(status.success())
+}
+
+fn script(name: &str) -> Command {
+    Command::new(dirs::workspace().join("xtask/scripts").join(name))
+}
