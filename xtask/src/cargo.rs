@@ -1,5 +1,6 @@
 //! Runs cargo, and builds the programs that are tested.
 
+use std::ffi::OsStr;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Stdio};
@@ -11,8 +12,20 @@ use crate::failure::{Doing, Failure};
 
 /// The cargo that runs xtask, in the workspace's directory.
 pub fn cargo(arguments: &[&str]) -> Command {
-    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut command = without_package_variables(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(arguments).current_dir(dirs::workspace());
+    command
+}
+
+/// A command without the variables with which cargo describes xtask. The build script of ring depends on them, so cargo
+/// would build ring and its dependents again.
+pub fn without_package_variables(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+            command.env_remove(name);
+        }
+    }
     command
 }
 

@@ -3,6 +3,7 @@
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
+use crate::cargo::without_package_variables;
 use crate::dirs;
 use crate::failure::{Doing, Failure};
 use crate::flags::{Deploy, Dist};
@@ -27,5 +28,5 @@ pub fn deploy(flags: &Deploy) -> Result<bool, Failure> {
 }
 
 fn script(name: &str) -> Command {
-    Command::new(dirs::workspace().join("xtask/scripts").join(name))
+    without_package_variables(dirs::workspace().join("xtask/scripts").join(name))
 }
