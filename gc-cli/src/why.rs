@@ -125,7 +125,7 @@ fn causes_as_json(cluster: &Cluster, sections: &[Section]) -> Value {
 
 fn outlook_text(outlook: Outlook) -> &'static str {
     match outlook {
-        Outlook::InProgress => " and is in progress. Nobody has to act.",
+        Outlook::InProgress => " and is in progress. Nobody has to act while objects keep going.",
         Outlook::Waiting => " and waits for a controller that works on it. Nobody has to act yet.",
         Outlook::Unknown => ". It may still be in progress; nothing proves that it is stuck.",
         Outlook::Stuck => " and is stuck. Somebody has to act.",

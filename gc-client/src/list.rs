@@ -17,6 +17,9 @@ use crate::{ApiResource, Client, Error, Fields, MetaRef};
 const PAGE_SIZE: u32 = 5_000;
 /// The number if fields are requested. The server then sends full objects of several kilobytes.
 const FULL_PAGE_SIZE: u32 = 500;
+/// A longer continue token does not fit into a request. It contains the name of the last object of the page, and the names
+/// of some resources have no limit. The list then starts again, without pages.
+pub(crate) const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
 /// No cluster has more pages than this. A server that returns more is broken.
 const PAGES_MAX: u32 = 10_000;
 /// The maximum wait for the response, and then for each next byte.
@@ -29,6 +32,7 @@ type Sink<'a> = &'a mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>;
 impl Client {
     /// Lists the metadata of all objects of a resource, in one namespace or, if that is empty, in all. The list is a
     /// consistent read: it shows every write that was confirmed before it began.
+    /// If the list has to start again, `sink` receives some objects twice.
     ///
     /// # Errors
     ///
@@ -83,7 +87,9 @@ impl Client {
         let (mut continue_token, never) = (String::new(), crossbeam_channel::never());
         for _ in 0..PAGES_MAX {
             let mut page = format!("{path}?limit={page_size}");
-            if !continue_token.is_empty() {
+            if CONTINUE_TOKEN_BYTES_MAX < continue_token.len() {
+                page.clone_from(&path);
+            } else if !continue_token.is_empty() {
                 page.push_str("&continue=");
                 escape_into(&mut page, &continue_token);
             }

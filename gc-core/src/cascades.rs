@@ -82,7 +82,7 @@ pub enum CascadeCause {
 pub struct HeldCascade {
     /// Why its objects would be deleted.
     pub cause: CascadeCause,
-    /// Names the cascade in a release: the UID of the owner. With several owners, it is the UID of the dependent that was
+    /// Names the cascade in a release: `NAMESPACE/UID` of the owner. With several owners, it is the UID of the dependent that was
     /// checked first, so that an old release never applies to a new cascade.
     pub key: Uid,
     /// The namespace of the dependent that was checked first. Empty if the cascade concerns the whole cluster.
@@ -90,6 +90,7 @@ pub struct HeldCascade {
     /// What would be deleted.
     pub size: CascadeSize,
     /// Whether a previous leader has held it. It may be within the limits now.
+    #[serde(default)]
     pub is_inherited: bool,
     /// The number in the last release that allowed too few objects. This release stays void, because the cascade becomes
     /// smaller while somebody saves its objects.
@@ -102,12 +103,14 @@ impl HeldCascade {
         HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
     }
 
-    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key is no UID: an owner reference
+    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters: an owner reference
     /// can contain any text, even commands for the shell.
     pub fn release(&self) -> Option<String> {
         let key = self.key.to_string();
         let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
-        key.chars().all(|c| c.is_ascii_alphanumeric() || c == '-').then(|| format!("{key}:{objects}"))
+        key.chars()
+            .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '/'))
+            .then(|| format!("{key}:{objects}"))
     }
 
     fn root(&self) -> Root {
@@ -214,8 +217,8 @@ impl State {
                     released = released.max(Some(objects.len()));
                 } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace) {
                     return Some(Outcome::RetryAfter(delay, root.describe_wait(reference)));
-                } else if let Root::Owner(uid, _) = &root {
-                    released = released.max(self.cascades.released.get(uid).copied());
+                } else if let Root::Owner(uid, namespace) = &root {
+                    released = released.max(self.cascades.released.get(&owner_key(uid, namespace)).copied());
                 }
                 checked.push(root);
             }
@@ -224,7 +227,7 @@ impl State {
         if let Some(objects) = released
             && self.graph.get(item).is_some_and(Node::has_dependents)
         {
-            self.cascades.release(item.clone(), objects);
+            self.cascades.release(owner_key(item, namespace), objects);
         }
         None
     }
@@ -282,7 +285,7 @@ impl State {
             }
         }
         let size = self.cascade_size(root);
-        let is_released = matches!(root, Root::Owner(uid, _) if self.is_released(uid, &size));
+        let is_released = matches!(root, Root::Owner(uid, namespace) if self.is_released(&owner_key(uid, namespace), &size));
         if is_released || self.is_within_limits(root, &size) {
             if !wait.is_zero() {
                 return Some(wait);
@@ -305,7 +308,10 @@ impl State {
             Root::Owner(uid, _) => {
                 let [api_version, kind, name] =
                     [&owner.api_version, &owner.kind, &owner.name].map(|it| shorten(it).into());
-                (uid.clone(), CascadeCause::Owner(Coordinate { api_version, kind, name, ..owner }))
+                (
+                    owner_key(uid, &owner.namespace),
+                    CascadeCause::Owner(Coordinate { api_version, kind, name, ..owner }),
+                )
             }
         };
         self.cascades.hold(HeldCascade::new(cause, key, namespace.into(), size), now);
@@ -377,7 +383,7 @@ impl State {
 
     /// Continues the cascades that were released, and counts the others again. Call this about once per second.
     /// `releases` contains the keys of cascades, each with the highest allowed number of objects, as in
-    /// `UID:5001,UID:20`.
+    /// `KEY:5001,KEY:20`.
     ///
     /// A cascade that has become smaller stays held: somebody may be saving its objects one after the other.
     pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
@@ -559,6 +565,11 @@ impl Cascades {
             .min_by_key(|(_, held)| (held.counted_at, &held.cascade.key, &held.cascade.namespace))
             .map(|(root, _)| root.clone())
     }
+}
+
+/// Without the namespace, a tenant could create a cascade whose release also applies to that of somebody else.
+fn owner_key(owner: &Uid, namespace: &str) -> Uid {
+    Uid::new(&format!("{namespace}/{owner}"))
 }
 
 fn parse_release(text: &str) -> Option<(Uid, usize)> {

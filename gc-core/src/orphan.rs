@@ -12,6 +12,7 @@ use gc_graph::{Coordinate, Node, OwnerState, Uid};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
+use crate::classify::is_possible_name;
 use crate::evidence::Evidence;
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
@@ -89,11 +90,13 @@ impl FoundDependents {
 
     /// Adds an object that names the owner.
     pub fn add(&mut self, dependent: Coordinate, is_malformed: bool) {
+        // Otherwise one object that cannot be released could fill the result.
+        let is_skipped = !is_possible_name(&dependent.name) || self.dependents.last() == Some(&dependent);
         if is_malformed {
             self.malformed = Some(dependent);
-        } else if self.dependents.len() < FoundDependents::MAX {
+        } else if !is_skipped && self.dependents.len() < FoundDependents::MAX {
             self.dependents.push(dependent);
-        } else {
+        } else if !is_skipped {
             self.has_more = true;
         }
     }
@@ -298,6 +301,11 @@ impl OrphanAttempt {
                     let releases = dependents.into_iter().map(|dependent| self.release_one(state, dependent));
                     Some(OrphanStep::Release(releases.collect()))
                 });
+            }
+            if has_more {
+                return Some(OrphanStep::Done(Outcome::Retry(format!(
+                    "the search has not shown all dependents of {owner}"
+                ))));
             }
             if is_complete && let Some(step) = self.release_known(state, owner) {
                 return Some(step);

@@ -80,7 +80,7 @@ fn r14_search_finds_objects_by_name_namespace_and_uid() {
          clusterrole/<b>web<b> uid=u4",
     );
     let found = |text: &str| {
-        let found = search(&fixture.graph, text);
+        let found = search(&fixture.graph, text, |_| true);
         found.iter().map(|it| format!("{}/{}", it.namespace, it.name)).collect::<Vec<_>>().join(" ")
     };
     assert_eq!(found("web"), "shop/web test/web shop/web-1-a /<b>web<b>");

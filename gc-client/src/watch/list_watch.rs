@@ -11,6 +11,7 @@ use gc_core::api::escape_into;
 use super::ReflectorOptions;
 use super::random::Random;
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, ACCEPT_METADATA_LIST};
+use crate::list::CONTINUE_TOKEN_BYTES_MAX;
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};
 
@@ -109,6 +110,8 @@ struct Listing {
     /// Empty before the first page.
     continue_token: String,
     pages: u32,
+    /// Whether all objects are requested at once.
+    is_unpaged: bool,
     /// The resourceVersion of its pages; empty before the first one.
     resource_version: String,
 }
@@ -189,6 +192,7 @@ impl ListWatch {
         let timeout_s = self.random.within(&self.options.watch_timeout_s);
         self.watch_timeout = Duration::from_secs(timeout_s);
         let mut query = match &self.phase {
+            Phase::List(Listing { is_unpaged: true, .. }) => "limit=0".to_owned(),
             Phase::List(_) => format!("limit={}", self.options.page_size),
             Phase::Probe | Phase::ProbeList(_) => "limit=1".to_owned(),
             Phase::Watch => format!("watch=true&allowWatchBookmarks=true&timeoutSeconds={timeout_s}"),
@@ -254,7 +258,12 @@ impl ListWatch {
             let cause = "the list has too many pages; starting a new list".to_owned();
             return sink(WatchEvent::Failed(Error::Decode { request, cause }));
         }
-        self.phase = Phase::List(Listing { continue_token, pages, resource_version });
+        self.phase = Phase::List(if CONTINUE_TOKEN_BYTES_MAX < continue_token.len() {
+            self.back_off(None);
+            Listing { pages, is_unpaged: true, ..Listing::default() }
+        } else {
+            Listing { continue_token, pages, is_unpaged: false, resource_version }
+        });
         ControlFlow::Continue(())
     }
 

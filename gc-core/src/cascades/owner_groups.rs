@@ -108,13 +108,11 @@ impl State {
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
             return Some(kind);
         }
-        // After a restart, dependents of a held group can be listed late. Otherwise a tenant could add invented owners.
+        // After a restart, dependents of a held group can be listed late.
         let is_late = self.graph.was_never_observed(&owner.uid);
-        let belongs = match self.cascades.held.get(&Root::Kind(kind.clone())) {
-            Some(held) if is_late => held.cascade.is_inherited,
-            _ => self.has_deleted_definition(&kind),
-        };
-        if !belongs {
+        let is_inherited =
+            self.cascades.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
+        if !(self.has_deleted_definition(&kind) || (is_late && is_inherited)) {
             return None;
         }
         if self.has_deleted_definition(&kind) && group.is_none_or(|group| group.next_search_at <= self.now())

@@ -64,7 +64,9 @@ pub enum RelativeState {
 
 /// Finds the object with this UID, or objects by words such as `pod shop/web`. Each word must be a part of the name, the
 /// namespace or the kind. The objects with the shortest names come first, because these are usually the owners.
-pub fn search(graph: &Graph, text: &str) -> Vec<Coordinate> {
+///
+/// `is_included` is called for each match before the number of results is limited. It does not apply to a UID.
+pub fn search(graph: &Graph, text: &str, mut is_included: impl FnMut(Node<'_>) -> bool) -> Vec<Coordinate> {
     if let Some(node) = graph.get(&Uid::new(text.trim())) {
         return vec![node.coordinate()];
     }
@@ -75,7 +77,9 @@ pub fn search(graph: &Graph, text: &str) -> Vec<Coordinate> {
     };
     let mut found: Vec<Node<'_>> = Vec::new();
     if !words.is_empty() {
-        found.extend(graph.nodes().filter(|node| words.iter().all(|word| is_found(node, word))));
+        found.extend(
+            graph.nodes().filter(|node| words.iter().all(|word| is_found(node, word)) && is_included(*node)),
+        );
     }
     if FOUND_MAX < found.len() {
         found.select_nth_unstable_by_key(FOUND_MAX, |node| node.name().len());

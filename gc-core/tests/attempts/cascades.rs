@@ -27,9 +27,9 @@ fn r5_large_cascade_is_held_until_released() {
         > ConfigMap.v1 ns/owner (o): CascadeSize { objects: 5, by_resource: {"configmaps": 5} }; 1 in total
         held
         > 1 in total
-        release o:4
+        release ns/o:4
         effects
-        release o:5
+        release ns/o:5
         effects
         > AttemptToDelete(Uid("p")); AttemptToDelete(Uid("1")); AttemptToDelete(Uid("2")); AttemptToDelete(Uid("3"))
         > AttemptToDelete(Uid("4"))
@@ -57,11 +57,11 @@ fn r5_grown_cascade_needs_another_release() {
         held
         > ConfigMap.v1 ns/owner (o): CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
         both cm/5 @ns uid=5 owners=[cm/owner#o]
-        release o:4
+        release ns/o:4
         effects
         held
         > ConfigMap.v1 ns/owner (o): CascadeSize { objects: 5, by_resource: {"configmaps": 5} }; 1 in total
-        release o:5
+        release ns/o:5
         held
         > 0 in total
     "#]]);
@@ -420,7 +420,7 @@ fn r5g_smaller_cascade_stays_held_after_a_restart() {
         > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
         held
         > ConfigMap.v1 ns/owner (o): CascadeSize { objects: 3, by_resource: {"configmaps": 3} }; 1 in total
-        release o:3
+        release ns/o:3
         attempt 1
         > delete ns/1 1 v1 Background -> ok; = deleted (Background)
     "#]]);
@@ -480,16 +480,16 @@ fn r5_refused_release_stays_void() {
         gone cm/owner @ns uid=o
         attempt 1
         > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
-        release o:3
+        release ns/o:3
         both cm/4 @ns uid=4
         later 60
-        release o:3
+        release ns/o:3
         restart
-        release o:3
+        release ns/o:3
         attempt 1
         > read ns/owner -> 404
         > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
-        release o:4
+        release ns/o:4
         attempt 1
         > delete ns/1 1 v1 Background -> ok; = deleted (Background)
     "#]]);
@@ -628,6 +628,32 @@ fn r5_o1_held_cascade_keeps_no_orphaned_owner() {
     "#]]);
 }
 
+#[test]
+fn r5_release_applies_to_one_namespace() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/1 @ns uid=1 owners=[cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        attempt 1
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        both cm/5 @hostile uid=5 owners=[cm/junk#o]
+        both cm/6 @hostile uid=6 owners=[cm/junk#o]
+        both cm/7 @hostile uid=7 owners=[cm/junk#o]
+        both cm/8 @hostile uid=8 owners=[cm/junk#o]
+        attempt 5
+        > read hostile/junk -> 404
+        > = will be tried again in 300000 ms: the cascade of ConfigMap junk (o) is held: it is too large
+        release hostile/o:4
+        attempt 5
+        > delete hostile/5 5 v1 Background -> ok; = deleted (Background)
+        attempt 1
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+    "#]]);
+}
+
 /// An object of a forest: its number, and that of its owner.
 fn line(verb: &str, (object, owner): (usize, usize)) -> Vec<String> {
     let owners = if owner < object { format!("owners=[cm/{owner}#{owner}]") } else { "owners=[]".into() };
@@ -687,7 +713,7 @@ proptest! {
                 prop_assert_eq!(is_there, is_held, "{} below {}", object, root);
             }
         }
-        let releases: Vec<String> = roots.iter().map(|it| format!("{it}:{}", cascade(*it).count())).collect();
+        let releases: Vec<String> = roots.iter().map(|it| format!("ns/{it}:{}", cascade(*it).count())).collect();
         world.line(&["release".into(), releases.join(",")]);
         collect(&mut world, &owners);
         for object in roots.iter().flat_map(|root| cascade(*root)) {

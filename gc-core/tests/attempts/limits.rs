@@ -225,3 +225,16 @@ fn f2_living_owners_are_checked_without_copies() {
         "{busy} allocations: each reference is copied once"
     );
 }
+
+/// No watch shows these objects. The first one names the owner more often than the result of a search has entries.
+#[test]
+fn o3_object_with_impossible_name_hides_no_dependent() {
+    let (name, owners) = ("a".repeat(20_001), ["cm/o#o"; 1_000].join(" "));
+    let mut world = World::new(&format!(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         live cm/{name} @ns uid=a owners=[{owners}]
+         live cm/victim @ns uid=v owners=[cm/o#o]"
+    ));
+    assert_eq!(world.orphan("o").to_string(), "finalizer orphan removed");
+    assert!(world.transcript().contains("patch ns/victim"));
+}

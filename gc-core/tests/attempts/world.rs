@@ -593,7 +593,8 @@ impl World {
             }
             for (key, live) in self.server.iter().filter(|(key, _)| key.0 == resource.resource) {
                 let is_there = search.namespace.is_empty() || key.1 == search.namespace;
-                if is_there && live.owner_references.iter().any(|r| Uid::new(&r.uid) == search.owner) {
+                for _ in live.owner_references.iter().filter(|r| is_there && Uid::new(&r.uid) == search.owner)
+                {
                     let dependent = Coordinate {
                         kind: resource.kind.clone(),
                         api_version: resource.api_version(),

@@ -2,10 +2,12 @@
 //!
 //! The data names only objects that the client may list (R14b). The state is never locked while the API server is asked.
 
+use std::collections::BTreeSet;
+
 use gc_core::Holder;
 use gc_core::explain::{Relatives, search};
 use gc_core::journal::{Record, Summary};
-use gc_graph::{Coordinate, Uid};
+use gc_graph::{Coordinate, Node, Uid};
 use serde_json::{Value, json};
 
 use super::access::Viewer;
@@ -45,11 +47,7 @@ pub fn data(path: &str, query: &[(String, String)], pages: &Pages, viewer: &View
         "/ui/status" => Answer::json(&view.status()),
         "/ui/waiting" => Answer::json(&view.waiting()),
         "/ui/deletions" => Answer::json(&view.deletions()),
-        "/ui/search" => {
-            let mut found = search(lock(&pages.state).graph(), parameter("text"));
-            found.retain(|object| view.is_visible(object));
-            Answer::json(&found)
-        }
+        "/ui/search" => Answer::json(&view.search(parameter("text"))),
         "/ui/relatives" => Answer::json(&view.relatives(&Uid::new(parameter("uid")))),
         "/ui/journal" => Answer::json(&view.journal(parameter("name"))),
         _ => return None,
@@ -113,6 +111,27 @@ impl View<'_> {
         summary
     }
 
+    /// Hidden objects must not displace visible ones, because the number of results would reveal their names. So the
+    /// permissions are checked first, and only for the namespaces in the text, which limits the number of requests.
+    fn search(&self, text: &str) -> Vec<Coordinate> {
+        if self.viewer.may_list_all() {
+            return search(lock(&self.pages.state).graph(), text, |_| true);
+        }
+        let scope_of =
+            |node: Node<'_>| [node.api_version(), node.kind(), node.namespace()].map(str::to_owned);
+        let namespaces: BTreeSet<&str> = text.split([' ', '/']).chain([""]).collect();
+        let is_searched = |node: Node<'_>| !node.is_virtual() && namespaces.contains(node.namespace());
+        let mut scopes = BTreeSet::new();
+        search(lock(&self.pages.state).graph(), text, |node| {
+            is_searched(node) && scopes.insert(scope_of(node))
+        });
+        scopes.retain(|[api_version, kind, namespace]| self.may_list(api_version, kind, namespace));
+        let is_included = |node: Node<'_>| is_searched(node) && scopes.contains(&scope_of(node));
+        let mut found = search(lock(&self.pages.state).graph(), text, is_included);
+        found.retain(|object| self.is_visible(object));
+        found
+    }
+
     fn relatives(&self, uid: &Uid) -> Relatives {
         let mut relatives = Relatives::new(lock(&self.pages.state).graph(), uid);
         if !relatives.objects.first().is_some_and(|it| self.is_visible(&it.object)) {
@@ -127,8 +146,9 @@ impl View<'_> {
     fn journal(&self, name: &str) -> Vec<Record> {
         let mut records = self.pages.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
         records.retain(|record| self.viewer.may_list(&record.resource, &record.namespace));
-        for Record { causes, namespace, .. } in &mut records {
-            causes.retain(|cause| self.may_list(&cause.api_version, &cause.kind, namespace));
+        // An owner reference can lead to another namespace, and the journal does not have the namespaces of owners.
+        for record in records.iter_mut().filter(|_| !self.viewer.may_list_all()) {
+            (record.owners, record.causes) = Default::default();
         }
         records
     }

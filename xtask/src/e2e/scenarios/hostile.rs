@@ -2,6 +2,7 @@
 
 use gc_client::Method;
 use gc_tests::encode::{EncodeMeta, full_object, nested};
+use serde_json::json;
 
 use crate::api::Policy;
 use crate::e2e::object::Object;
@@ -9,6 +10,7 @@ use crate::e2e::scenarios::ttl;
 use crate::e2e::world::World;
 use crate::failure::Failure;
 use crate::kinds;
+use crate::threads::in_parallel;
 use crate::ttl_kinds::TtlKind;
 
 const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
@@ -58,4 +60,23 @@ pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&[&owner])?;
     world.all_stay(&dependents.iter().collect::<Vec<_>>())?;
     dependents.iter().try_for_each(|it| world.delete(it, Policy::Background))
+}
+
+/// S5, O3: the continue token contains the last name of a page, and a PodDisruptionBudget can have any name.
+pub fn long_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
+    const PAGE_SIZE: usize = 5_000;
+    let budgets = kinds::namespaced("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget");
+    let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
+    let names: Vec<String> = (1..PAGE_SIZE).map(|i| format!("a-{i}")).chain(["b".repeat(7_000)]).collect();
+    in_parallel(16, PAGE_SIZE, |i| {
+        api.create_bare(&budgets, &namespace, &json!({ "name": names[i] })).map(drop)
+    })?;
+    let owner = world.config_map("owner").create()?;
+    let kept = world.object(&budgets, "kept").owner(&owner).create()?;
+    let garbage =
+        world.object(&budgets, "garbage").owner(&Object::nonexistent(&budgets, &namespace)).create()?;
+    world.start_collector()?;
+    world.delete(&owner, Policy::Orphan)?;
+    world.all_gone(&[&owner, &garbage])?;
+    world.becomes(&kept, "has no owner", |state| state.owners.is_empty()).map(drop)
 }

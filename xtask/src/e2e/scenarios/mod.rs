@@ -93,6 +93,8 @@ pub const ALL: &[Scenario] = &[
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)
     },
+    // This is the last one, because it leaves 5,000 objects behind.
+    own("long_name_ends_a_page", hostile::long_name_ends_a_page),
 ];
 
 const fn shared(name: &'static str, run: Run) -> Scenario {

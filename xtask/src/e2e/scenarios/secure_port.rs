@@ -106,10 +106,14 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     let [port] = free_ports::<1>()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
+    // The journal has the real name of each owner whose UID an object names.
+    let guessed = Object { name: "guessed".into(), ..gone[0].clone() };
+    let probe = world.config_map("probe").owner(&guessed).create()?;
+    world.all_gone(&[&probe])?;
     let tenant = client(world, port, &token(world, "tenant")?)?;
     for (path, expected) in [
         ("/ui/waiting", "held-own"),
-        ("/ui/search?text=held", "held-own"),
+        (&format!("/ui/search?text={}", world.namespace()), "held-own"),
         (&format!("/ui/relatives?uid={}", own.uid), "held-own"),
         (&format!("/ui/relatives?uid={}", private.uid), r#""objects": []"#),
         ("/ui/deletions", "gone-own"),
