@@ -4,6 +4,8 @@ use std::cell::Cell;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use crossbeam_channel::Receiver;
 use gc_core::api::escape_into;
 
@@ -17,9 +19,8 @@ use crate::{ApiResource, Client, Error, Fields, MetaRef};
 const PAGE_SIZE: u32 = 5_000;
 /// The number if fields are requested. The server then sends full objects of several kilobytes.
 const FULL_PAGE_SIZE: u32 = 500;
-/// A longer continue token does not fit into a request. It contains the name of the last object of the page, and the names
-/// of some resources have no limit. The list then starts again, without pages.
-pub(crate) const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
+/// A longer continue token does not fit into a request.
+const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
 /// No cluster has more pages than this. A server that returns more is broken.
 const PAGES_MAX: u32 = 10_000;
 /// The maximum wait for the response, and then for each next byte.
@@ -28,6 +29,18 @@ const SILENCE_MAX: Duration = Duration::from_secs(15);
 const PAGE_TIME_MAX: Duration = Duration::from_secs(60);
 
 type Sink<'a> = &'a mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>;
+
+/// Whether this token leads to the next page. Otherwise the list must start again, without pages.
+///
+/// kube-apiserver's token is JSON with the last name of the page, and some resources allow any name. JSON replaces bytes
+/// that are not valid UTF-8, so the next page would skip or repeat objects.
+pub(crate) fn can_continue(token: &str) -> bool {
+    let has_replaced_bytes = |json: Vec<u8>| {
+        str::from_utf8(&json)
+            .is_ok_and(|it| it.contains(r"\ufffd") || it.contains(char::REPLACEMENT_CHARACTER))
+    };
+    token.len() <= CONTINUE_TOKEN_BYTES_MAX && !URL_SAFE_NO_PAD.decode(token).is_ok_and(has_replaced_bytes)
+}
 
 impl Client {
     /// Lists the metadata of all objects of a resource, in one namespace or, if that is empty, in all. The list is a
@@ -87,7 +100,7 @@ impl Client {
         let (mut continue_token, never) = (String::new(), crossbeam_channel::never());
         for _ in 0..PAGES_MAX {
             let mut page = format!("{path}?limit={page_size}");
-            if CONTINUE_TOKEN_BYTES_MAX < continue_token.len() {
+            if !can_continue(&continue_token) {
                 page.clone_from(&path);
             } else if !continue_token.is_empty() {
                 page.push_str("&continue=");

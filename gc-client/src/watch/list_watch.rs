@@ -11,7 +11,7 @@ use gc_core::api::escape_into;
 use super::ReflectorOptions;
 use super::random::Random;
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, ACCEPT_METADATA_LIST};
-use crate::list::CONTINUE_TOKEN_BYTES_MAX;
+use crate::list::can_continue;
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};
 
@@ -258,7 +258,7 @@ impl ListWatch {
             let cause = "the list has too many pages; starting a new list".to_owned();
             return sink(WatchEvent::Failed(Error::Decode { request, cause }));
         }
-        self.phase = Phase::List(if CONTINUE_TOKEN_BYTES_MAX < continue_token.len() {
+        self.phase = Phase::List(if !can_continue(&continue_token) {
             self.back_off(None);
             Listing { pages, is_unpaged: true, ..Listing::default() }
         } else {

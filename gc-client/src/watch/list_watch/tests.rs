@@ -479,3 +479,17 @@ fn s5_end_of_an_outage_resets_the_back_off() {
     (0..8).for_each(|_| _ = fail(&mut list_watch, "transport"));
     assert_eq!(fail(&mut list_watch, "503"), 0, "the server is starting");
 }
+
+#[test]
+fn s5_damaged_token_leads_to_a_list_without_pages() {
+    use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
+    for (name, is_unpaged) in [("é", false), (r"\ufffd", true), (&"b".repeat(7_000), true)] {
+        let token = BASE64_URL_SAFE_NO_PAD.encode(format!(r#"{{"start":"/ns/{name}"}}"#));
+        let mut list_watch = ListWatch::new(&pods(), &ReflectorOptions::default());
+        apply(&mut list_watch, &format!("page 5 {token}"), &mut String::new());
+        list_watch.wait = None;
+        let call = list_watch.next_call(&mut |_| ControlFlow::Continue(()));
+        let ControlFlow::Continue(Call::List { path, .. }) = call else { panic!("{call:?}") };
+        assert_eq!(path.ends_with("?limit=0"), is_unpaged, "{path}");
+    }
+}

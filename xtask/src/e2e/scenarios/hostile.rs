@@ -63,20 +63,31 @@ pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// S5, O3: the continue token contains the last name of a page, and a PodDisruptionBudget can have any name.
-pub fn long_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     const PAGE_SIZE: usize = 5_000;
     let budgets = kinds::namespaced("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget");
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
-    let names: Vec<String> = (1..PAGE_SIZE).map(|i| format!("a-{i}")).chain(["b".repeat(7_000)]).collect();
-    in_parallel(16, PAGE_SIZE, |i| {
-        api.create_bare(&budgets, &namespace, &json!({ "name": names[i] })).map(drop)
-    })?;
-    let owner = world.config_map("owner").create()?;
-    let kept = world.object(&budgets, "kept").owner(&owner).create()?;
-    let garbage =
-        world.object(&budgets, "garbage").owner(&Object::nonexistent(&budgets, &namespace)).create()?;
-    world.start_collector()?;
-    world.delete(&owner, Policy::Orphan)?;
-    world.all_gone(&[&owner, &garbage])?;
-    world.becomes(&kept, "has no owner", |state| state.owners.is_empty()).map(drop)
+    let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
+    in_parallel(16, PAGE_SIZE - 1, create)?;
+    // Each `~` becomes a byte that is not valid UTF-8. The second name comes first in a list.
+    for (round, name) in ["c~".to_owned(), "b".repeat(7_000)].iter().enumerate() {
+        let meta =
+            EncodeMeta { api_version: "policy/v1", kind: &budgets.kind, name, ..EncodeMeta::default() };
+        let body: Vec<u8> =
+            full_object(&meta, &[]).into_iter().map(|it| if it == b'~' { 0x80 } else { it }).collect();
+        api.create_protobuf(&budgets.path(&namespace, ""), &body)?;
+        let owner = world.config_map("owner").create()?;
+        // These names are between that byte and its replacement.
+        let kept = world.object(&budgets, &format!("cé-kept-{round}")).owner(&owner).create()?;
+        let garbage = world
+            .object(&budgets, "cé-garbage")
+            .owner(&Object::nonexistent(&budgets, &namespace))
+            .create()?;
+        world.start_collector()?;
+        world.delete(&owner, Policy::Orphan)?;
+        world.all_gone(&[&owner, &garbage])?;
+        world.becomes(&kept, "has no owner", |state| state.owners.is_empty())?;
+        world.kill_collector();
+    }
+    Ok(())
 }
