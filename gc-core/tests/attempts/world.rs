@@ -403,7 +403,7 @@ impl World {
                     self.state.observe(
                         &it.observation(source, &api_version, &kind.resource.kind),
                         &mut self.effects,
-                    )
+                    );
                 });
             }
         }
