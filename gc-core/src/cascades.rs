@@ -82,7 +82,7 @@ pub enum CascadeCause {
 pub struct HeldCascade {
     /// Why its objects would be deleted.
     pub cause: CascadeCause,
-    /// Names the cascade in a release: `NAMESPACE/UID` of the owner. With several owners, it is the UID of the dependent that was
+    /// Names the cascade in a release: `NAMESPACE/UID` of the owner. With several owners, it has the UID of the dependent that was
     /// checked first, so that an old release never applies to a new cascade.
     pub key: Uid,
     /// The namespace of the dependent that was checked first. Empty if the cascade concerns the whole cluster.
@@ -107,6 +107,7 @@ impl HeldCascade {
     /// can contain any text, even commands for the shell.
     pub fn release(&self) -> Option<String> {
         let key = self.key.to_string();
+        // The command must differ from the one that was refused.
         let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
         key.chars()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '/'))
@@ -304,7 +305,8 @@ impl State {
         let namespace = if is_cluster_wide { "" } else { namespace };
         let (key, cause) = match root {
             Root::Restored(_) => (item.clone(), CascadeCause::Restored),
-            Root::Kind(kind) => (item.clone(), CascadeCause::Kind(kind.clone())),
+            // The item can also be a restored object, which needs its own release. No namespace has a capital letter.
+            Root::Kind(kind) => (Uid::new(&format!("Kind/{item}")), CascadeCause::Kind(kind.clone())),
             Root::Owner(uid, _) => {
                 let [api_version, kind, name] =
                     [&owner.api_version, &owner.kind, &owner.name].map(|it| shorten(it).into());

@@ -341,11 +341,11 @@ fn r5f_deleted_definition_is_one_cascade() {
         attempt 1
         > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
         held
-        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        > Widget.example.com, first Kind/1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
         gone w/b @other uid=b
         attempt 3
         > = will be tried again in 300000 ms: it is held: Widget b (b) was deleted with others of its kind
-        release 1:4
+        release Kind/1:4
         attempt 1
         > delete ns/1 1 v1 Background -> ok; = deleted (Background)
         attempt 3
@@ -389,7 +389,7 @@ fn r5f_owners_missing_in_a_list_are_one_cascade() {
         attempt 1
         > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
         held
-        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        > Widget.example.com, first Kind/1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
         gone w/c @ns uid=c
         attempt 5
         > delete ns/5 5 v1 Background -> ok; = deleted (Background)
@@ -445,7 +445,7 @@ fn r5g_group_stays_held_after_a_restart() {
         > read widgets.example.com other/b -> 404
         > = will be tried again in 300000 ms: it is held: Widget b (b) was deleted with others of its kind
         held
-        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        > Widget.example.com, first Kind/1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
     "#]]);
 }
 
@@ -561,7 +561,7 @@ fn r5f_invented_owners_do_not_join_a_group() {
         both cm/5 @hostile uid=5 owners=[w/c#c]
         attempt 5
         > read widgets.example.com hostile/c -> 404; delete hostile/5 5 v1 Background -> ok; = deleted (Background)
-        release 1:4
+        release Kind/1:4
         attempt 1
         > delete ns/1 1 v1 Background -> ok; = deleted (Background)
     "#]]);
@@ -583,7 +583,7 @@ fn r5f_api_that_returns_empty_is_one_cascade() {
         > read widgets.example.com ns/a -> 404
         > = will be tried again in 300000 ms: it is held: Widget a (a) was deleted with others of its kind
         held
-        > Widget.example.com, first 1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        > Widget.example.com, first Kind/1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
     "#]]);
 }
 
