@@ -151,18 +151,24 @@ impl GraphBuilder {
                 }
                 self.resume_if_ready(now, were_all_lost, out);
             }
-            WatchEvent::Failed(error) => {
-                let (is_other, is_newly_lost) = monitor.failed(error);
-                out.notices.push(Notice::Failed(id, error.clone(), is_other));
-                state.watches.close(id.source, false, received_at);
-                // An aggregated API has its own server, so collection continues without it (S3).
-                let is_aggregated = self.monitors.get(id).is_some_and(|monitor| {
-                    self.monitors.expected.is_aggregated(&monitor.resource.group, &monitor.resource.version)
-                });
-                if is_newly_lost && !is_aggregated {
-                    self.pause_without_server(now, out);
-                }
-            }
+            WatchEvent::Failed(error) => self.failed(state, id, error, out),
+        }
+    }
+
+    fn failed(&mut self, state: &mut State, id: MonitorId, error: &Error, out: &mut Output) {
+        let Some(monitor) = self.monitors.get_mut(id) else { return };
+        let (is_other, is_newly_lost) = monitor.failed(error);
+        out.notices.push(Notice::Failed(id, error.clone(), is_other));
+        state.watches.close(id.source, false, state.clock.received_at());
+        if self.monitors.record_stored_version(id, error, state.now()) {
+            out.notices.push(Notice::Discover(DiscoveryTrigger::Changed));
+        }
+        // An aggregated API has its own server, so collection continues without it (S3).
+        let is_aggregated = self.monitors.get(id).is_some_and(|monitor| {
+            self.monitors.expected.is_aggregated(&monitor.resource.group, &monitor.resource.version)
+        });
+        if is_newly_lost && !is_aggregated {
+            self.pause_without_server(state.now(), out);
         }
     }
 

@@ -36,6 +36,7 @@ pub(crate) mod expected;
 mod graph_builder;
 mod monitors;
 mod schedule;
+mod stored_versions;
 
 pub use graph_builder::GraphBuilder;
 pub use monitors::{Monitor, MonitorId, Monitors};

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Notice;
 use super::expected::{Defines, ExpectedKinds, may_have_stored_objects};
+use super::stored_versions::StoredVersions;
 use crate::Kinds;
 use crate::api::{ApiResource, Discovery, Error, MetaRef};
 
@@ -207,6 +208,7 @@ pub struct Monitors {
     /// [`FAILING_MAX`].
     kinds: BTreeMap<String, Vec<ApiResource>>,
     pub(crate) expected: ExpectedKinds,
+    stored_versions: StoredVersions,
     /// See [`Monitors::missing`].
     missing: Vec<String>,
     runs: u64,
@@ -241,6 +243,12 @@ impl Monitors {
         self.by_source.get_mut(&id.source).filter(|monitor| monitor.id == id)
     }
 
+    /// Records the error of a watch. Returns whether the next discovery should change its version (S10).
+    pub(crate) fn record_stored_version(&mut self, id: MonitorId, error: &Error, now: Duration) -> bool {
+        let monitor = self.by_source.get(&id.source).filter(|it| !it.is_aggregated);
+        monitor.is_some_and(|it| self.stored_versions.record_error(&it.resource, error, now))
+    }
+
     /// Whether all watches that ever reached a server have lost it.
     pub fn are_all_lost(&self) -> bool {
         let mut synced = self.iter().filter(|monitor| monitor.is_synced).peekable();
@@ -269,6 +277,7 @@ impl Monitors {
         now: Duration,
         notices: &mut Vec<Notice>,
     ) -> Updated {
+        let discovery = &*self.stored_versions.prefer(discovery);
         let mut updated = Updated::default();
         let absent_groups = self.expected.absent_groups(discovery);
         updated.needs_discovery = !absent_groups.is_empty();
@@ -484,6 +493,7 @@ impl Monitors {
         let Some(source) = self.watched.remove(name) else { return };
         if let Some(monitor) = self.by_source.remove(&source) {
             self.free_sources.push(source);
+            self.stored_versions.forget(&monitor.resource);
             if let Some(defines) = monitor.defines() {
                 self.expected.clear(defines);
             }

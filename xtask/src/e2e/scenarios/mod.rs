@@ -62,6 +62,8 @@ pub const ALL: &[Scenario] = &[
     shared("journal_matches_audit_log", journal::matches_the_audit_log).not_for_reference(),
     own("definition_is_deleted", custom::definition_is_deleted),
     own("broken_conversion_webhook", trouble::broken_conversion_webhook),
+    // kube-controller-manager watches only the preferred version.
+    own("unconvertible_object", trouble::unconvertible_object).not_for_reference(),
     own("aggregated_api_down", trouble::aggregated_api_down),
     // kube-controller-manager deletes malformed objects.
     own("malformed_objects", malformed::do_not_stop_collection).not_for_reference(),

@@ -10,8 +10,10 @@ use crate::failure::Failure;
 use crate::kinds::{self, simple_definition};
 use crate::poll::Poll;
 
+const NO_WEBHOOK: &str = "https://127.0.0.1:1/convert";
+
 /// A definition gets a second version, which the server prefers, and a conversion webhook that does not respond. Its
-/// objects are stored in the first version, so from then on they cannot be listed.
+/// objects are stored in the first version, which is no longer served, so they cannot be listed.
 pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-broken.example", "v1", "gadgets", "Gadget");
     world.start_collector()?;
@@ -21,7 +23,9 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&child])?;
 
     let path = kinds::custom_resource_definition().path("", "gadgets.gc-e2e-broken.example");
-    world.api().merge_patch(&path, &kinds::conversion_webhook("https://127.0.0.1:1/convert"))?;
+    let mut broken = kinds::conversion_webhook(NO_WEBHOOK);
+    broken["spec"]["versions"][0]["served"] = false.into();
+    world.api().merge_patch(&path, &broken)?;
     let preferred = "/apis/gc-e2e-broken.example/v2/gadgets";
     world.eventually("lists of the preferred version fail", |api| {
         // At first, the response is a 404. Then it is a 429 (the storage is initializing) or a 500, depending on the
@@ -42,6 +46,32 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
 
     let mended = json!({ "spec": { "conversion": { "strategy": "None", "webhook": null } } });
     world.api().merge_patch(&path, &mended)?;
+    world.api().undefine(&gadgets)
+}
+
+/// S10: the preferred version can be watched until somebody creates an object that the webhook does not convert.
+pub fn unconvertible_object(world: &mut World<'_>) -> Result<(), Failure> {
+    let gadgets = kinds::namespaced("gc-e2e-stored.example", "v1", "gadgets", "Gadget");
+    world.define(&gadgets, &simple_definition(&gadgets))?;
+    world.api().merge_patch(&kinds::definition_path(&gadgets), &kinds::conversion_webhook(NO_WEBHOOK))?;
+    world.eventually("the second version is served", |api| {
+        Ok(match api.get("/apis/gc-e2e-stored.example/v2/gadgets") {
+            Ok(Some(_)) => Poll::Done(()),
+            other => Poll::NotYet(format!("{other:?}")),
+        })
+    })?;
+    for name in ["created-while-watched", "started-while-broken"] {
+        world.start_collector()?;
+        let owner = world.config_map("owner").create()?;
+        let orphaning = world.config_map("orphaning").create()?;
+        let kept = world.object(&gadgets, name).owner(&orphaning).create()?;
+        let garbage = world.object(&gadgets, "garbage").owner(&owner).create()?;
+        world.delete(&owner, Policy::Background)?;
+        world.delete(&orphaning, Policy::Orphan)?;
+        world.all_gone(&[&garbage, &orphaning])?;
+        world.becomes(&kept, "has no owner", |state| state.owners.is_empty())?;
+        world.kill_collector();
+    }
     world.api().undefine(&gadgets)
 }
 

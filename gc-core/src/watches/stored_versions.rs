@@ -1,0 +1,91 @@
+//! Chooses the version in which a custom resource is watched while its conversion webhook fails (S10).
+//!
+//! One object that the webhook refuses makes all lists of the preferred version fail. The version in which the objects
+//! are stored needs no conversion.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::api::{ApiResource, Discovery, Error};
+
+/// The minimum time between two changes of a resource's version. If its objects are stored in several versions, each
+/// of them may fail.
+const CHANGE_INTERVAL: Duration = Duration::from_secs(600);
+
+/// The stored version of watched resources, and when an error has named it, by `resource.group`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct StoredVersions(BTreeMap<String, (String, Duration)>);
+
+impl StoredVersions {
+    /// Records an error of a list or watch. Returns whether another version should be watched.
+    pub(super) fn record_error(&mut self, resource: &ApiResource, error: &Error, now: Duration) -> bool {
+        let Some(version) = stored_version(resource, error) else { return false };
+        let name = resource.to_string();
+        let may_change = self.0.get(&name).is_none_or(|(_, since)| *since + CHANGE_INTERVAL <= now);
+        if may_change {
+            self.0.insert(name, (version.to_owned(), now));
+        }
+        may_change
+    }
+
+    pub(super) fn forget(&mut self, resource: &ApiResource) {
+        self.0.remove(&resource.to_string());
+    }
+
+    /// Marks each stored version as the preferred one, if it is served.
+    pub(super) fn prefer<'a>(&self, discovery: &'a Discovery) -> Cow<'a, Discovery> {
+        let mut discovery = Cow::Borrowed(discovery);
+        for (name, (version, _)) in &self.0 {
+            let is_named = |it: &ApiResource| name.split_once('.') == Some((&it.resource, &it.group));
+            if discovery.resources.iter().any(|it| is_named(it) && it.version == *version) {
+                for resource in discovery.to_mut().resources.iter_mut().filter(|it| is_named(it)) {
+                    resource.preferred = resource.version == *version;
+                }
+            }
+        }
+        discovery
+    }
+}
+
+/// Finds the version in `conversion webhook for example.com/v1, Kind=Widget failed`. If the API server changes these
+/// words, the preferred version is kept.
+fn stored_version<'a>(resource: &ApiResource, error: &'a Error) -> Option<&'a str> {
+    let Error::Status(status) = error else { return None };
+    let (_, rest) = status.message.split_once(&format!("conversion webhook for {}/", resource.group))?;
+    let (version, _) = rest.split_once(", Kind=")?;
+    (version != resource.version).then_some(version)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::Status;
+
+    #[test]
+    fn s10_served_stored_version_replaces_the_preferred_one() {
+        let widgets = |version: &str| ApiResource {
+            group: "example.com".into(),
+            version: version.into(),
+            resource: "widgets".into(),
+            preferred: version == "v3",
+            ..ApiResource::default()
+        };
+        let discovery =
+            Discovery { resources: ["v3", "v2", "v1"].map(widgets).into(), ..Discovery::default() };
+        let (mut stored, mut watched) = (StoredVersions::default(), widgets("v3"));
+        let mut watched_after = |second, version| {
+            let message = format!("conversion webhook for example.com/{version}, Kind=Widget failed");
+            let error = Status { code: 500, message, ..Status::default() }.into();
+            stored.record_error(&watched, &error, Duration::from_secs(second));
+            watched = stored.prefer(&discovery).resources.iter().find(|it| it.preferred).unwrap().clone();
+            watched.version.clone()
+        };
+        assert_eq!(watched_after(0, "v1"), "v1");
+        assert_eq!(watched_after(599, "v2"), "v1");
+        assert_eq!(watched_after(600, "v2"), "v2");
+        assert_eq!(watched_after(1200, "unserved"), "v3");
+    }
+}
