@@ -60,7 +60,7 @@ pub(crate) fn why_it_was_deleted(
     };
     // If gc-daemon restarts while an object is terminating, the journal also has a deletion by somebody else.
     let is_own = |record: &&Record| {
-        record.uid == newest.uid && record.action == ActionName::Delete && is_deletion(record)
+        record.uid == newest.uid && record.action == ActionName::Delete && record.answer == "accepted"
     };
     let record = records.iter().find(is_own).unwrap_or(newest);
     match format {

@@ -72,6 +72,11 @@ impl SharedJournal {
         self.start.elapsed()
     }
 
+    /// Follows the system's clock, so that the times match those in the audit log. Call it every second.
+    pub fn tick(&self) {
+        lock(&self.journal).set_system_time(self.now(), Timestamp::now());
+    }
+
     /// Sends a request with its audit ID, and records both the request and the answer.
     pub fn record(
         &self,
@@ -86,6 +91,7 @@ impl SharedJournal {
         let (reply, end) = send(&audit_id);
         if let Some(number) = number {
             let mut journal = lock(&self.journal);
+            let first_new = journal.next_number();
             match &reply {
                 // For example, because another instance is the leader.
                 Reply::Failed(why) if end == RequestEnd::NotSent => {
@@ -93,10 +99,12 @@ impl SharedJournal {
                 }
                 reply => journal.answered(number, reply),
             }
-            let record = self.file.get().map(|file| (file, journal.record_at(number)));
+            let numbers = [number].into_iter().chain(first_new..journal.next_number());
+            let records: Option<(_, Vec<_>)> =
+                self.file.get().map(|file| (file, numbers.map(|it| journal.record_at(it)).collect()));
             drop(journal);
-            if let Some((file, record)) = record {
-                file.add(record);
+            if let Some((file, records)) = records {
+                records.into_iter().for_each(|record| file.add(record));
             }
         }
         (reply, end)

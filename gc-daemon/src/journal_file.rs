@@ -35,14 +35,15 @@ pub(crate) struct JournalFile {
 impl JournalFile {
     /// Creates the file and starts the thread `journal`. If the file cannot be written, the log says so.
     pub fn start(path: PathBuf) -> io::Result<JournalFile> {
-        // If the path is a symbolic link, the file must be renamed when it is full, and not the link.
-        let path = path.canonicalize().unwrap_or(path);
         let lost = Arc::<AtomicU64>::default();
         let mut file = Rotating::new(path.clone(), FILE_BYTES_MAX, lost.clone());
         // Opening a pipe waits for its reader, so only the thread may do it.
-        if is_regular(&path) || !path.exists() {
+        if path.is_file() || !path.exists() {
             file.write_lines(&[]);
         }
+        // If the path is a symbolic link, the file must be renamed when it is full, and not the link.
+        let path = path.canonicalize().unwrap_or(path);
+        file.path.clone_from(&path);
         let queue =
             Backlog::start("journal", move |lines: &[u8]| file.write_lines(lines), |_| String::new())?;
         Ok(JournalFile { path, queue, lost })

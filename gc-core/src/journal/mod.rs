@@ -199,6 +199,14 @@ impl Journal {
         }
     }
 
+    /// Corrects all times if the system's clock has been set, for example by NTP after a boot.
+    pub fn set_system_time(&mut self, now: Duration, time: Timestamp) {
+        let started = time.checked_sub(now).unwrap_or(self.started);
+        if started.duration_since(self.started).as_secs() != 0 {
+            self.started = started;
+        }
+    }
+
     /// The number of entries.
     pub fn entry_count(&self) -> usize {
         self.entries.len()
@@ -275,7 +283,29 @@ impl Journal {
             }
         };
         let after = entry.bytes();
+        // Another garbage collector was faster, and its deletion was taken for the result of this request.
+        let lost_race =
+            ((entry.is_refused || *reply == Reply::DryRun) && entry.gone_at.is_some()).then(|| entry.clone());
         self.bytes = self.bytes + after - before;
+        if let Some(request) = lost_race {
+            self.push_observed(request);
+        }
+    }
+
+    /// Records that somebody else has deleted the object of a request, with the same evidence.
+    fn push_observed(&mut self, request: Entry) {
+        for OwnerEntry { uid, .. } in &request.owners {
+            self.owners.entry(uid.clone()).and_modify(|owner| owner.uses += 1);
+        }
+        self.push(Entry {
+            at: request.gone_at.unwrap_or(request.at),
+            action: ActionName::ObservedDeletion,
+            policy: "",
+            reason: ReasonName::Unknown,
+            answer: "".into(),
+            is_refused: false,
+            ..request
+        });
     }
 
     /// Records the deletions that an event shows. Must be called before the event changes the graph.
@@ -308,6 +338,10 @@ impl Journal {
         let number = self.deletions.get(&uid).copied();
         if let Some(known) = number.and_then(|number| self.entry_mut(number)).filter(|it| it.is_deletion()) {
             known.gone_at = known.gone_at.or(gone_at);
+            if is_gone && known.action == ActionName::WouldDelete {
+                let request = known.clone();
+                self.push_observed(request);
+            }
             return;
         }
         if !is_gone && state.graph().get(&uid).is_some_and(Node::is_being_deleted) {
@@ -342,7 +376,9 @@ impl Journal {
 
     fn push(&mut self, entry: Entry) -> u64 {
         let number = self.next_number();
-        if entry.is_deletion() {
+        // A request for an object that is already deleted causes nothing.
+        let is_observed = |it: &Entry| it.action == ActionName::ObservedDeletion;
+        if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(is_observed) {
             self.deletions.insert(entry.uid.clone(), number);
             if entry.is_namespace() {
                 self.namespaces.insert(entry.name.clone(), entry.uid.clone());
@@ -485,8 +521,11 @@ impl Journal {
         causes
     }
 
-    /// The object whose deletion has caused this one: the owner that was deleted last, or the namespace.
+    /// The object whose deletion has caused this entry: the owner that was deleted last, or the namespace.
     fn cause<'a>(&'a self, entry: &'a Entry) -> Option<&'a Uid> {
+        if entry.action == ActionName::PatchOwnerReferences {
+            return entry.owners.iter().find(|it| it.class != Some(Class::Solid)).map(|it| &it.uid);
+        }
         if !entry.is_deletion() {
             return None;
         }

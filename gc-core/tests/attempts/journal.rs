@@ -1,7 +1,8 @@
 //! The journal says why each object was deleted or changed (R5b).
 
 use expect_test::expect;
-use gc_core::journal::{Journal, Query};
+use gc_core::journal::{ActionName, FactSource, Journal, OwnerFact, Query, Reason};
+use gc_core::{Class, OwnerReference, Propagation, Reply, Request, Target};
 use jiff::Timestamp;
 
 use super::world::{World, check_from_graph};
@@ -36,7 +37,7 @@ fn r5b_evidence_says_where_it_comes_from() {
         > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"n"}],"resourceVersion":"1","uid":"c"}} -> c v1'
         > = stays; 1 owner references removed
         journal
-        > PatchOwnerReferences  configmaps ns/child: Owners [ConfigMap never: Dangling, Earlier, 0 s] [ConfigMap alive: Solid, Watch, 0 s]; test-1 accepted
+        > PatchOwnerReferences  configmaps ns/child < ConfigMap never: Owners [ConfigMap never: Dangling, Earlier, 0 s] [ConfigMap alive: Solid, Watch, 0 s]; test-1 accepted
     "#]]);
 }
 
@@ -67,6 +68,46 @@ fn r5b_refused_deletion_is_not_recorded_as_deletion() {
     "#]]);
 }
 
+/// Another garbage collector deletes the same object. The watch can show this before or after the request is sent.
+#[test]
+fn r5b_lost_race_keeps_the_root_cause() {
+    for (is_watch_first, reply) in [(true, Reply::Conflict), (false, Reply::Conflict), (false, Reply::DryRun)]
+    {
+        let mut world = World::deciding_from_graph(
+            "both cm/top @ns uid=t
+             both cm/middle @ns uid=m owners=[cm/top#t]
+             both cm/bottom @ns uid=b owners=[cm/middle#m]
+             gone cm/top @ns uid=t",
+        );
+        let gone = |world: &mut World, name, uid| world.line(&["gone", name, "@ns", uid].map(str::to_owned));
+        if is_watch_first {
+            gone(&mut world, "cm/middle", "uid=m");
+        }
+        let resource = crate::resource("", "configmaps", "ConfigMap").into();
+        let target = Target { resource, namespace: "ns".into(), name: "middle".into() };
+        let policy = Propagation::Background;
+        let request = Request::Delete { target, uid: "m".into(), resource_version: "1".into(), policy };
+        let (now, owners) = (world.state.now(), [OwnerReference { uid: "t".into(), ..Default::default() }]);
+        let facts = [OwnerFact { source: FactSource::Watch, since: now }];
+        let number = world.journal.record(now, &request, Reason::Owners(&owners, &[Class::Dangling], &facts));
+        if !is_watch_first {
+            gone(&mut world, "cm/middle", "uid=m");
+        }
+        world.journal.answered(number.unwrap(), &reply);
+        gone(&mut world, "cm/bottom", "uid=b");
+        let records = world.journal.find(&Query::default());
+        assert_eq!(records[0].causes.iter().map(|it| &it.name).collect::<Vec<_>>(), ["middle", "top"]);
+        assert_eq!(records.iter().filter(|it| it.action == ActionName::ObservedDeletion).count(), 3);
+    }
+}
+
+#[test]
+fn r5b_times_follow_the_system_clock() {
+    let mut world = World::deciding_from_graph("graph cm/a @ns uid=a\ngone cm/a @ns uid=a");
+    world.journal.set_system_time(world.state.now(), "2026-12-25T08:00:00Z".parse().unwrap());
+    assert_eq!(world.journal.find(&Query::default())[0].time, "2026-12-25T08:00:00Z");
+}
+
 #[test]
 fn r5b_orphaned_dependents_name_their_owner() {
     check_from_graph(expect![[r#"
@@ -79,7 +120,7 @@ fn r5b_orphaned_dependents_name_their_owner() {
         > patch ns/owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
         journal
         > PatchFinalizers  configmaps ns/owner: DependentsDone; test-3 accepted
-        > PatchOwnerReferences  configmaps ns/child: Orphaned [ConfigMap owner: Orphaned, Watch, 0 s]; test-2 accepted
+        > PatchOwnerReferences  configmaps ns/child < ConfigMap owner: Orphaned [ConfigMap owner: Orphaned, Watch, 0 s]; test-2 accepted
         > ObservedDeletion  configmaps ns/owner: Unknown;  
     "#]]);
 }
