@@ -12,7 +12,7 @@ metadata:
     app.kubernetes.io/name: gc-daemon
 spec:
   replicas: 2
-  # Each node has room for one instance, because of the affinity below.
+  # Stops an old instance first, so that the new one can take its node.
   strategy:
     rollingUpdate:
       maxSurge: 0
@@ -39,13 +39,15 @@ spec:
             - matchExpressions:
               - key: node-role.kubernetes.io/control-plane
                 operator: Exists
-        # On a single node, the second instance stays pending.
+        # Only preferred: on a single node, a pending instance would block every rollout.
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-          - topologyKey: kubernetes.io/hostname
-            labelSelector:
-              matchLabels:
-                app.kubernetes.io/name: gc-daemon
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: gc-daemon
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -18,7 +18,7 @@ config:
 # Run as generic-garbage-collector, the service account of the built-in garbage collector. Only in kube-system.
 useBuiltInServiceAccount: false
 
-# Each node runs at most one instance.
+# The instances run on different nodes if possible.
 replicas: 2
 # Set this to false in managed clusters, where the nodes of the control plane are not visible.
 controlPlaneOnly: true

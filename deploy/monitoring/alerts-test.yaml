@@ -89,6 +89,8 @@ tests:
     values: 4x60
   - series: gc_malformed_objects{job="gc-daemon"}
     values: 5x60
+  - series: gc_config_outdated{job="gc-daemon"}
+    values: 1x60
   - series: gc_held_cascades{job="gc-daemon"}
     values: 7x60
   - series: gc_absence_unconfirmed_total{job="gc-daemon"}
@@ -167,3 +169,9 @@ tests:
     - exp_labels: { severity: warning, profile: jobs.batch }
       exp_annotations:
         summary: 6 finished objects of jobs.batch cannot be deleted.
+  - eval_time: 1h
+    alertname: GcDaemonConfigOutdated
+    exp_alerts:
+    - exp_labels: { severity: warning }
+      exp_annotations:
+        summary: The configuration file of gc-daemon has changes that are not in effect.

@@ -100,3 +100,10 @@ groups:
       severity: warning
     annotations:
       summary: "{{ $value }} finished objects of {{ $labels.profile }} cannot be deleted."
+  - alert: GcDaemonConfigOutdated
+    expr: max(gc_config_outdated{job="gc-daemon"}) > 0
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: The configuration file of gc-daemon has changes that are not in effect.

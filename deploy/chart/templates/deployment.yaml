@@ -44,11 +44,13 @@ spec:
                 operator: Exists
         {{- end }}
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-          - topologyKey: kubernetes.io/hostname
-            labelSelector:
-              matchLabels:
-                {{- include "gc-daemon.labels" . | nindent 16 }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  {{- include "gc-daemon.labels" . | nindent 18 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
