@@ -13,7 +13,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Effect, Node, Uid, quoted};
+use gc_graph::{Coordinate, Effect, Graph, Node, Uid, quoted};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +84,7 @@ pub struct HeldCascade {
     pub cause: CascadeCause,
     /// Names the cascade in a release: `NAMESPACE/UID` of the owner. With several owners, it has the UID of the dependent that was
     /// checked first, so that an old release never applies to a new cascade.
-    pub key: Uid,
+    pub key: String,
     /// The namespace of the dependent that was checked first. Empty if the cascade concerns the whole cluster.
     pub namespace: String,
     /// What would be deleted.
@@ -99,14 +99,14 @@ pub struct HeldCascade {
 
 impl HeldCascade {
     /// A cascade that was just counted.
-    pub fn new(cause: CascadeCause, key: Uid, namespace: String, size: CascadeSize) -> HeldCascade {
+    pub fn new(cause: CascadeCause, key: String, namespace: String, size: CascadeSize) -> HeldCascade {
         HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
     }
 
     /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters: an owner reference
     /// can contain any text, even commands for the shell.
     pub fn release(&self) -> Option<String> {
-        let key = self.key.to_string();
+        let key = &self.key;
         // The command must differ from the one that was refused.
         let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
         key.chars()
@@ -138,8 +138,8 @@ pub(crate) struct Cascades {
     admitted: HashMap<Root, Allowance>,
     #[serde(with = "crate::recording::pairs")]
     held: HashMap<Root, Held>,
-    /// How many objects a cascade may have, because somebody has released it, by [`HeldCascade::key`].
-    released: HashMap<Uid, usize>,
+    /// By [`HeldCascade::key`].
+    released: HashMap<String, Release>,
     /// The namespaces with restored objects that were not counted yet.
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
@@ -190,6 +190,34 @@ struct Allowance {
     until: Duration,
 }
 
+/// The permission to delete a number of objects with an owner. Each deleted dependent uses up one of them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Release {
+    objects: usize,
+    left: usize,
+    /// Dependents that may be deleted, but were not subtracted yet. Their deletion can fail and be repeated.
+    in_flight: HashSet<Uid>,
+}
+
+impl Release {
+    /// Allows the deletion of a dependent. Returns how many objects are left for its own cascade.
+    fn admit(&mut self, dependent: &Uid) -> usize {
+        // A larger cascade cannot be counted, so its release has no limit.
+        if self.objects <= CASCADE_LIMIT_MAX {
+            self.in_flight.insert(dependent.clone());
+        }
+        self.left.saturating_sub(self.in_flight.len())
+    }
+
+    /// Subtracts the dependents that were deleted, and returns how many objects are left.
+    fn subtract_deleted(&mut self, graph: &Graph) -> usize {
+        let deleted = self.in_flight.extract_if(|uid| graph.get(uid).is_none_or(Node::is_being_deleted));
+        self.left = self.left.saturating_sub(deleted.count());
+        self.in_flight.shrink_to_fit();
+        self.left
+    }
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Held {
     cascade: HeldCascade,
@@ -219,7 +247,8 @@ impl State {
                 } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace) {
                     return Some(Outcome::RetryAfter(delay, root.describe_wait(reference)));
                 } else if let Root::Owner(uid, namespace) = &root {
-                    released = released.max(self.cascades.released.get(&owner_key(uid, namespace)).copied());
+                    let release = self.cascades.released.get_mut(&owner_key(uid, namespace));
+                    released = released.max(release.map(|it| it.admit(item)));
                 }
                 checked.push(root);
             }
@@ -250,7 +279,9 @@ impl State {
         if is_restored && self.graph.get(&owner.uid).is_some() {
             self.cascades.absent_virtual_owners.insert(owner.uid.clone());
         }
-        if roots.is_empty() {
+        // Restored objects are counted by namespace, but a cluster-scoped owner has dependents in many.
+        let is_cluster_scoped = served.is_some() && owner.namespace.is_empty() && !namespace.is_empty();
+        if roots.is_empty() || (is_cluster_scoped && matches!(roots[..], [Root::Restored(_)])) {
             roots.push(own);
         }
         (roots, owner)
@@ -296,6 +327,18 @@ impl State {
             self.cascades.admit(root.clone(), size.objects.saturating_sub(1), now + lasts);
             return None;
         }
+        self.cascades.hold(self.new_held_cascade(item, root, owner, namespace, size), now);
+        Some(HELD_DELAY)
+    }
+
+    fn new_held_cascade(
+        &self,
+        item: &Uid,
+        root: &Root,
+        owner: Coordinate,
+        namespace: &str,
+        size: CascadeSize,
+    ) -> HeldCascade {
         // No tenant can cause these cascades, so they do not compete with those of a namespace.
         let is_cluster_wide = match root {
             Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
@@ -304,9 +347,9 @@ impl State {
         };
         let namespace = if is_cluster_wide { "" } else { namespace };
         let (key, cause) = match root {
-            Root::Restored(_) => (item.clone(), CascadeCause::Restored),
+            Root::Restored(_) => (item.to_string(), CascadeCause::Restored),
             // The item can also be a restored object, which needs its own release. No namespace has a capital letter.
-            Root::Kind(kind) => (Uid::new(&format!("Kind/{item}")), CascadeCause::Kind(kind.clone())),
+            Root::Kind(kind) => (format!("Kind/{item}"), CascadeCause::Kind(kind.clone())),
             Root::Owner(uid, _) => {
                 let [api_version, kind, name] =
                     [&owner.api_version, &owner.kind, &owner.name].map(|it| shorten(it).into());
@@ -316,8 +359,9 @@ impl State {
                 )
             }
         };
-        self.cascades.hold(HeldCascade::new(cause, key, namespace.into(), size), now);
-        Some(HELD_DELAY)
+        // A release that is used up can still be in the Lease.
+        let refused = self.cascades.released.get(&key).map(|release| release.objects);
+        HeldCascade { refused, ..HeldCascade::new(cause, key, namespace.into(), size) }
     }
 
     /// Calls `visit` for each object of a cascade. Returns false if there are too many.
@@ -350,8 +394,8 @@ impl State {
         CascadeSize { objects, by_resource }
     }
 
-    fn is_released(&self, key: &Uid, size: &CascadeSize) -> bool {
-        self.cascades.released.get(key).is_some_and(|released| size.objects <= *released)
+    fn is_released(&mut self, key: &str, size: &CascadeSize) -> bool {
+        self.cascades.released.get_mut(key).is_some_and(|it| size.objects <= it.subtract_deleted(&self.graph))
     }
 
     fn is_within_limits(&self, root: &Root, size: &CascadeSize) -> bool {
@@ -393,6 +437,7 @@ impl State {
         if self.cascades.pruned_at + RECOUNT_INTERVAL <= now {
             self.cascades.pruned_at = now;
             self.prune_groups();
+            self.cascades.released.values_mut().for_each(|it| _ = it.subtract_deleted(&self.graph));
             self.cascades
                 .absent_virtual_owners
                 .retain(|uid| self.graph.get(uid).is_some_and(Node::is_virtual));
@@ -400,7 +445,7 @@ impl State {
                 objects.iter().any(|uid| self.graph.get(uid).is_some_and(|it| !it.is_being_deleted()))
             });
         }
-        let releases: BTreeMap<Uid, usize> = releases.split(',').filter_map(parse_release).collect();
+        let releases: BTreeMap<String, usize> = releases.split(',').filter_map(parse_release).collect();
         for (key, objects) in releases {
             let held = self.cascades.held.values().map(|held| &held.cascade).filter(|it| it.key == key);
             let roots: Vec<Root> =
@@ -456,7 +501,9 @@ impl State {
     pub fn inherit_cascades(&mut self, cascades: &[HeldCascade]) {
         for cascade in cascades.iter().take(SAVED_MAX) {
             let root = cascade.root();
-            if self.cascades.held.contains_key(&root) {
+            if let Some(held) = self.cascades.held.get_mut(&root) {
+                // This instance has led before, and has missed what the other leader refused.
+                held.cascade.refused = cascade.refused.or(held.cascade.refused);
                 continue;
             }
             if let Root::Kind(kind) = &root {
@@ -520,6 +567,12 @@ impl Cascades {
         (wait, true)
     }
 
+    /// The number of entries in the sets that only the size of the graph limits.
+    pub(crate) fn tracked_len(&self) -> usize {
+        let released: usize = self.released_objects.values().map(HashSet::len).sum();
+        self.groups.owners_len() + self.absent_virtual_owners.len() + released
+    }
+
     /// Cascades that are being deleted are counted again before their next deletion.
     pub(crate) fn forget_counts(&mut self) {
         self.admitted.clear();
@@ -553,11 +606,13 @@ impl Cascades {
         self.oldest_held(|held| held.cascade.namespace == largest)
     }
 
-    fn release(&mut self, owner: Uid, objects: usize) {
-        if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&owner) {
+    fn release(&mut self, key: String, objects: usize) {
+        if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&key) {
             self.released.clear();
         }
-        self.released.insert(owner, objects);
+        if self.released.get(&key).is_none_or(|known| known.objects != objects) {
+            self.released.insert(key, Release { objects, left: objects, in_flight: HashSet::new() });
+        }
     }
 
     fn oldest_held(&self, is_eligible: impl Fn(&Held) -> bool) -> Option<Root> {
@@ -570,13 +625,13 @@ impl Cascades {
 }
 
 /// Without the namespace, a tenant could create a cascade whose release also applies to that of somebody else.
-fn owner_key(owner: &Uid, namespace: &str) -> Uid {
-    Uid::new(&format!("{namespace}/{owner}"))
+fn owner_key(owner: &Uid, namespace: &str) -> String {
+    format!("{namespace}/{owner}")
 }
 
-fn parse_release(text: &str) -> Option<(Uid, usize)> {
+fn parse_release(text: &str) -> Option<(String, usize)> {
     let (key, objects) = text.trim().rsplit_once(':')?;
-    Some((Uid::new(key), objects.parse().ok()?))
+    Some((key.to_owned(), objects.parse().ok()?))
 }
 
 #[cfg(test)]
@@ -587,7 +642,7 @@ mod tests {
     fn r5_tenant_cannot_push_out_held_cascades_of_others() {
         let mut cascades = Cascades::default();
         let mut hold = |uid: &str, namespace: &str, second| {
-            let (key, namespace, size) = (Uid::new(uid), namespace.to_owned(), CascadeSize::default());
+            let (key, namespace, size) = (uid.to_owned(), namespace.to_owned(), CascadeSize::default());
             let owner = OwnerReference { uid: uid.into(), ..OwnerReference::default() };
             let cause = CascadeCause::Owner(owner.coordinate_in(""));
             cascades.hold(HeldCascade::new(cause, key, namespace, size), Duration::from_secs(second));

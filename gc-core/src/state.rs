@@ -180,6 +180,7 @@ impl State {
         let mut entries = self.owners.entries().to_vec();
         let terminating = ("terminating_objects", self.terminating.len());
         entries.extend([("objects_waiting_for_kind", items), ("awaited_kinds", kinds), terminating]);
+        entries.push(("cascade_objects", self.cascades.tracked_len()));
         entries
     }
 

@@ -121,7 +121,7 @@ fn r3_released_lease_is_taken_over_at_once() {
 
 #[test]
 fn r3_one_instance_leads_again_after_an_outage() {
-    let mut cluster = Cluster::new(&["a", "b"]);
+    let mut cluster = Cluster::new(&["a", "b", "c"]);
     cluster.run(SECOND, &[]);
     cluster.server.is_away = true;
     assert_eq!(cluster.run(59 * SECOND, &[]), "a 1.0-10.0");

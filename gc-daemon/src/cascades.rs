@@ -101,7 +101,7 @@ mod tests {
         let size = CascadeSize { objects: 5_001, by_resource };
         let held = |uid: &str, size| {
             let namespace = "shop".to_owned();
-            HeldCascade::new(CascadeCause::Owner(owner(uid)), Uid::new(uid), namespace, size)
+            HeldCascade::new(CascadeCause::Owner(owner(uid)), uid.to_owned(), namespace, size)
         };
         let cascade = held("0d5f-1", size.clone());
         let lease = Some(("kube-system", "gc-daemon"));

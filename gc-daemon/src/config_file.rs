@@ -21,7 +21,9 @@ pub(crate) type Contents = Vec<(String, String)>;
 pub(crate) fn read(file: &Path) -> Result<Contents, String> {
     let bytes = gc_client::read_file(file, "check the path")?;
     let text = String::from_utf8(bytes).map_err(|_| "it is not a text file; write YAML")?;
-    parse(&text)
+    // A full disk leaves an empty file, which must not remove the limits.
+    let contents = Some(parse(&text)?).filter(|it| !it.is_empty());
+    contents.ok_or_else(|| format!("it is empty; for the defaults, write `apiVersion: {API_VERSION}`"))
 }
 
 fn parse(text: &str) -> Result<Contents, String> {

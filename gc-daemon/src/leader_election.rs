@@ -11,6 +11,7 @@ use crossbeam_channel::{Receiver, Sender, after, bounded, select};
 use gc_client::{Client, Config, Error, Method, Options, Request, Response, WatchEvent, Writer};
 use gc_core::api::MetaBatch;
 use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, Next, Timing};
+use gc_graph::Coordinate;
 use jiff::Timestamp;
 use log::{info, warn};
 use serde_json::{Value, json};
@@ -204,6 +205,13 @@ impl Election {
         (&self.settings.namespace, &self.settings.name)
     }
 
+    /// The Lease as the object of an event, without its UID.
+    pub fn coordinate(&self) -> Coordinate {
+        let Settings { namespace, name, .. } = self.settings.clone();
+        let (api_version, kind) = ("coordination.k8s.io/v1".into(), "Lease".into());
+        Coordinate { api_version, kind, namespace, name, ..Coordinate::default() }
+    }
+
     /// Looks at an event of the watch of all Leases. If the leader has released its Lease, this instance takes over at
     /// once.
     pub fn handle_event(&self, event: &WatchEvent<MetaBatch>) {
@@ -216,7 +224,7 @@ impl Election {
         });
     }
 
-    /// Releases the Lease, after the last write has ended. The thread ends after one request.
+    /// Releases the Lease, after the last write has ended. The thread ends after at most three requests.
     pub fn stop(self) -> JoinHandle<()> {
         drop(self.stop);
         self.thread
@@ -265,10 +273,21 @@ impl Candidate {
                 recv(after(until.saturating_sub(now))) -> _ => {}
             }
         }
-        if let Some(release) = self.elector.release() {
-            let held = self.leadership.held_to_save();
-            self.leadership.update(&self.elector, &self.lease);
-            self.lease.send(&release, held.as_deref());
+        self.release();
+    }
+
+    fn release(mut self) {
+        let holder = self.elector.holder().unwrap_or_default().to_owned();
+        let Some(LeaseRequest::Update(released)) = self.elector.release() else { return };
+        let held = self.leadership.held_to_save();
+        self.leadership.update(&self.elector, &self.lease);
+        let mut send = |request| self.lease.send(&request, held.as_deref());
+        // Somebody may have annotated the Lease since its last renewal.
+        if send(LeaseRequest::Update(released.clone())) == LeaseReply::Conflict
+            && let LeaseReply::Lease(current) = send(LeaseRequest::Read)
+            && current.holder == holder
+        {
+            send(LeaseRequest::Update(Lease { resource_version: current.resource_version, ..released }));
         }
     }
 }

@@ -67,8 +67,6 @@ struct Reloader {
 
 impl Reloader {
     fn reload(&self, contents: Result<config_file::Contents, String>) {
-        // A full disk leaves an empty file, which must not remove the limits.
-        let contents = contents.and_then(|it| if it.is_empty() { Err("it is empty".into()) } else { Ok(it) });
         let flags = match self.started_with.with_file(contents) {
             Ok(flags) => flags,
             Err(exit) => {

@@ -679,15 +679,19 @@ impl Loop<'_> {
 
     /// Reports cascades that are too large, and continues those that were released (R5).
     fn recheck_cascades(&mut self) {
-        if !self.is_leader || !self.builder.is_collecting() {
+        if !self.builder.is_collecting() {
             return;
         }
         self.inherit_cascades();
-        let releases = self.shared.context.leadership.releases();
+        // A former leader only forgets the cascades that the new one has deleted.
+        let releases = if self.is_leader { self.shared.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
         if state.has_cascades_to_recheck() || !releases.is_empty() {
             state.recheck_cascades(&releases, &mut self.output.effects);
             self.shared.record(&state, || Entry::Releases(releases));
+        }
+        if !self.is_leader {
+            return;
         }
         let lease = self.election.map(Election::lease);
         let held = state.take_held_cascades(REPORTED_WAITS_MAX);
@@ -697,8 +701,12 @@ impl Loop<'_> {
         for cascade in held {
             let message = cascades::describe(&cascade, lease);
             warn!("{message}");
-            if let CascadeCause::Owner(owner) = cascade.cause {
-                self.shared.context.recorder.cascade_held(owner, &message);
+            let object = match cascade.cause {
+                CascadeCause::Owner(owner) => Some(owner),
+                CascadeCause::Kind(_) | CascadeCause::Restored => self.election.map(Election::coordinate),
+            };
+            if let Some(object) = object {
+                self.shared.context.recorder.cascade_held(object, &message);
             }
         }
     }
@@ -754,6 +762,7 @@ impl Loop<'_> {
         self.recheck_cascades();
         self.shared.context.metrics.watch_lag.tick(Instant::now());
         self.shared.context.metrics.deletion_log.tick(&self.shared.context.journal);
+        self.shared.context.journal.tick();
         self.show_malformed();
         self.shared.drop_void_items();
         self.shared.searches.start_next();
@@ -779,6 +788,11 @@ impl Loop<'_> {
         others.push(discovery);
         others.extend(self.readers.stop());
         self.shared.context.end_stop(workers, others);
+        let leadership = &self.shared.context.leadership;
+        // Cascades that were not inherited yet must stay in the Lease.
+        if leadership.inherited_cascades().is_empty() {
+            leadership.save_cascades(cascades::to_annotation(&self.shared.state().cascades_to_save()));
+        }
     }
 }
 

@@ -501,7 +501,7 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     }
     // The secure port only shows pages, so that its users cannot change anything.
     if (method, path, pages.has_reasons) == ("PUT", VERBOSITY, true) {
-        return set_verbosity(&query);
+        return set_verbosity(&query, pages);
     }
     if !matches!(method, "GET" | "HEAD") {
         return Answer::error(405, "only GET and HEAD are answered");
@@ -524,11 +524,12 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     Answer { head_only: method == "HEAD", ..page }
 }
 
-fn set_verbosity(query: &[(String, String)]) -> Answer {
+fn set_verbosity(query: &[(String, String)], pages: &Pages) -> Answer {
     let verbosity = query.iter().find(|(key, _)| key == "to").map(|(_, value)| value.as_str());
     match flags::verbosity(verbosity.unwrap_or_default()) {
         Ok(verbosity) => {
             logging::set_verbosity(verbosity);
+            lock(&pages.flags).insert("v".into(), verbosity.to_string());
             log::info!("changed the verbosity of the log to {verbosity}");
             Answer::ok(PLAIN_TEXT, format!("changed the verbosity of the log to {verbosity}\n"))
         }

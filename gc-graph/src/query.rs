@@ -238,10 +238,14 @@ impl Graph {
                 if !is_possible(dependent) && roots.binary_search(&at).is_ok() {
                     continue;
                 }
-                let is_kept = self.store.references(dependent).any(|edge| {
-                    references += 1;
-                    self.keeps_dependent(edge) && !visited.contains(&self.store.edge(edge).owner)
-                });
+                // Otherwise an object with n owners in the cascade would cost n² references.
+                let is_visited = visited.contains(&dependent);
+                references += usize::from(is_visited);
+                let is_kept = !is_visited
+                    && self.store.references(dependent).any(|edge| {
+                        references += 1;
+                        self.keeps_dependent(edge) && !visited.contains(&self.store.edge(edge).owner)
+                    });
                 if references_max < references {
                     return false;
                 }

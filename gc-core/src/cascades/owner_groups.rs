@@ -54,6 +54,10 @@ struct Group {
 }
 
 impl OwnerGroups {
+    pub(super) fn owners_len(&self) -> usize {
+        self.groups.values().map(|group| group.owners.len()).sum()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.groups.is_empty()
     }

@@ -654,6 +654,56 @@ fn r5_release_applies_to_one_namespace() {
     "#]]);
 }
 
+#[test]
+fn r5_deletions_use_up_a_release() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/1 @ns uid=1 owners=[cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        release ns/o:4
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+        gone cm/1 @ns uid=1
+        both cm/5 @ns uid=5 owners=[cm/owner#o]
+        later 10
+        attempt 5
+        > read ns/owner -> 404
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        release ns/o:4
+        attempt 5
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        release ns/o:5
+        attempt 5
+        > delete ns/5 5 v1 Background -> ok; = deleted (Background)
+    "#]]);
+}
+
+#[test]
+fn r5e_cluster_scoped_owner_keeps_its_own_limit() {
+    check_with_restore_limit(expect![[r#"
+        both cm/1 @a uid=1 owners=[node/owner#o]
+        both cm/2 @b uid=2 owners=[node/owner#o]
+        both cm/3 @c uid=3 owners=[node/owner#o]
+        both cm/4 @d uid=4 owners=[node/owner#o]
+        both cm/5 @e uid=5 owners=[node/owner#o]
+        both cm/6 @f uid=6 owners=[node/owner#o]
+        both cm/7 @g uid=7 owners=[node/owner#o]
+        both cm/8 @h uid=8 owners=[node/owner#o]
+        both cm/9 @i uid=9 owners=[node/owner#o]
+        both cm/10 @j uid=10 owners=[node/owner#o]
+        attempt 1
+        > read nodes owner -> 404
+        > = will be tried again in 60000 ms: it waits with other restored objects: Node owner (o) was gone before it
+        later 60
+        attempt 1
+        > read nodes owner -> 404
+        > = will be tried again in 300000 ms: the cascade of Node owner (o) is held: it is too large
+    "#]]);
+}
+
 /// An object of a forest: its number, and that of its owner.
 fn line(verb: &str, (object, owner): (usize, usize)) -> Vec<String> {
     let owners = if owner < object { format!("owners=[cm/{owner}#{owner}]") } else { "owners=[]".into() };

@@ -55,6 +55,24 @@ fn r3_standby_takes_over_when_the_leader_stops() {
     has_deleted(&standby, "b");
 }
 
+#[test]
+fn r3_lease_is_released_after_an_annotation() {
+    let rare_renewals = [
+        "--leader-elect",
+        "--leader-elect-lease-duration=300s",
+        "--leader-elect-renew-deadline=200s",
+        "--leader-elect-retry-period=100s",
+    ];
+    let world = World::with("", &rare_renewals, |_| {});
+    assert_ne!(holder(&world), "");
+    let patch = serde_json::json!({ "metadata": { "annotations": { "a": "b" } } });
+    let request = Request::merge_patch(&format!("{LEASE}/gc-daemon"), &patch);
+    let lease = world.server(|server| server.handle(Timestamp::now(), &request).value());
+    assert_eq!(lease["metadata"]["annotations"]["a"], "b");
+    world.daemon.signal("TERM");
+    eventually("the Lease is free", DEADLINE, || holder(&world).is_empty().then_some(()));
+}
+
 /// Nobody can lead without the permission to read the Lease.
 #[test]
 fn r3_not_ready_without_a_leader() {

@@ -40,7 +40,8 @@ pub fn takes_over(world: &mut World<'_>) -> Result<(), Failure> {
     let fourth = start(world, ON_STANDBY)?;
     third.process().signal("STOP")?;
     wait_for_role(world, &fourth, LEADS)?;
-    // The new leader does not write either now, so any write would come from the former one.
+    let fifth = start(world, ON_STANDBY)?;
+    // The new leader does not write either now, so any write would come from an instance that does not lead.
     fourth.process().signal("STOP")?;
     let garbage = garbage(world, "after-pause")?;
     third.process().signal("CONT")?;
@@ -50,7 +51,9 @@ pub fn takes_over(world: &mut World<'_>) -> Result<(), Failure> {
         return Err(Failure::new("the former leader has deleted an object after its pause"));
     }
     fourth.process().signal("CONT")?;
-    world.all_gone(&[&garbage])
+    world.all_gone(&[&garbage])?;
+    fifth.kill();
+    Ok(())
 }
 
 fn start(world: &mut World<'_>, role: &str) -> Result<Collector, Failure> {
