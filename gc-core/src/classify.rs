@@ -5,13 +5,10 @@ use std::time::Duration;
 
 use gc_graph::{Coordinate, Node, OwnerState, Uid, group_of};
 
+use crate::api::NAME_BYTES_MAX;
 use crate::evidence::WAITING_AGE_MAX;
 use crate::state::{State, from_proof_time};
 use crate::{ApiResource, Class, DependentSearch, OwnerReference, Target};
-
-/// The longest name that can be read, when it is escaped for a URL. gc-client and common proxies limit the first line of a
-/// request to 8 KiB. A longer request fails in a way that looks like a broken resource (F1).
-const NAME_BYTES_MAX: usize = 7_000;
 
 /// What is known about the owner in an owner reference without a request.
 #[derive(Clone, Debug, PartialEq, Eq)]

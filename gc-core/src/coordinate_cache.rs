@@ -6,9 +6,15 @@ use gc_graph::{Coordinate, Uid};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
+use crate::tables::shrink;
+
 /// The maximum number of coordinates with the same UID. A lookup goes through all of them, and a tenant can name one UID
 /// with thousands of names.
 const COORDINATES_OF_UID_MAX: usize = 100;
+/// Most kinds allow no longer names than this, but Roles and a few others do.
+const USUAL_NAME_BYTES_MAX: usize = 253;
+/// The memory for all longer names together (F3).
+const LONG_NAMES_BYTES_MAX: usize = 1 << 20;
 
 /// A least-recently-used cache.
 ///
@@ -74,6 +80,9 @@ impl<V> CoordinateCache<V> {
 
     /// Adds a coordinate, or replaces its value.
     pub(crate) fn insert(&mut self, coordinate: Coordinate, value: V) {
+        if USUAL_NAME_BYTES_MAX < coordinate.name.len() {
+            self.limit_long_names();
+        }
         let entry = Entry { coordinate, value, used: Cell::new(self.next_use()) };
         if let Some(entries) = self.by_uid.get_mut(&entry.coordinate.uid) {
             let is_full = COORDINATES_OF_UID_MAX <= entries.len();
@@ -91,6 +100,22 @@ impl<V> CoordinateCache<V> {
         // Nearly every UID has one coordinate. By default, a vector allocates memory for four.
         let uid = entry.coordinate.uid.clone();
         self.by_uid.entry(uid).or_insert_with(|| Vec::with_capacity(1)).push(entry);
+        shrink(&mut self.by_uid);
+    }
+
+    /// If long names take too much memory, removes those of the namespace that takes the most.
+    fn limit_long_names(&mut self) {
+        let is_long = |entry: &Entry<V>| USUAL_NAME_BYTES_MAX < entry.coordinate.name.len();
+        let mut bytes: HashMap<&str, usize> = HashMap::new();
+        for Entry { coordinate, .. } in self.by_uid.values().flatten().filter(|entry| is_long(entry)) {
+            *bytes.entry(&coordinate.namespace).or_default() += coordinate.name.len();
+        }
+        if LONG_NAMES_BYTES_MAX < bytes.values().sum()
+            && let Some((_, largest)) = bytes.into_iter().map(|(namespace, bytes)| (bytes, namespace)).max()
+        {
+            let largest = largest.to_owned();
+            self.retain(|entry| !is_long(entry) || entry.coordinate.namespace != largest);
+        }
     }
 
     /// Removes the entries that were not used for longest, an eighth of all. So the search for them costs each insertion
@@ -212,6 +237,17 @@ mod tests {
         (0..9).for_each(|i| cache.insert(at(&format!("other-{i}"), &i.to_string()), ()));
         (10..10_000).for_each(|i| cache.insert(at("hostile", &i.to_string()), ()));
         assert!((0..9).all(|i| cache.contains_uid(&Uid::new(&i.to_string()))));
+    }
+
+    #[test]
+    fn f3_memory_of_long_names_is_limited() {
+        let mut cache = cache(5_000, &["usual"]);
+        cache.insert(Coordinate { name: "n".repeat(300), ..at("other", "long") }, ());
+        for i in 0..100 {
+            cache.insert(Coordinate { name: "n".repeat(250_000), ..at("a", &i.to_string()) }, ());
+            assert!(cache.len() <= 7);
+        }
+        assert!(["usual", "long", "99"].iter().all(|uid| cache.contains_uid(&Uid::new(uid))));
     }
 
     #[test]

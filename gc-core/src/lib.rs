@@ -23,6 +23,7 @@ mod patch_attempt;
 pub mod recording;
 mod request;
 mod state;
+mod tables;
 mod terminating;
 pub mod ttl;
 mod verdict;

@@ -205,7 +205,7 @@ impl<'g> Node<'g> {
     /// reference may name another version of its API group.
     pub fn is_found_by(self, [api_version, kind, name]: [&str; 3], namespace: &str) -> bool {
         self.kind() == kind
-            && self.name() == name
+            && self.graph.store.has_name(self.index, name)
             && group_of(self.api_version()) == group_of(api_version)
             && ["", namespace].contains(&self.namespace())
     }

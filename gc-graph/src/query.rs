@@ -90,7 +90,9 @@ impl Graph {
     pub fn absent_since_in_any_version(&self, coordinate: &Coordinate) -> Option<u32> {
         let is_unobserved = |index: &u32| self.store.is(*index, VIRTUAL | ABSENT);
         let index = self.store.find(coordinate.uid.as_ref()).filter(is_unobserved)?;
-        let is_same = Node::new(self, index).coordinate().is_same_object(coordinate);
+        let (node, Coordinate { api_version, kind, namespace, name, .. }) =
+            (Node::new(self, index), coordinate);
+        let is_same = node.namespace() == namespace && node.is_found_by([api_version, kind, name], namespace);
         Some(self.store.proof_time_of(index)).filter(|time| is_same && *time != 0)
     }
 
@@ -272,7 +274,7 @@ impl Graph {
         let ((named, name), kind) = (self.store.owner_in_reference(edge), self.store.kind(owner));
         named.kind == kind.kind
             && group_of(&named.api_version) == group_of(&kind.api_version)
-            && name == self.store.name(owner)
+            && self.store.has_name(owner, name)
             && ["", self.store.namespace(reference.dependent)].contains(&self.store.namespace(owner))
     }
 

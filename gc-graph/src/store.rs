@@ -371,8 +371,13 @@ impl Store {
         self.texts.get_str(self.node(index).name)
     }
 
+    /// Faster than [`Store::name`], which validates the whole name.
+    pub(crate) fn has_name(&self, index: u32, name: &str) -> bool {
+        self.texts.get(self.node(index).name) == name.as_bytes()
+    }
+
     pub(crate) fn is_named(&self, index: u32, api_version: &str, kind: &str, name: &str) -> bool {
-        self.texts.get(self.node(index).name) == name.as_bytes() && self.kind(index).is(api_version, kind)
+        self.has_name(index, name) && self.kind(index).is(api_version, kind)
     }
 
     /// The owner's kind and name in a reference.

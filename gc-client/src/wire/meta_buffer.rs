@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use gc_core::api::append;
+use gc_core::api::{NAME_BYTES_MAX, append};
 
 use super::WireError;
 use crate::{Field, Malformed, MetaRef, OwnerReferenceRef, Status};
@@ -21,6 +21,12 @@ const OWNERS_LIMIT: usize = 4 << 20;
 /// In an object above this size, all further owner references are skipped. An object that etcd can store does not reach
 /// it with references whose UIDs are as long as a UUID.
 const UUID_OWNERS_LIMIT: usize = 6 << 20;
+
+/// The longest UID, kind or apiVersion in an owner reference. Those of real objects have at most 317 bytes. Queues and
+/// caches keep these texts, and limit only their number.
+const IDENTIFIER_BYTES_MAX: usize = 512;
+/// How much is kept of a name that is too long, so that people can recognize the object.
+const NAME_PREFIX_BYTES: usize = 100;
 
 /// The size of a finalizer or owner reference without its text.
 const ENTRY_BYTES: usize = 64;
@@ -126,7 +132,18 @@ impl MetaBuffer {
     }
 
     /// Adds an owner reference whose text begins at `start`.
-    pub(super) fn push_owner(&mut self, owner: OwnerSpans, start: usize) {
+    pub(super) fn push_owner(&mut self, mut owner: OwnerSpans, start: usize) {
+        for (text, bytes_max) in [
+            (&mut owner.uid, IDENTIFIER_BYTES_MAX),
+            (&mut owner.kind, IDENTIFIER_BYTES_MAX),
+            (&mut owner.api_version, IDENTIFIER_BYTES_MAX),
+            (&mut owner.name, NAME_BYTES_MAX),
+        ] {
+            if bytes_max < text.length as usize {
+                *text = Span::default();
+                self.malformed = Some(Malformed::TooLarge);
+            }
+        }
         if self.size() <= OWNERS_LIMIT && !self.has_too_many_owners {
             return self.owners.push(owner);
         }
@@ -223,7 +240,7 @@ impl MetaBuffer {
         const FEW: usize = 4;
         // UTF-8 is checked once for the whole text. Where that fails, `with_valid_text` checks each string.
         let whole = std::str::from_utf8(&self.text).unwrap_or_default();
-        let mut is_valid = true;
+        let mut is_valid = self.name.length as usize <= NAME_BYTES_MAX;
         let mut text = |span: Span| match whole.get(span.range()) {
             Some(text) => text,
             None => {
@@ -275,6 +292,12 @@ impl MetaBuffer {
             ..MetaBuffer::default()
         };
         copy.name = copy.copy_or_escape(self.bytes(self.name));
+        if NAME_BYTES_MAX < copy.name.length as usize {
+            let prefix = self.bytes(self.name).get(..NAME_PREFIX_BYTES).unwrap_or_default();
+            // No name contains `%`, so this is not the name of another object.
+            copy.name = copy.copy(format!("{}%...", prefix.escape_ascii()).as_bytes());
+            copy.malformed = Some(Malformed::TooLarge);
+        }
         copy.namespace = copy.copy_or_escape(self.bytes(self.namespace));
         copy.uid = copy.copy_or_escape(self.bytes(self.uid));
         copy.resource_version = copy.copy_or_escape(self.bytes(self.resource_version));

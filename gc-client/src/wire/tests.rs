@@ -398,6 +398,27 @@ fn s9_real_owners_survive_too_many_references() {
     assert!(object.owner_references.iter().all(|owner| owner.block_owner_deletion == Some(true)));
 }
 
+#[test]
+fn f3_s9_huge_owner_uid_is_not_kept() {
+    for (length, kept, malformed) in [(512, 512, None), (513, 0, Some(Malformed::TooLarge))] {
+        let uid = "u".repeat(length);
+        let owners = [OwnerReferenceRef { uid: &uid, ..OwnerReferenceRef::default() }];
+        let meta = EncodeMeta { name: "a", uid: "a", owner_references: &owners, ..EncodeMeta::default() };
+        let object = read_object(Format::Protobuf, &encode::partial_object_metadata(&meta)[..]).unwrap();
+        assert_eq!((object.owner_references[0].uid.len(), object.malformed), (kept, malformed));
+    }
+}
+
+#[test]
+fn f3_s9_huge_names_are_not_kept() {
+    let huge = "n".repeat(7_001);
+    let owners = [OwnerReferenceRef { name: &huge, uid: "o", ..OwnerReferenceRef::default() }];
+    let meta = EncodeMeta { name: &huge, uid: "a", owner_references: &owners, ..EncodeMeta::default() };
+    let object = read_object(Format::Protobuf, &encode::partial_object_metadata(&meta)[..]).unwrap();
+    assert_eq!((object.name, object.malformed), ("n".repeat(100) + "%...", Some(Malformed::TooLarge)));
+    assert_eq!((&*object.owner_references[0].name, &*object.owner_references[0].uid), ("", "o"));
+}
+
 /// 30,000 references with valid UIDs fill an object of 1.5 MiB. All of them are read.
 #[test]
 fn s9_largest_storable_owner_list_is_read() {

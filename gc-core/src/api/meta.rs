@@ -25,7 +25,7 @@ pub enum Malformed {
 impl fmt::Display for Malformed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Malformed::TooLarge => "it has too many finalizers or owner references, or too long ones",
+            Malformed::TooLarge => "its name, its finalizers or its owner references are too large",
             Malformed::InvalidUtf8 => "its metadata has text that is not valid UTF-8",
             Malformed::WrongType => "its metadata has a field of the wrong type",
         })

@@ -16,5 +16,5 @@ pub use error::{Error, Status};
 pub use event::WatchEvent;
 pub use gc_graph::{OwnerReference, OwnerReferenceRef};
 pub use meta::{Field, Malformed, MetaRef, ObjectFields, ObjectMeta};
-pub use resource::{ApiResource, Discovery, escape_into};
+pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};
 pub use write::{PatchType, Propagation};

@@ -4,6 +4,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+/// The longest name that can be read, when it is escaped for a URL. gc-client and common proxies limit the first line of a
+/// request to 8 KiB. A longer request fails in a way that looks like a broken resource (F1).
+pub const NAME_BYTES_MAX: usize = 7_000;
+
 /// A resource, as described by discovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ApiResource {

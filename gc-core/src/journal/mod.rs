@@ -22,6 +22,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::api::{MetaBatch, MetaRef, WatchEvent};
+use crate::tables::shrink;
 use crate::{ApiResource, Class, OwnerReference, PatchedField, Reply, Request, State};
 
 pub use record::{ActionName, DeletionRecord, OwnerRecord, Query, RECORDS_MAX, Record};
@@ -387,6 +388,8 @@ impl Journal {
         self.bytes += entry.bytes();
         self.entries.push_back(entry);
         while self.bytes_max < self.bytes && self.drop_oldest() {}
+        shrink(&mut self.deletions);
+        shrink(&mut self.owners);
         number
     }
 
