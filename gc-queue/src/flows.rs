@@ -12,7 +12,7 @@ pub(crate) const DEFAULT: u64 = 0;
 /// When the last flow is removed, memory for more flows than this is freed.
 const FLOWS_KEPT: usize = 64;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Flows {
     /// The first flow is [`DEFAULT`]. It is never removed, so a queue without other flows needs no lookup.
     flows: Vec<Flow>,
@@ -37,14 +37,7 @@ struct Flow {
 
 impl Flows {
     pub(crate) fn new(rate_limiter: RateLimiter) -> Flows {
-        let mut flows = Flows {
-            flows: Vec::new(),
-            free: Vec::new(),
-            by_key: HashMap::new(),
-            turns: VecDeque::new(),
-            len: 0,
-            rate_limiter,
-        };
+        let mut flows = Flows { rate_limiter, ..Flows::default() };
         flows.flows.push(flows.new_flow(DEFAULT));
         flows
     }

@@ -82,15 +82,6 @@ impl Histogram {
     }
 }
 
-/// The counters that the queue keeps between readings.
-#[derive(Debug, Default)]
-pub(crate) struct Counters {
-    pub(crate) adds: u64,
-    pub(crate) retries: u64,
-    pub(crate) queue_duration: Histogram,
-    pub(crate) work_duration: Histogram,
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -144,14 +144,6 @@ struct Timekeeper {
     woken: bool,
 }
 
-/// The sleeper that must be woken after a change.
-#[derive(Clone, Copy)]
-enum Wake {
-    Nobody,
-    Follower,
-    Timekeeper,
-}
-
 impl<T: Eq + Hash + Clone> Default for Queue<T> {
     fn default() -> Self {
         Self::new(Config::default())
@@ -361,7 +353,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
                 };
             }
             state.drainers += 1;
-            state = self.shared.sleep(&self.shared.drainers, state, left);
+            state = wait(&self.shared.drainers, state, left);
             state.drainers -= 1;
         }
     }
@@ -388,12 +380,10 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     /// Unlocks the queue after a change, and then wakes the sleeper for which there is something to do.
     fn unlock(&self, mut state: MutexGuard<'_, State<T>>) {
-        let wake = state.wake();
+        let sleeper = state.wake(&self.shared);
         drop(state);
-        match wake {
-            Wake::Nobody => {}
-            Wake::Follower => self.shared.followers.notify_one(),
-            Wake::Timekeeper => self.shared.timekeeper.notify_one(),
+        if let Some(sleeper) = sleeper {
+            sleeper.notify_one();
         }
     }
 
@@ -430,12 +420,12 @@ impl<T: Eq + Hash + Clone> Queue<T> {
                 Clock::System => Some(until.saturating_sub(now).min(LONGEST_SLEEP)),
                 Clock::Manual => None,
             };
-            state = self.shared.sleep(&self.shared.timekeeper, state, timeout);
+            state = wait(&self.shared.timekeeper, state, timeout);
             state.timekeeper = None;
             return state;
         }
         state.sleeping_followers += 1;
-        state = self.shared.sleep(&self.shared.followers, state, None);
+        state = wait(&self.shared.followers, state, None);
         // A follower can wake without having been woken by us. It then counts as one that was woken. The follower that
         // really was woken finds `waking_followers` at zero and counts as the sleeper. So both numbers stay correct.
         if state.waking_followers > 0 {
@@ -500,52 +490,27 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 }
 
 impl<T: Eq + Hash + Clone> State<T> {
-    /// Chooses the sleeper to wake in the current state, and counts it as woken.
-    fn wake(&mut self) -> Wake {
-        let keeper_until = self.timekeeper.as_ref().filter(|keeper| !keeper.woken).map(|keeper| keeper.until);
-        let next = self.queue.next_waiting();
-        let wake = if !self.queue.is_empty() {
-            // Prefer a follower. The timekeeper would need a successor.
-            match keeper_until {
-                _ if self.sleeping_followers > 0 => Wake::Follower,
-                Some(_) => Wake::Timekeeper,
-                None => Wake::Nobody,
-            }
-        } else {
-            match (next, keeper_until) {
-                (Some(next), Some(until)) if next < until => Wake::Timekeeper,
-                (Some(_), None) if self.timekeeper.is_none() && self.sleeping_followers > 0 => Wake::Follower,
-                _ => Wake::Nobody,
-            }
-        };
-        match wake {
-            Wake::Nobody => {}
-            Wake::Follower => {
-                self.sleeping_followers -= 1;
-                self.waking_followers += 1;
-            }
-            Wake::Timekeeper => {
-                if let Some(keeper) = &mut self.timekeeper {
-                    keeper.woken = true;
-                }
-            }
+    /// Chooses the sleeper to wake in the current state, and counts it as woken. Returns where it waits.
+    fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
+        let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
+        let needs_timekeeper = next.is_some() && self.timekeeper.is_none();
+        // Prefer a follower. The timekeeper would need a successor.
+        if (is_ready || needs_timekeeper) && self.sleeping_followers > 0 {
+            self.sleeping_followers -= 1;
+            self.waking_followers += 1;
+            return Some(&shared.followers);
         }
-        wake
+        let keeper = self.timekeeper.as_mut().filter(|keeper| !keeper.woken)?;
+        keeper.woken = is_ready || next.is_some_and(|next| next < keeper.until);
+        keeper.woken.then_some(&shared.timekeeper)
     }
 }
 
-impl<T> Shared<T> {
-    fn sleep<'state>(
-        &self,
-        condvar: &Condvar,
-        state: MutexGuard<'state, State<T>>,
-        timeout: Option<Duration>,
-    ) -> MutexGuard<'state, State<T>> {
-        // `Queue::lock` explains why poisoning is ignored.
-        match timeout {
-            None => condvar.wait(state).unwrap_or_else(PoisonError::into_inner),
-            Some(timeout) => condvar.wait_timeout(state, timeout).unwrap_or_else(PoisonError::into_inner).0,
-        }
+fn wait<'s, S>(condvar: &Condvar, state: MutexGuard<'s, S>, timeout: Option<Duration>) -> MutexGuard<'s, S> {
+    // `Queue::lock` explains why poisoning is ignored.
+    match timeout {
+        None => condvar.wait(state).unwrap_or_else(PoisonError::into_inner),
+        Some(timeout) => condvar.wait_timeout(state, timeout).unwrap_or_else(PoisonError::into_inner).0,
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hashbrown::{DefaultHashBuilder, HashTable, hash_table};
 
 use crate::flows::{self, Flows};
-use crate::metrics::{Counters, Snapshot};
+use crate::metrics::Snapshot;
 use crate::rate_limiter::RateLimiter;
 use crate::remembered::RequeueHistory;
 use crate::time::{Nanos, to_duration, to_nanos, to_seconds};
@@ -64,7 +64,8 @@ pub struct WorkQueue<T> {
     processing: Vec<u32>,
     pending_again: usize,
     remembered: RequeueHistory<T>,
-    counters: Counters,
+    /// The totals and the histograms. The other metrics are calculated when they are read.
+    counters: Snapshot,
     timing: bool,
     shutting_down: bool,
     now: Nanos,
@@ -127,7 +128,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             processing: Vec::new(),
             pending_again: 0,
             remembered: RequeueHistory::default(),
-            counters: Counters::default(),
+            counters: Snapshot::default(),
             timing: true,
             shutting_down: false,
             now: 0,
@@ -351,13 +352,10 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             waiting: self.waiting.len(),
             processing: self.processing.len(),
             remembered: self.remembered.len(),
-            adds_total: self.counters.adds,
-            retries_total: self.counters.retries,
-            queue_duration_seconds: self.counters.queue_duration.clone(),
-            work_duration_seconds: self.counters.work_duration.clone(),
             unfinished_work_seconds: to_seconds(unfinished_ns),
             longest_running_processor_seconds: to_seconds(u128::from(longest_ns)),
             longest_wait_seconds: to_seconds(waits.max().unwrap_or_default().into()),
+            ..self.counters.clone()
         }
     }
 }
@@ -402,7 +400,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         entry.processing_at = index(self.processing.len());
         if self.timing {
             entry.started_at = self.now;
-            self.counters.queue_duration.add(self.now - entry.added_at, 1);
+            self.counters.queue_duration_seconds.add(self.now - entry.added_at, 1);
         }
         self.processing.push(slot);
         Some((slot, item))
@@ -418,7 +416,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             self.entries[moved as usize].processing_at = place;
         }
         if self.timing {
-            self.counters.work_duration.add(self.now - started_at, 1);
+            self.counters.work_duration_seconds.add(self.now - started_at, 1);
         }
         if pending {
             self.pending_again -= 1;
@@ -434,7 +432,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     fn rate_limit_slot(&mut self, slot: u32) -> bool {
-        self.counters.retries += 1;
+        self.counters.retries_total += 1;
         let entry = &mut self.entries[slot as usize];
         let (requeues, flow) = (entry.requeues, entry.flow);
         entry.requeues = requeues.saturating_add(1);
@@ -463,14 +461,14 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     fn delay_slot(&mut self, slot: u32, delay: Duration) -> bool {
         let at = self.now.saturating_add(to_nanos(delay));
         if self.waiting.deadline(slot).is_some_and(|deadline| deadline <= at) {
-            self.counters.retries += 1;
+            self.counters.retries_total += 1;
             return false;
         }
         self.reschedule_slot(slot, delay)
     }
 
     fn reschedule_slot(&mut self, slot: u32, delay: Duration) -> bool {
-        self.counters.retries += 1;
+        self.counters.retries_total += 1;
         if self.entries[slot as usize].pending {
             return false;
         }
@@ -533,7 +531,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
         entry.pending = true;
         entry.added_at = at;
-        self.counters.adds += 1;
+        self.counters.adds_total += 1;
         if entry.processing_at != NOT_PROCESSING {
             self.pending_again += 1;
             return false;
