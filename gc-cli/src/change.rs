@@ -4,7 +4,7 @@ use std::io::{BufRead, Write};
 
 use gc_client::{Error, MERGE_PATCH, Method, ObjectMeta, OwnerReference, Request, Writer};
 use gc_core::explain::{KnownFinalizer, ObjectHistory};
-use gc_core::owner::{self, Owner, set_controller_reference, set_owner_reference};
+use gc_core::owner::{Owner, set_controller_reference, set_owner_reference};
 use gc_core::{Class, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Verdict};
 use gc_graph::{Uid, group_of};
 use serde_json::{Value, json};
@@ -255,5 +255,5 @@ fn add_owner(
 }
 
 fn owner_references(references: &[OwnerReference]) -> Value {
-    json!({"ownerReferences": references.iter().map(owner::to_json).collect::<Value>()})
+    json!({"ownerReferences": references})
 }

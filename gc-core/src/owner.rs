@@ -16,8 +16,7 @@ use std::fmt;
 use gc_graph::group_of;
 use serde_json::{Value, json};
 
-pub use crate::patch::reference as to_json;
-use crate::{OwnerReference, patch};
+use crate::OwnerReference;
 
 /// An object that will own another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,7 +198,7 @@ pub fn validate(
 /// A strategic merge patch with which a controller adopts an object. It applies only to the object with `uid`. Custom
 /// resources do not support this format.
 pub fn adopt_patch(uid: &str, owner: &Owner<'_>) -> Value {
-    json!({"metadata": {"uid": uid, "ownerReferences": [patch::reference(&new_controller_ref(owner))]}})
+    json!({"metadata": {"uid": uid, "ownerReferences": [new_controller_ref(owner)]}})
 }
 
 /// A strategic merge patch with which an owner releases an object. It applies only to the object with `uid`. Custom

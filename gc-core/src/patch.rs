@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use gc_graph::{Node, OwnerState, Uid};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State, Target};
 
@@ -42,11 +42,13 @@ pub(crate) fn edit_references(
         return strategic(target, Uid::new(&live.uid), &live.resource_version, edits);
     }
     let operations = if EDITS_MAX < edits.len() {
+        let unblocked =
+            |it: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..it.clone() };
         // As text, because JSON values would take ten times as much memory.
         let edited: Vec<String> = references
             .filter_map(|(i, reference)| match edit(i, reference) {
-                None => Some(self::reference(reference).to_string()),
-                Some(Edit::Unblock) => Some(self::reference(&unblocked(reference)).to_string()),
+                None => Some(json!(reference).to_string()),
+                Some(Edit::Unblock) => Some(json!(unblocked(reference)).to_string()),
                 Some(Edit::Remove) => None,
             })
             .collect();
@@ -101,10 +103,6 @@ fn edit_one(index: usize, edit: Edit) -> String {
         Edit::Unblock => json!({"op": "replace", "path": path + "/blockOwnerDeletion", "value": false}),
     };
     operation.to_string()
-}
-
-fn unblocked(reference: &OwnerReference) -> OwnerReference {
-    OwnerReference { block_owner_deletion: Some(false), ..reference.clone() }
 }
 
 /// Removes the references to an owner and to all others that are being orphaned (F2), without naming a version of the
@@ -167,20 +165,4 @@ fn json_patch(
 
 fn test(path: &str, value: &str) -> String {
     json!({"op": "test", "path": path, "value": value}).to_string()
-}
-
-/// An owner reference as JSON. Flags that are not set stay absent.
-pub fn reference(reference: &OwnerReference) -> Value {
-    let mut object = Map::new();
-    object.insert("apiVersion".into(), reference.api_version.as_str().into());
-    object.insert("kind".into(), reference.kind.as_str().into());
-    object.insert("name".into(), reference.name.as_str().into());
-    object.insert("uid".into(), reference.uid.as_str().into());
-    if let Some(controller) = reference.controller {
-        object.insert("controller".into(), controller.into());
-    }
-    if let Some(block) = reference.block_owner_deletion {
-        object.insert("blockOwnerDeletion".into(), block.into());
-    }
-    Value::Object(object)
 }

@@ -127,7 +127,9 @@ impl<T> OwnerReference<T> {
         self.block_owner_deletion == Some(true)
     }
 
-    fn map<'a, U>(&'a self, convert: impl Fn(&'a T) -> U) -> OwnerReference<U> {
+    /// Converts the four texts, in the order of the fields.
+    #[inline]
+    pub fn map<'a, U>(&'a self, mut convert: impl FnMut(&'a T) -> U) -> OwnerReference<U> {
         OwnerReference {
             api_version: convert(&self.api_version),
             kind: convert(&self.kind),

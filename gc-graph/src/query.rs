@@ -271,11 +271,9 @@ impl Graph {
         if owner == NONE || self.store.is(owner, ABSENT | VIRTUAL | IN_FOREGROUND_DELETION) {
             return false;
         }
-        let ((named, name), kind) = (self.store.owner_in_reference(edge), self.store.kind(owner));
-        named.kind == kind.kind
-            && group_of(&named.api_version) == group_of(&kind.api_version)
-            && self.store.has_name(owner, name)
-            && ["", self.store.namespace(reference.dependent)].contains(&self.store.namespace(owner))
+        let (named, name) = self.store.owner_in_reference(edge);
+        let namespace = self.store.namespace(reference.dependent);
+        Node::new(self, owner).is_found_by([&named.api_version, &named.kind, name], namespace)
     }
 
     /// The ownership cycles: groups of nodes that all own each other, directly or not, and nodes that own themselves.

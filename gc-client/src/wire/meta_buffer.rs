@@ -5,7 +5,7 @@ use std::ops::Range;
 use gc_core::api::{NAME_BYTES_MAX, append};
 
 use super::WireError;
-use crate::{Field, Malformed, MetaRef, OwnerReferenceRef, Status};
+use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status};
 
 /// The size limit for the metadata of one object, in bytes: its text, and `ENTRY_BYTES` for each finalizer and owner
 /// reference. By default etcd stores at most 1.5 MiB, but half a million short finalizers fit into that.
@@ -57,15 +57,7 @@ impl Span {
 }
 
 /// The strings and flags of an owner reference.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct OwnerSpans {
-    pub api_version: Span,
-    pub kind: Span,
-    pub name: Span,
-    pub uid: Span,
-    pub controller: Option<bool>,
-    pub block_owner_deletion: Option<bool>,
-}
+pub(super) type OwnerSpans = OwnerReference<Span>;
 
 /// The metadata of an object or of a list, or a Status.
 #[derive(Debug, Default)]
@@ -101,11 +93,7 @@ const POLICY_FINALIZERS: [&[u8]; 2] = [b"orphan", b"foregroundDeletion"];
 impl MetaBuffer {
     /// Prepares for the next object.
     pub(super) fn clear(&mut self) {
-        let (mut text, mut finalizers, mut owners) = (
-            std::mem::take(&mut self.text),
-            std::mem::take(&mut self.finalizers),
-            std::mem::take(&mut self.owners),
-        );
+        let MetaBuffer { mut text, mut finalizers, mut owners, .. } = std::mem::take(self);
         text.clear();
         text.shrink_to(IDLE_BYTES);
         finalizers.clear();
@@ -256,14 +244,7 @@ impl MetaBuffer {
         let (mut few_owners, mut many_owners) = ([OwnerReferenceRef::default(); FEW], Vec::new());
         let owner_references = slots(&mut few_owners, &mut many_owners, self.owners.len());
         for (slot, owner) in owner_references.iter_mut().zip(&self.owners) {
-            *slot = OwnerReferenceRef {
-                api_version: text(owner.api_version),
-                kind: text(owner.kind),
-                name: text(owner.name),
-                uid: text(owner.uid),
-                controller: owner.controller,
-                block_owner_deletion: owner.block_owner_deletion,
-            };
+            *slot = owner.map(|span| text(*span));
         }
         let meta = MetaRef {
             name: text(self.name),
@@ -306,13 +287,7 @@ impl MetaBuffer {
             copy.finalizers.push(finalizer);
         }
         for owner in &self.owners {
-            let owner = OwnerSpans {
-                api_version: copy.copy_or_clear(self.bytes(owner.api_version)),
-                kind: copy.copy_or_clear(self.bytes(owner.kind)),
-                name: copy.copy_or_clear(self.bytes(owner.name)),
-                uid: copy.copy_or_clear(self.bytes(owner.uid)),
-                ..*owner
-            };
+            let owner = owner.map(|span| copy.copy_or_clear(self.bytes(*span)));
             copy.owners.push(owner);
         }
         copy

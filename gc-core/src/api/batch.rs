@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Malformed, MetaRef, ObjectMeta, OwnerReferenceRef};
+use super::{Malformed, MetaRef, ObjectMeta, OwnerReference};
 
 /// The owned metadata of several objects.
 ///
@@ -30,7 +30,7 @@ pub struct MetaBatch {
     lengths: Vec<usize>,
     objects: Vec<Object>,
     /// The flags `controller` and `blockOwnerDeletion` of all owner references.
-    owner_flags: Vec<[Option<bool>; 2]>,
+    owner_flags: Vec<OwnerReference<()>>,
 }
 
 /// An object without its strings.
@@ -52,8 +52,7 @@ impl MetaBatch {
         [meta.name, meta.namespace, meta.uid, meta.resource_version].into_iter().for_each(&mut add);
         meta.finalizers.iter().copied().for_each(&mut add);
         for owner in meta.owner_references {
-            [owner.api_version, owner.kind, owner.name, owner.uid].into_iter().for_each(&mut add);
-            self.owner_flags.push([owner.controller, owner.block_owner_deletion]);
+            self.owner_flags.push(owner.map(|text| add(text)));
         }
         self.objects.push(Object {
             being_deleted: meta.being_deleted,
@@ -109,17 +108,8 @@ impl MetaBatch {
             finalizers.clear();
             finalizers.extend((0..object.finalizers).map(|_| next()));
             owner_references.clear();
-            for [controller, block_owner_deletion] in owner_flags.by_ref().take(object.owner_references) {
-                let [api_version, kind, name, uid] = [(); 4].map(|()| next());
-                let (controller, block_owner_deletion) = (*controller, *block_owner_deletion);
-                owner_references.push(OwnerReferenceRef {
-                    api_version,
-                    kind,
-                    name,
-                    uid,
-                    controller,
-                    block_owner_deletion,
-                });
+            for flags in owner_flags.by_ref().take(object.owner_references) {
+                owner_references.push(flags.map(|()| next()));
             }
             call(MetaRef {
                 name,
