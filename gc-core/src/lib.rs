@@ -44,6 +44,7 @@ pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};
 pub use state::{Options, State};
 pub use terminating::{Holder, WaitingObject};
 pub use verdict::{Class, Facts, Verdict, policy_of_finalizers, verdict};
+pub use watch_progress::WatchProgress;
 
 use std::fmt;
 use std::time::Duration;

@@ -103,7 +103,7 @@ impl FoundDependents {
 }
 
 /// One attempt at one owner that is being deleted with the finalizer `orphan`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct OrphanAttempt {
     uid: Uid,
     rounds: u32,
@@ -127,18 +127,7 @@ pub struct OrphanAttempt {
 impl OrphanAttempt {
     /// An attempt at the owner with this UID.
     pub fn new(uid: Uid) -> OrphanAttempt {
-        OrphanAttempt {
-            uid,
-            rounds: 0,
-            complete_round: None,
-            to_release: Vec::new().into_iter(),
-            released: HashMap::new(),
-            failure: None,
-            removal: None,
-            owner_read: None,
-            found: None,
-            request_evidence: Evidence::default(),
-        }
+        OrphanAttempt { uid, ..OrphanAttempt::default() }
     }
 
     /// The owner's UID.

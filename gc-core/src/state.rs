@@ -121,10 +121,9 @@ impl State {
         &self.kinds
     }
 
-    /// Whether a list of any resource is under way. A recording cannot begin then, because it does not have the objects
-    /// that the list has already shown.
-    pub fn is_listing(&self) -> bool {
-        self.watches.is_listing()
+    /// Which watches are caught up, and the owners that wait for them.
+    pub fn watches(&self) -> &WatchProgress {
+        &self.watches
     }
 
     /// How many absent owners are cached.
@@ -145,21 +144,6 @@ impl State {
     /// How many items wait for a kind to be served, and for how many kinds.
     pub fn waiting_for_kind_len(&self) -> (usize, usize) {
         self.kind_queue.len()
-    }
-
-    /// How many expected kinds are not served.
-    pub fn missing_kinds_len(&self) -> usize {
-        self.watches.missing_kinds_len()
-    }
-
-    /// How many owners that were deleted with Orphan wait for a kind that cannot be listed.
-    pub fn waiting_orphaning_len(&self) -> usize {
-        self.watches.orphaning_len()
-    }
-
-    /// Some of the kinds for which orphaned owners wait, as `resource.group`.
-    pub fn waited_for(&self) -> Vec<String> {
-        self.watches.waited_for()
     }
 
     /// Up to `max` owners that were deleted with Orphan and wait for a kind.

@@ -49,7 +49,7 @@ const NAMED_KINDS_MAX: usize = 5;
 
 /// The progress of all watches, and the owners that wait for it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct WatchProgress {
+pub struct WatchProgress {
     watches: HashMap<SourceId, Watch>,
     /// Expected kinds that are not served, so that there is nothing to watch (S8).
     missing_kinds: Vec<String>,
@@ -154,8 +154,9 @@ impl WatchProgress {
         self.missing_kinds.is_empty() && self.watches.values().all(|watch| watch.caught_up_to.is_some())
     }
 
-    /// Whether a list is under way.
-    pub(crate) fn is_listing(&self) -> bool {
+    /// Whether a list of any resource is under way. A recording cannot begin then, because it does not have the objects
+    /// that the list has already shown.
+    pub fn is_listing(&self) -> bool {
         self.watches.values().any(|watch| watch.list_began_at.is_some())
     }
 
@@ -211,7 +212,8 @@ impl WatchProgress {
             && !self.missing_kinds.iter().any(|kind| may_be_in_group(kind, group))
     }
 
-    pub(crate) fn missing_kinds_len(&self) -> usize {
+    /// How many expected kinds are not served.
+    pub fn missing_kinds_len(&self) -> usize {
         self.missing_kinds.len()
     }
 
@@ -234,7 +236,7 @@ impl WatchProgress {
     }
 
     /// The number of owners that are being orphaned and wait.
-    pub(crate) fn orphaning_len(&self) -> usize {
+    pub fn orphaning_len(&self) -> usize {
         self.orphaning().count()
     }
 
@@ -301,8 +303,8 @@ impl WatchProgress {
         }
     }
 
-    /// Some of the kinds for which owners that are being orphaned wait.
-    pub(crate) fn waited_for(&self) -> Vec<String> {
+    /// Some of the kinds for which owners that are being orphaned wait, as `resource.group`.
+    pub fn waited_for(&self) -> Vec<String> {
         if self.orphaning_len() == 0 {
             return Vec::new();
         }

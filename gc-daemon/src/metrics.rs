@@ -351,11 +351,11 @@ fn encode_state(encoder: &mut DescriptorEncoder<'_>, sources: &Sources) -> Resul
     let help = "Owners remembered as absent";
     gauge(encoder, "gc_absent_owner_cache_entries", help, &state.absent_len())?;
     let help = "Owners being orphaned that keep their finalizer until all kinds have been listed";
-    gauge(encoder, "gc_orphaning_owners_waiting", help, &state.waiting_orphaning_len())?;
+    gauge(encoder, "gc_orphaning_owners_waiting", help, &state.watches().orphaning_len())?;
     let help = "Cascades that are not deleted, because they have more objects than --cascade-limit allows";
     gauge(encoder, "gc_held_cascades", help, &state.held_cascades_len())?;
     let help = "Kinds that are defined and not served";
-    gauge(encoder, "gc_kinds_missing", help, &state.missing_kinds_len())?;
+    gauge(encoder, "gc_kinds_missing", help, &state.watches().missing_kinds_len())?;
     let help = "Entries in each cache that grows with the number of objects, besides the graph";
     let mut caches = encoder.encode_descriptor("gc_cache_entries", help, None, MetricType::Gauge)?;
     let of_queues = [

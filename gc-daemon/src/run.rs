@@ -650,7 +650,7 @@ impl Loop<'_> {
     fn report_long_waits(&mut self) {
         let mut state = self.shared.state();
         let waits = state.take_long_waits(REPORTED_WAITS_MAX);
-        let (waiting, kinds) = (state.waiting_orphaning_len(), state.waited_for());
+        let (waiting, kinds) = (state.watches().orphaning_len(), state.watches().waited_for());
         drop(state);
         self.health.set_waiting_owners(waiting, kinds.clone());
         let Some(first) = waits.first() else { return };
@@ -741,7 +741,7 @@ impl Loop<'_> {
     fn continue_recording(&self) {
         if let Some(recording) = self.shared.context.recording.as_ref().filter(|it| it.needs_file()) {
             let state = self.shared.state();
-            if !state.is_listing() {
+            if !state.watches().is_listing() {
                 recording.begin_file(&state, &self.builder);
             }
         }

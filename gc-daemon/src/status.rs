@@ -105,7 +105,7 @@ impl Status {
             let message = format!("{count} objects stay, because it is not known whether their owners exist");
             Problem { name, message, ..Problem::default() }
         });
-        let waits_for = format!("waits for {}", state.waited_for().join(", "));
+        let waits_for = format!("waits for {}", state.watches().waited_for().join(", "));
         let owners = state.waiting_orphaning(NAMED_MAX).into_iter();
         let owners = owners.map(|owner| Problem::of(&owner, waits_for.clone()));
         let lease = lease.as_ref().map(|(namespace, name)| (namespace.as_str(), name.as_str()));
@@ -128,7 +128,7 @@ impl Status {
             failing_kinds: Problems::new(failing_kinds, health.failing_kinds.into_iter()),
             unserved_kinds: Problems::new(state.waiting_for_kind_len().1, unserved),
             failing_objects: Problems::new(failing.len(), failing.into_iter()),
-            waiting_orphaned_owners: Problems::new(state.waiting_orphaning_len(), owners),
+            waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
             held_cascades: Problems::new(state.held_cascades_len(), cascades),
             malformed_objects: Problems::new(health.malformed.count, malformed),
             large_cascades,

@@ -1,6 +1,6 @@
 //! The objects that were listed.
 
-use gc_graph::{Coordinate, Effect, Graph, Node, SourceId, Uid, group_of};
+use gc_graph::{Coordinate, Graph, Node, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 
 use super::{CLAIM_FINALIZER, DEFINITION_FINALIZER, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
@@ -18,8 +18,6 @@ pub struct Inventory {
     absent: HashSet<Coordinate>,
     /// For a claim or a volume: the objects that use it.
     users: HashMap<Uid, Vec<Uid>>,
-    /// The graph's effects, which only a garbage collector needs.
-    effects: Vec<Effect>,
 }
 
 /// Objects that must be listed to find out what holds another object.
@@ -52,11 +50,9 @@ impl Inventory {
         if known.is_some_and(|known| known < source) {
             return;
         }
-        let observation = meta.observation(source, "", &resource.kind);
-        let api_version = resource.api_version();
+        // Only a garbage collector needs the effects.
         self.graph
-            .observe(&gc_graph::Observation { api_version: &api_version, ..observation }, &mut self.effects);
-        self.effects.clear();
+            .observe(&meta.observation(source, &resource.api_version(), &resource.kind), &mut Vec::new());
         let finalizers: Vec<String> = meta.finalizers.iter().map(|it| (*it).to_owned()).collect();
         if finalizers.is_empty() {
             self.finalizers.remove(&Uid::new(meta.uid));

@@ -126,7 +126,7 @@ struct OwnerEntry {
 }
 
 /// A summary of an object that entries name as an owner.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Owner {
     object: Name,
     /// Whether the name is that of an object that existed. Otherwise, it is only that of a reference.
@@ -142,7 +142,7 @@ struct Owner {
 }
 
 /// The kind and the name of an object.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Name {
     api_version: Box<str>,
     kind: Box<str>,
@@ -161,7 +161,7 @@ struct Deletion {
 }
 
 /// The newest changes, up to a limit on memory.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Journal {
     /// The first part of each audit ID.
     instance: String,
@@ -186,18 +186,7 @@ impl Journal {
     /// An empty journal. It needs no memory before the first entry. `instance` must be different for each process, so
     /// that audit IDs are unique. `started` is the time at which the clock of the entries was zero.
     pub fn new(instance: String, started: Timestamp, bytes_max: usize) -> Journal {
-        Journal {
-            instance,
-            started,
-            bytes_max,
-            bytes: 0,
-            entries: VecDeque::new(),
-            first: 1,
-            deletions: HashMap::new(),
-            namespaces: HashMap::new(),
-            owners: HashMap::new(),
-            sizes: HashMap::new(),
-        }
+        Journal { instance, started, bytes_max, first: 1, ..Journal::default() }
     }
 
     /// Corrects all times if the system's clock has been set, for example by NTP after a boot.
@@ -405,14 +394,7 @@ impl Journal {
         let object = Name::new(&reference.api_version, &reference.kind, &reference.name);
         let bytes = &mut self.bytes;
         let owner = self.owners.entry(uid.clone()).or_insert_with(|| {
-            let owner = Owner {
-                object: object.clone(),
-                is_name_known: false,
-                deleted_at: None,
-                was_observed: false,
-                causes: [].into(),
-                uses: 0,
-            };
+            let owner = Owner { object: object.clone(), ..Owner::default() };
             *bytes += owner.bytes();
             owner
         });
@@ -435,14 +417,8 @@ impl Journal {
     fn reference_to(&self, uid: &Uid) -> OwnerReference {
         let entry = self.deletion_entry(uid).map(Entry::object);
         let name = entry.or_else(|| Some(self.owners.get(uid)?.object.clone()));
-        let (api_version, kind, name) = name.map(|it| (it.api_version, it.kind, it.name)).unwrap_or_default();
-        OwnerReference {
-            api_version: api_version.into(),
-            kind: kind.into(),
-            name: name.into(),
-            uid: uid.to_string(),
-            ..OwnerReference::default()
-        }
+        let [api_version, kind, name] = name.unwrap_or_default().texts();
+        OwnerReference { api_version, kind, name, uid: uid.to_string(), ..OwnerReference::default() }
     }
 
     fn entry_mut(&mut self, number: u64) -> Option<&mut Entry> {
@@ -602,8 +578,7 @@ impl Owner {
 
 impl Deletion {
     fn coordinate_in(&self, namespace: &str) -> Coordinate {
-        let Name { api_version, kind, name } = &self.object;
-        let [api_version, kind, name] = [api_version, kind, name].map(ToString::to_string);
+        let [api_version, kind, name] = self.object.texts();
         Coordinate { api_version, kind, namespace: namespace.into(), name, uid: self.uid.clone() }
     }
 }
@@ -612,6 +587,10 @@ impl Name {
     fn new(api_version: &str, kind: &str, name: &str) -> Name {
         let [api_version, kind, name] = [api_version, kind, name].map(shorten);
         Name { api_version, kind, name }
+    }
+
+    fn texts(&self) -> [String; 3] {
+        [&self.api_version, &self.kind, &self.name].map(ToString::to_string)
     }
 
     fn bytes(&self) -> usize {

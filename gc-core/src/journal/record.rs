@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::{Deletion, Entry, FactSource, Journal, OwnerEntry, ReasonName};
-use crate::Class;
+use crate::{Class, OwnerReference};
 
 /// A query returns this many entries at most.
 pub const RECORDS_MAX: usize = 100;
@@ -157,13 +157,16 @@ impl Journal {
     }
 
     fn to_record(&self, number: u64, entry: &Entry) -> Record {
-        let cause = |Deletion { object, uid, at, was_observed }: Deletion| DeletionRecord {
-            api_version: object.api_version.into(),
-            kind: object.kind.into(),
-            name: object.name.into(),
-            uid: uid.to_string(),
-            time: self.time(at),
-            was_observed,
+        let cause = |Deletion { object, uid, at, was_observed }: Deletion| {
+            let [api_version, kind, name] = object.texts();
+            DeletionRecord {
+                api_version,
+                kind,
+                name,
+                uid: uid.to_string(),
+                time: self.time(at),
+                was_observed,
+            }
         };
         let is_request = entry.action != ActionName::ObservedDeletion;
         Record {
@@ -184,15 +187,8 @@ impl Journal {
     }
 
     fn to_owner_record(&self, entry: &OwnerEntry) -> OwnerRecord {
-        let reference = self.reference_to(&entry.uid);
-        OwnerRecord {
-            api_version: reference.api_version,
-            kind: reference.kind,
-            name: reference.name,
-            uid: reference.uid,
-            state: entry.class,
-            source: entry.source,
-            age_seconds: f64::from(entry.age_ms) / 1e3,
-        }
+        let OwnerReference { api_version, kind, name, uid, .. } = self.reference_to(&entry.uid);
+        let age_seconds = f64::from(entry.age_ms) / 1e3;
+        OwnerRecord { api_version, kind, name, uid, state: entry.class, source: entry.source, age_seconds }
     }
 }

@@ -35,11 +35,6 @@ impl Listing {
         Listing { resource, count: 0, finalizers: BTreeMap::new(), deletions: Vec::new(), failure: None }
     }
 
-    /// The resource whose objects are listed.
-    pub fn resource(&self) -> &Arc<ApiResource> {
-        &self.resource
-    }
-
     /// Adds an object of the list.
     pub fn add(&mut self, object: &MetaRef<'_>) {
         self.count += 1;

@@ -3,8 +3,7 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::{Value, json};
 
-/// The finalizer in `spec.finalizers` that keeps a namespace until it is empty.
-const KUBERNETES_FINALIZER: &str = "kubernetes";
+use crate::explain::NAMESPACE_FINALIZER;
 
 /// A namespace as the API server returned it. Updates send the whole object back, because the subresource `finalize`
 /// has no patches, and would remove all metadata that an update leaves out.
@@ -36,16 +35,12 @@ impl Namespace {
     }
 
     fn text(&self, key: &str) -> &str {
-        self.0
-            .get("metadata")
-            .and_then(|metadata| metadata.get(key))
-            .and_then(Value::as_str)
-            .unwrap_or_default()
+        self.0["metadata"][key].as_str().unwrap_or_default()
     }
 
     /// Whether the namespace was deleted and waits for its contents.
     pub(crate) fn is_terminating(&self) -> bool {
-        !self.text("deletionTimestamp").is_empty() && self.finalizers().any(|it| it == KUBERNETES_FINALIZER)
+        !self.text("deletionTimestamp").is_empty() && self.finalizers().any(|it| it == NAMESPACE_FINALIZER)
     }
 
     fn finalizers(&self) -> impl Iterator<Item = &Value> {
@@ -54,8 +49,7 @@ impl Namespace {
 
     /// The namespace without the finalizer `kubernetes`. Its resourceVersion is a precondition of the update.
     pub(crate) fn finalized(&self) -> Namespace {
-        let others: Vec<Value> =
-            self.finalizers().filter(|it| *it != KUBERNETES_FINALIZER).cloned().collect();
+        let others: Vec<Value> = self.finalizers().filter(|it| *it != NAMESPACE_FINALIZER).cloned().collect();
         let mut finalized = self.clone();
         finalized.0["spec"]["finalizers"] = others.into();
         finalized

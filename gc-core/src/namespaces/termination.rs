@@ -102,7 +102,7 @@ enum Stage {
 
 /// The deletion of one namespace, in one or more attempts. Call [`Termination::step`] with `None` to begin an attempt,
 /// and then with the reply to each step, until it returns [`Step::Done`]. It can be serialized between two attempts.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Termination {
     name: String,
     uid: Uid,
@@ -142,19 +142,7 @@ impl Termination {
     /// Creates the deletion of the namespace with this name and UID. The namespace is not finalized before
     /// `finalize_delay` has passed, because another API server can create objects in it until it has seen the deletion.
     pub fn new(name: &str, uid: Uid, finalize_delay: Duration) -> Termination {
-        Termination {
-            name: name.to_owned(),
-            uid,
-            finalize_delay,
-            since: None,
-            leftover: Vec::new(),
-            began_at: Duration::ZERO,
-            stage: Stage::Start,
-            is_absent: false,
-            requested_at: Duration::ZERO,
-            read: None,
-            attempt: Attempt::default(),
-        }
+        Termination { name: name.to_owned(), uid, finalize_delay, ..Termination::default() }
     }
 
     /// The name of the namespace.
@@ -324,20 +312,12 @@ impl Termination {
     }
 
     fn deleted(&mut self, now: Duration, replies: Vec<(Request, crate::Reply)>) -> Step {
+        use crate::Reply::{Conflict, Deleted, NotFound, Object};
         for (request, reply) in replies {
             // The next list shows whether an object is gone.
-            if !matches!(
-                reply,
-                crate::Reply::Deleted
-                    | crate::Reply::Object(_)
-                    | crate::Reply::NotFound { .. }
-                    | crate::Reply::Conflict
-            ) {
-                self.attempt.failures.push(format!(
-                    "{}: {}",
-                    request.target(),
-                    crate::Reply::describe(Some(reply))
-                ));
+            if !matches!(reply, Deleted | Object(_) | NotFound { .. } | Conflict) {
+                let reason = crate::Reply::describe(Some(reply));
+                self.attempt.failures.push(format!("{}: {reason}", request.target()));
             }
         }
         if !self.attempt.deletions.is_empty() {

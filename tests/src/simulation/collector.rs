@@ -233,7 +233,7 @@ impl Collector {
             return "failed: nothing changes".into();
         };
         self.state.set_now(link.now);
-        if self.setup.seed.is_multiple_of(RECORDED_SEEDS) && !self.state.is_listing() {
+        if self.setup.seed.is_multiple_of(RECORDED_SEEDS) && !self.state.watches().is_listing() {
             let restored = recorded(&self.state, &self.builder);
             assert!(restored.is_some(), "the state cannot be recorded");
             restored.into_iter().for_each(|restored| (self.state, self.builder) = restored);
