@@ -44,7 +44,7 @@ fn list_leases(cluster: &Cluster) -> Option<Vec<Lease>> {
     let resource = cluster.built_in("coordination.k8s.io", "leases")?;
     let fields = Fields::new([["spec", "holderIdentity"], ["spec", "renewTime"]]).ok()?;
     let mut leases = Vec::new();
-    let listed = cluster.client.list_fields(resource, "", &fields, &mut |lease| {
+    let listed = cluster.client.list_fields(resource, "", Some(&fields), &mut |lease| {
         let text = |index: usize| lease.fields.get(index)?.value()?.as_str();
         leases.push(to_lease(format!("{}/{}", lease.namespace, lease.name), text(0), text(1)));
         ControlFlow::Continue(())

@@ -37,7 +37,7 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
         let Some(resource) = cluster.built_in(profile.group(), profile.resource()).cloned() else { continue };
         let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
         let namespace = cluster.searched_namespace();
-        let listed = cluster.client.list_fields(&resource, namespace, &fields, &mut |meta| {
+        let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {
             jobs.extend(Job::new(&profile, &resource, &meta, namespace));
             ControlFlow::Continue(())
         });

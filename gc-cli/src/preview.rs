@@ -150,7 +150,7 @@ fn volumes(cluster: &Cluster, preview: &Preview) -> Option<Volumes> {
         return Some(Volumes::Unknown("persistentvolumes are not served".into()));
     };
     let (mut destroyed, mut kept) = (Vec::new(), Vec::new());
-    let listed = cluster.client.list_fields(resource, "", &fields, &mut |volume| {
+    let listed = cluster.client.list_fields(resource, "", Some(&fields), &mut |volume| {
         let text = |index: usize| volume.fields.get(index)?.value()?.as_str();
         if text(0).is_some_and(|claim| claims.contains(&Uid::new(claim))) {
             let list = if text(1) == Some("Retain") { &mut kept } else { &mut destroyed };

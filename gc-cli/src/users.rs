@@ -36,7 +36,7 @@ fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -
     let pods = cluster.built_in("", "pods")?.clone();
     let fields = Fields::new([["spec", "volumes"]]).ok()?;
     let mut users: Vec<(ObjectMeta, Uid)> = Vec::new();
-    let listed = cluster.client.list_fields(&pods, namespace, &fields, &mut |pod| {
+    let listed = cluster.client.list_fields(&pods, namespace, Some(&fields), &mut |pod| {
         let volumes = pod.fields.first().and_then(|field| field.value()).and_then(Value::as_array);
         for volume in volumes.into_iter().flatten() {
             let claim = claims.iter().find(|(name, _)| is_claim_of(volume, pod.name, name));

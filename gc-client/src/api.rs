@@ -1,8 +1,8 @@
 //! Reads of single objects.
 
 use crate::http::{Client, Method, Request, Response, format_of};
-use crate::wire;
 use crate::{ApiResource, Error, Fields, ObjectFields, ObjectMeta};
+use crate::{Field, wire};
 
 /// Metadata in protobuf, otherwise metadata in JSON, otherwise full objects in JSON.
 pub(crate) const ACCEPT_METADATA: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,\
@@ -27,7 +27,7 @@ impl Client {
     pub fn read(&self, resource: &ApiResource, namespace: &str, name: &str) -> Result<ObjectMeta, Error> {
         let path = object_path(&Method::GET, resource, namespace, name)?;
         let request = Request::get(&path, ACCEPT_METADATA);
-        decode(&request, &self.send_without_waiting(&request)?, namespace, name)
+        Ok(decode(&request, &self.send_without_waiting(&request)?, namespace, name, None)?.0)
     }
 
     /// Reads one object's metadata and some of its fields, in the order of their paths.
@@ -45,10 +45,7 @@ impl Client {
         let path = object_path(&Method::GET, resource, namespace, name)?;
         let request = Request::get(&path, ACCEPT_JSON);
         let response = self.send_without_waiting(&request)?;
-        let format = format_of(&response.content_type, || request.label())?;
-        let (meta, values) = wire::read_object_fields(format, response.body.as_slice(), fields)
-            .map_err(|cause| undecodable(&request, cause.to_string()))?;
-        let meta = expected(&request, meta, namespace, name)?;
+        let (meta, values) = decode(&request, &response, namespace, name, Some(fields))?;
         Ok(ObjectFields { meta, values, server_time_ms: response.server_time_ms() })
     }
 
@@ -96,18 +93,6 @@ pub(crate) fn check_segment(method: &Method, collection: &str, segment: &str) ->
     Ok(())
 }
 
-pub(crate) fn decode(
-    request: &Request<'_>,
-    response: &Response,
-    namespace: &str,
-    name: &str,
-) -> Result<ObjectMeta, Error> {
-    let format = format_of(&response.content_type, || request.label())?;
-    let meta = wire::read_object(format, response.body.as_slice())
-        .map_err(|cause| undecodable(request, cause.to_string()))?;
-    expected(request, meta, namespace, name)
-}
-
 pub(crate) fn decode_object(request: &Request<'_>, response: &Response) -> Result<serde_json::Value, Error> {
     serde_json::from_slice(&response.body).map_err(|cause| undecodable(request, cause.to_string()))
 }
@@ -118,12 +103,16 @@ fn undecodable(request: &Request<'_>, cause: String) -> Error {
 
 /// Fails if this is not the requested object. Any JSON document can be parsed as an object without a name and a UID,
 /// and the caller takes another UID as a proof that the object was deleted.
-fn expected(
+pub(crate) fn decode(
     request: &Request<'_>,
-    meta: ObjectMeta,
+    response: &Response,
     namespace: &str,
     name: &str,
-) -> Result<ObjectMeta, Error> {
+    fields: Option<&Fields>,
+) -> Result<(ObjectMeta, Vec<Field>), Error> {
+    let format = format_of(&response.content_type, || request.label())?;
+    let (meta, values) = wire::read_object_fields(format, response.body.as_slice(), fields)
+        .map_err(|cause| undecodable(request, cause.to_string()))?;
     let is_elsewhere = !meta.namespace.is_empty() && meta.namespace != namespace;
     if meta.name != name || meta.uid.is_empty() || is_elsewhere {
         let ObjectMeta { name, namespace, uid, .. } = meta;
@@ -133,5 +122,5 @@ fn expected(
         );
         return Err(undecodable(request, cause));
     }
-    Ok(meta)
+    Ok((meta, values))
 }

@@ -12,7 +12,7 @@ use gc_core::api::escape_into;
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA_LIST};
 use crate::http::format_of;
 use crate::watch::timeout_reader::TimeoutReader;
-use crate::wire::{ListEnd, WireError, read_list, read_list_fields};
+use crate::wire::{ListEnd, WireError, read_list};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 
 /// The number of objects in each page. Pages are read from the stream, so only the server needs memory for them.
@@ -61,7 +61,7 @@ impl Client {
             sink(meta);
             ControlFlow::Continue(())
         };
-        self.list_pages(resource, namespace, None, &mut sink)
+        self.list_fields(resource, namespace, None, &mut sink)
     }
 
     /// Like [`Client::list`], with some fields of each object, until `sink` returns `Break`.
@@ -70,16 +70,6 @@ impl Client {
     ///
     /// As [`Client::list`].
     pub fn list_fields(
-        &self,
-        resource: &ApiResource,
-        namespace: &str,
-        fields: &Fields,
-        sink: &mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>,
-    ) -> Result<(), Error> {
-        self.list_pages(resource, namespace, Some(fields), sink)
-    }
-
-    fn list_pages(
         &self,
         resource: &ApiResource,
         namespace: &str,
@@ -144,11 +134,7 @@ impl Client {
         let format = format_of(stream.content_type(), request)?;
         let silence_max = Cell::new(silence_max);
         let stream = TimeoutReader::new(stream, stop, time_max, &silence_max);
-        let end = match fields {
-            Some(fields) => read_list_fields(format, stream, fields, sink),
-            None => read_list(format, stream, sink),
-        };
-        match end {
+        match read_list(format, stream, fields, sink) {
             Ok(end) => Ok(Some(end)),
             Err(WireError::Stopped) => Ok(None),
             Err(error) => Err(self.stream_error(request(), error)),

@@ -104,7 +104,7 @@ impl Writer {
             body,
             audit_id: &self.audit_id,
         };
-        decode(&request, &self.send_ok(&request)?, namespace, name)
+        Ok(decode(&request, &self.send_ok(&request)?, namespace, name, None)?.0)
     }
 
     /// Replaces a subresource of an object, such as `status`, and returns the object after the change. The UID and the

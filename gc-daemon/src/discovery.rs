@@ -198,7 +198,7 @@ pub(crate) fn list_api_services(
         cause: error.to_string(),
     })?;
     let mut found = Vec::new();
-    client.list_fields(api_services, "", &fields, &mut |meta| {
+    client.list_fields(api_services, "", Some(&fields), &mut |meta| {
         let has_service = meta.fields.first().is_some_and(|field| field.value().is_some());
         found.push((meta.name.to_owned(), has_service));
         ControlFlow::Continue(())

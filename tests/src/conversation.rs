@@ -243,7 +243,7 @@ fn decoded(request: &Request, body: &[u8]) -> String {
     let mut lines = Vec::new();
     let meta = |meta: MetaRef<'_>| object_meta(&meta.to_owned());
     if request.query_flag("watch") {
-        let mut watch = WatchReader::new(Format::Protobuf, body);
+        let mut watch = WatchReader::new(Format::Protobuf, body, None);
         loop {
             let event = watch.next(|event| match event {
                 WireEvent::Added(object) => json!({"type": "ADDED", "object": meta(object)}),
@@ -268,7 +268,7 @@ fn decoded(request: &Request, body: &[u8]) -> String {
     {
         lines.push(object);
     } else {
-        let end = wire::read_list(Format::Protobuf, body, &mut |object| {
+        let end = wire::read_list(Format::Protobuf, body, None, &mut |object| {
             lines.push(meta(object));
             ControlFlow::Continue(())
         });

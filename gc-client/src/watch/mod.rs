@@ -224,10 +224,7 @@ impl Reflector {
         let reading_max = timeout + WATCH_GRACE;
         let silence_max = Cell::new(Duration::ZERO);
         let reader = TimeoutReader::new(stream, stop, reading_max, &silence_max);
-        let mut reader = match &self.options.fields {
-            None => WatchReader::new(format, reader),
-            Some(fields) => WatchReader::with_fields(format, reader, fields),
-        };
+        let mut reader = WatchReader::new(format, reader, self.options.fields.clone());
         loop {
             let expects_bookmarks = self.list_watch.expects_bookmarks();
             silence_max.set(if expects_bookmarks { self.options.bookmark_within } else { reading_max });

@@ -9,14 +9,14 @@ use serde_json::json;
 
 use crate::Field;
 use crate::fields::{FIELD_BYTES_MAX, Fields};
-use crate::wire::{Format, WatchReader, WireEvent, read_list_fields, read_object_fields};
+use crate::wire::{Format, WatchReader, WireEvent, read_list, read_object_fields};
 
 fn fields(paths: &[&str]) -> Fields {
     Fields::new(paths.iter().map(|path| path.split('.'))).unwrap()
 }
 
 fn one(path: &str, body: &str) -> Field {
-    read_object_fields(Format::Json, body.as_bytes(), &fields(&[path])).unwrap().1.remove(0)
+    read_object_fields(Format::Json, body.as_bytes(), Some(&fields(&[path]))).unwrap().1.remove(0)
 }
 
 /// One line for each path.
@@ -34,7 +34,7 @@ fn lines(fields: &Fields, values: &[Field]) -> String {
 
 fn read(paths: &[&str], body: &str) -> String {
     let fields = fields(paths);
-    match read_object_fields(Format::Json, body.as_bytes(), &fields) {
+    match read_object_fields(Format::Json, body.as_bytes(), Some(&fields)) {
         Ok((meta, values)) => format!("{} uid={}\n{}", meta.name, meta.uid, lines(&fields, &values)),
         Err(error) => format!("{error}\n"),
     }
@@ -69,7 +69,7 @@ fn t1_the_fields_of_a_job() {
         JOB,
     ));
     let protect = Fields::new([["metadata", "annotations", "example.com/protect"]]).unwrap();
-    let (meta, values) = read_object_fields(Format::Json, JOB.as_bytes(), &protect).unwrap();
+    let (meta, values) = read_object_fields(Format::Json, JOB.as_bytes(), Some(&protect)).unwrap();
     assert_eq!(values, [Field::Value("true".into())]);
     assert_eq!(meta.finalizers, ["f"]);
 }
@@ -92,7 +92,7 @@ fn one_path_may_extend_another() {
     ));
     let huge =
         json!({"metadata": {}, "status": {"state": {"phase": "x".repeat(FIELD_BYTES_MAX)}}}).to_string();
-    let (_, values) = read_object_fields(Format::Json, huge.as_bytes(), &fields(&paths)).unwrap();
+    let (_, values) = read_object_fields(Format::Json, huge.as_bytes(), Some(&fields(&paths))).unwrap();
     assert_eq!(values.iter().filter(|value| **value == Field::TooLarge).count(), 4, "all but phase.x");
 }
 
@@ -136,7 +136,7 @@ fn too_large_field_affects_no_other() {
     ] {
         let body = format!(r#"{{"metadata":{{"name":"a"}},"a":{{"a":1,"b":{value},"c":3}}}}"#);
         let fields = fields(&["a.a", "a.b", "a.c"]);
-        let (meta, values) = read_object_fields(Format::Json, body.as_bytes(), &fields).unwrap();
+        let (meta, values) = read_object_fields(Format::Json, body.as_bytes(), Some(&fields)).unwrap();
         assert_eq!((&values[0], &values[2]), (&Field::Value(1.into()), &Field::Value(3.into())));
         assert_eq!((meta.name.as_str(), values[1] == Field::TooLarge), ("a", is_too_large));
     }
@@ -148,7 +148,7 @@ fn large_unrequested_fields_are_skipped_within_a_limit() {
         let head = &br#"{"metadata":{"name":"a"},"spec":{"template":""#[..];
         let tail = &br#"","ttlSecondsAfterFinished":5},"status":{}}"#[..];
         let body = head.chain(std::io::repeat(b'x').take(bytes)).chain(tail);
-        read_object_fields(Format::Json, body, &fields(&["spec.ttlSecondsAfterFinished"]))
+        read_object_fields(Format::Json, body, Some(&fields(&["spec.ttlSecondsAfterFinished"])))
     };
     assert_eq!(object(60 << 20).unwrap().1, [Field::Value(5.into())]);
     let error = object(300 << 20).unwrap_err().to_string();
@@ -160,7 +160,7 @@ fn s3_incomplete_lists_of_full_objects_are_errors() {
     let list = |body: &str| {
         let mut text = String::new();
         let fields = fields(&["status.phase"]);
-        let end = read_list_fields(Format::Json, body.as_bytes(), &fields, &mut |meta| {
+        let end = read_list(Format::Json, body.as_bytes(), Some(&fields), &mut |meta| {
             write!(text, "{} {}", meta.name, lines(&fields, meta.fields)).unwrap();
             ControlFlow::Continue(())
         });
@@ -212,7 +212,7 @@ fn s5_watch_events_have_their_own_fields() {
         r#"{"type":"ADDED","object":{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/v1","metadata":{"name":"b","uid":"v"}}}"#,
     );
     let fields = fields(&["status.phase"]);
-    let mut watch = WatchReader::with_fields(Format::Json, body.as_bytes(), &fields);
+    let mut watch = WatchReader::new(Format::Json, body.as_bytes(), Some(fields.clone()));
     let mut results = String::new();
     loop {
         let event = watch.next(|event| match event {
@@ -246,12 +246,12 @@ fn fields_require_json() {
     let fields = fields(&["status.phase"]);
     let refused = "protobuf, but fields were requested, which need JSON (after 0 bytes)";
     let body = b"k8s\0\x0a\x00\x12\x00\x1a\x00\x22\x00";
-    let error = read_object_fields(Format::Protobuf, &body[..], &fields).unwrap_err();
+    let error = read_object_fields(Format::Protobuf, &body[..], Some(&fields)).unwrap_err();
     assert_eq!(error.to_string(), refused);
     let list =
-        read_list_fields(Format::Protobuf, &body[..], &fields, &mut |_| panic!("an object")).unwrap_err();
+        read_list(Format::Protobuf, &body[..], Some(&fields), &mut |_| panic!("an object")).unwrap_err();
     assert_eq!(list.to_string(), refused);
-    let event = WatchReader::with_fields(Format::Protobuf, &body[..], &fields).next(|_| ()).unwrap_err();
+    let event = WatchReader::new(Format::Protobuf, &body[..], Some(fields.clone())).next(|_| ()).unwrap_err();
     assert_eq!(event.to_string(), refused);
 }
 

@@ -36,7 +36,7 @@
 //!
 //! let body = br#"{"kind":"PodList","metadata":{"resourceVersion":"7"},"items":[{"metadata":{"name":"web-0"}}]}"#;
 //! let mut names = Vec::new();
-//! let end = wire::read_list(Format::Json, &body[..], &mut |meta| {
+//! let end = wire::read_list(Format::Json, &body[..], None, &mut |meta| {
 //!     names.push(meta.name.to_string());
 //!     ControlFlow::Continue(())
 //! })?;
@@ -145,7 +145,7 @@ pub enum WireEvent<'a> {
 ///
 /// [`WireError::Status`] if the body is a Status, and the other errors of [`WireError`].
 pub fn read_object<R: Read>(format: Format, reader: R) -> Result<ObjectMeta, WireError> {
-    Ok(read_object_with(format, reader, None)?.0)
+    Ok(read_object_fields(format, reader, None)?.0)
 }
 
 /// Reads the body of a GET for one object, with the requested fields.
@@ -162,19 +162,11 @@ pub fn read_object<R: Read>(format: Format, reader: R) -> Result<ObjectMeta, Wir
 ///
 /// let body = br#"{"metadata":{"name":"backup"},"spec":{"ttlSecondsAfterFinished":60,"template":{}}}"#;
 /// let fields = Fields::new([["spec", "ttlSecondsAfterFinished"], ["status", "conditions"]])?;
-/// let (meta, values) = wire::read_object_fields(Format::Json, &body[..], &fields)?;
+/// let (meta, values) = wire::read_object_fields(Format::Json, &body[..], Some(&fields))?;
 /// assert_eq!((meta.name.as_str(), values), ("backup", vec![Field::Value(60.into()), Field::Absent]));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn read_object_fields<R: Read>(
-    format: Format,
-    reader: R,
-    fields: &Fields,
-) -> Result<(ObjectMeta, Vec<Field>), WireError> {
-    read_object_with(format, reader, Some(fields))
-}
-
-fn read_object_with<R: Read>(
     format: Format,
     reader: R,
     fields: Option<&Fields>,
@@ -203,30 +195,9 @@ fn read_object_with<R: Read>(
 /// # Errors
 ///
 /// As [`read_object`]. A body without a `resourceVersion` or `items`, or of a kind that is not a list, is
-/// [`WireError::Malformed`]. [`WireError::Stopped`] if the sink returns `Break`.
+/// [`WireError::Malformed`]. So are protobuf and a list of metadata if `fields` are requested for [`MetaRef::fields`].
+/// [`WireError::Stopped`] if the sink returns `Break`.
 pub fn read_list<R: Read>(
-    format: Format,
-    reader: R,
-    sink: &mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>,
-) -> Result<ListEnd, WireError> {
-    read_list_with(format, reader, None, sink)
-}
-
-/// Like [`read_list`], but each object has the requested fields in [`MetaRef::fields`].
-///
-/// # Errors
-///
-/// As [`read_list`]. Protobuf and a list of metadata are [`WireError::Malformed`].
-pub fn read_list_fields<R: Read>(
-    format: Format,
-    reader: R,
-    fields: &Fields,
-    sink: &mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>,
-) -> Result<ListEnd, WireError> {
-    read_list_with(format, reader, Some(fields), sink)
-}
-
-fn read_list_with<R: Read>(
     format: Format,
     reader: R,
     fields: Option<&Fields>,
@@ -273,14 +244,9 @@ pub struct WatchReader<R> {
 }
 
 impl<R: Read> WatchReader<R> {
-    /// Reads a watch from its beginning.
-    pub fn new(format: Format, reader: R) -> WatchReader<R> {
-        WatchReader { format, source: Source::of_watch(reader), buffer: MetaBuffer::default(), fields: None }
-    }
-
-    /// Like [`new`](WatchReader::new), but each object has the requested fields in [`MetaRef::fields`].
-    pub fn with_fields(format: Format, reader: R, fields: &Fields) -> WatchReader<R> {
-        WatchReader { fields: Some(fields.clone()), ..WatchReader::new(format, reader) }
+    /// Reads a watch from its beginning. Each object has the requested `fields` in [`MetaRef::fields`].
+    pub fn new(format: Format, reader: R, fields: Option<Fields>) -> WatchReader<R> {
+        WatchReader { format, source: Source::of_watch(reader), buffer: MetaBuffer::default(), fields }
     }
 
     /// Waits for the next event and passes it to the sink. Returns `None` if the stream ends after a complete event.

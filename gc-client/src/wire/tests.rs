@@ -30,7 +30,7 @@ fn line(meta: &MetaRef<'_>) -> String {
 /// Reads a list. Returns a line for each object, and one for the end or the error.
 fn list_text(format: Format, body: impl AsRef<[u8]>) -> String {
     let mut text = String::new();
-    let result = read_list(format, Pieces::new(body.as_ref(), 3), &mut |meta| {
+    let result = read_list(format, Pieces::new(body.as_ref(), 3), None, &mut |meta| {
         writeln!(text, "{}", line(&meta)).unwrap();
         ControlFlow::Continue(())
     });
@@ -44,7 +44,7 @@ fn list_text(format: Format, body: impl AsRef<[u8]>) -> String {
 }
 
 fn watch_text(format: Format, body: impl AsRef<[u8]>) -> String {
-    let mut watch = WatchReader::new(format, Pieces::new(body.as_ref(), 3));
+    let mut watch = WatchReader::new(format, Pieces::new(body.as_ref(), 3), None);
     let mut text = String::new();
     loop {
         let event = watch.next(|event| match event {
@@ -243,7 +243,7 @@ fn undefined_watch_events_are_errors() {
 #[test]
 fn endless_event_is_an_error() {
     let error = |format, head: &[u8], then| {
-        let error = WatchReader::new(format, head.chain(io::repeat(then))).next(|_| ()).unwrap_err();
+        let error = WatchReader::new(format, head.chain(io::repeat(then)), None).next(|_| ()).unwrap_err();
         error.to_string()
     };
     for (head, then) in
@@ -359,7 +359,7 @@ fn s9_too_many_finalizers_affect_one_object() {
         ..EncodeMeta::default()
     };
     let mut seen = Vec::new();
-    read_list(Format::Protobuf, &list_around(&bad)[..], &mut |meta| {
+    read_list(Format::Protobuf, &list_around(&bad)[..], None, &mut |meta| {
         let has = ["foregroundDeletion", "orphan"].map(|ours| meta.finalizers.contains(&ours));
         seen.push((meta.name.to_owned(), meta.malformed, has, meta.owner_references.len()));
         assert!(meta.finalizers.len() < 40_000);
@@ -531,7 +531,7 @@ fn sink_can_stop_the_list() {
     let json = json!({"items": [{"metadata": {}}, {"metadata": {}}], "metadata": {"resourceVersion": "1"}});
     for (format, body) in [(Format::Protobuf, protobuf), (Format::Json, json.to_string().into_bytes())] {
         let mut calls = 0;
-        let result = read_list(format, &body[..], &mut |_| {
+        let result = read_list(format, &body[..], None, &mut |_| {
             calls += 1;
             ControlFlow::Break(())
         });

@@ -55,7 +55,7 @@ fn list_one(client: &Client, profile: &Profile) -> Result<String, String> {
         ..ApiResource::default()
     };
     let mut rows = String::new();
-    let listed = client.list_fields(&resource, "", &fields, &mut |meta: MetaRef<'_>| {
+    let listed = client.list_fields(&resource, "", Some(&fields), &mut |meta: MetaRef<'_>| {
         rows += &(row(profile, &meta, now_ms()).join("\t") + "\n");
         ControlFlow::Continue(())
     });

@@ -53,7 +53,7 @@ type Outcome<T> = Result<T, String>;
 type Sequence = (Vec<(ObjectMeta, Vec<Field>)>, Outcome<()>);
 
 fn object(fields: &Fields, reader: impl Read) -> Outcome<(ObjectMeta, Vec<Field>)> {
-    wire::read_object_fields(Format::Json, reader, fields).map_err(|error| match error {
+    wire::read_object_fields(Format::Json, reader, Some(fields)).map_err(|error| match error {
         WireError::Status(status) => format!("{status:?}"),
         other => other.to_string(),
     })
@@ -61,7 +61,7 @@ fn object(fields: &Fields, reader: impl Read) -> Outcome<(ObjectMeta, Vec<Field>
 
 fn list(fields: &Fields, reader: impl Read) -> Sequence {
     let mut objects = Vec::new();
-    let end = wire::read_list_fields(Format::Json, reader, fields, &mut |meta| {
+    let end = wire::read_list(Format::Json, reader, Some(fields), &mut |meta| {
         objects.push((meta.to_owned(), meta.fields.to_vec()));
         ControlFlow::Continue(())
     });
@@ -69,7 +69,7 @@ fn list(fields: &Fields, reader: impl Read) -> Sequence {
 }
 
 fn watch(fields: &Fields, reader: impl Read) -> Sequence {
-    let mut watch = WatchReader::with_fields(Format::Json, reader, fields);
+    let mut watch = WatchReader::new(Format::Json, reader, Some(fields.clone()));
     let mut objects = Vec::new();
     loop {
         let event = watch.next(|event| match event {

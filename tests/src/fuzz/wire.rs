@@ -119,7 +119,7 @@ pub(super) type Listed = (Vec<ObjectMeta>, Result<ListEnd, String>);
 
 pub(super) fn list(format: Format, reader: impl Read) -> Listed {
     let mut objects = Vec::new();
-    let end = wire::read_list(format, reader, &mut |meta| {
+    let end = wire::read_list(format, reader, None, &mut |meta| {
         objects.push(meta.to_owned());
         ControlFlow::Continue(())
     });
@@ -200,7 +200,7 @@ pub(super) fn recorded(wanted: impl Fn(&Value) -> bool) -> Vec<String> {
 type Watched = (Vec<String>, Result<(), String>);
 
 fn watch(format: Format, reader: impl Read) -> Watched {
-    let mut watch = WatchReader::new(format, reader);
+    let mut watch = WatchReader::new(format, reader, None);
     let mut events = Vec::new();
     loop {
         let event = watch.next(|event| match event {

@@ -396,7 +396,7 @@ impl Link {
             let path = resource.path(&search.namespace, "");
             let response = self.list(&path, ACCEPT_LIST)?;
             let format = Format::from_content_type(&response.content_type).unwrap_or(Format::Json);
-            let read = wire::read_list(format, response.body_bytes(), &mut |meta| {
+            let read = wire::read_list(format, response.body_bytes(), None, &mut |meta| {
                 if meta.owner_references.iter().any(|owner| Uid::new(owner.uid) == search.owner) {
                     let dependent = Coordinate {
                         kind: resource.kind.clone(),

@@ -173,7 +173,7 @@ impl Reader {
         let mut is_refused = false;
         let read = {
             let mut sink = into(&mut self.changes, self.id, link.now);
-            read_list(format, response.body_bytes(), &mut |meta| {
+            read_list(format, response.body_bytes(), None, &mut |meta| {
                 count += 1;
                 is_refused |= meta.malformed.is_some() && link.mistake == Some(Mistake::MalformedFailsList);
                 self.list_watch.item(meta, &mut sink)
@@ -280,7 +280,7 @@ fn wire_event(
     let object = &event.object;
     if is_malformed(object) {
         let frame = sim::protobuf_event(event);
-        return match WatchReader::new(Format::Protobuf, frame.as_slice()).next(call) {
+        return match WatchReader::new(Format::Protobuf, frame.as_slice(), None).next(call) {
             Ok(result) => result.unwrap_or(ControlFlow::Continue(())),
             Err(error) => {
                 let error = Error::Decode { request: "a watch".into(), cause: error.to_string() };

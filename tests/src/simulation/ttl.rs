@@ -224,7 +224,8 @@ impl TtlController {
     }
 
     fn object(&self, response: &Response, link: &Link) -> Reply {
-        let (meta, values) = match read_object_fields(Format::Json, response.body_bytes(), &self.fields) {
+        let (meta, values) = match read_object_fields(Format::Json, response.body_bytes(), Some(&self.fields))
+        {
             Ok(read) => read,
             Err(error) => return Reply::Failed(error.to_string()),
         };

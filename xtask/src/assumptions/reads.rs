@@ -262,7 +262,7 @@ pub fn metadata_lists(servers: &Servers) -> Result<String, Failure> {
         let mut found = Vec::new();
         ask::list(&servers.second, &collection)?;
         let stream = servers.second.client().open(&collection, METADATA_LIST, Duration::from_secs(10))?;
-        let end = read_list(Format::Protobuf, stream, &mut |item| {
+        let end = read_list(Format::Protobuf, stream, None, &mut |item| {
             let item = item.to_owned();
             let owner = item.owner_references.first().map(|owner| owner.uid.to_string()).unwrap_or_default();
             let finalizer = item.finalizers.first().map(ToString::to_string).unwrap_or_default();
