@@ -15,14 +15,8 @@ impl Client {
     /// As [`Client::read`]. [`Error::Status`] has the reason why an update is refused.
     pub fn check_update(&self, resource: &ApiResource, namespace: &str, name: &str) -> Result<(), Error> {
         let path = object_path(&Method::PATCH, resource, namespace, name)? + "?dryRun=All";
-        let request = Request {
-            method: Method::PATCH,
-            path: &path,
-            accept: ACCEPT_METADATA,
-            content_type: MERGE_PATCH,
-            body: b"{}",
-            audit_id: "",
-        };
+        let request = Request::json(Method::PATCH, &path, b"{}");
+        let request = Request { accept: ACCEPT_METADATA, content_type: MERGE_PATCH, ..request };
         require_success(self.send_write(&request, &|| Ok(()))?)?;
         Ok(())
     }

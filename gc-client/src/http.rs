@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use ureq::http;
 pub use ureq::http::Method;
 
+use crate::api::ACCEPT_JSON;
 use crate::config::{Config, ConfigError};
 use crate::gate::{Gate, Permit};
 use crate::outages::Outages;
@@ -89,6 +90,11 @@ impl<'a> Request<'a> {
     /// A GET without a body.
     pub fn get(path: &'a str, accept: &'a str) -> Request<'a> {
         Request { method: Method::GET, path, accept, content_type: "", body: &[], audit_id: "" }
+    }
+
+    /// A request that sends and accepts JSON.
+    pub fn json(method: Method, path: &'a str, body: &'a [u8]) -> Request<'a> {
+        Request { method, path, accept: ACCEPT_JSON, content_type: ACCEPT_JSON, body, audit_id: "" }
     }
 
     /// The method and the path without its query, for errors.
@@ -271,21 +277,17 @@ impl Client {
         loop {
             let current = self.inner.session.current(&self.inner.gate)?;
             let sent_at = Instant::now();
-            let response =
-                match self.inner.start_on_own_thread(&current, &request, pool(&current.agents), within) {
-                    Ok(response) => {
-                        self.inner.outages.answered();
-                        response
-                    }
-                    Err(_) if self.inner.gate.is_closed() => return Err(Error::ShutDown),
-                    Err(failure) => {
-                        if self.inner.can_retry(&mut retry, &current, &failure)? {
-                            continue;
-                        }
-                        self.inner.outages.unanswered(sent_at);
-                        return Err(failure.error);
-                    }
-                };
+            let start = || self.inner.start(&current, &request, pool(&current.agents), within);
+            let response = match on_own_thread(&request, start) {
+                Ok(response) => response,
+                Err(_) if self.inner.gate.is_closed() => return Err(Error::ShutDown),
+                Err(failure) if self.inner.can_retry(&mut retry, &current, &failure)? => continue,
+                Err(failure) => {
+                    self.inner.outages.unanswered(sent_at);
+                    return Err(failure.error);
+                }
+            };
+            self.inner.outages.answered();
             if response.status().is_success() {
                 let content_type = header(&response, http::header::CONTENT_TYPE);
                 let reader = response.into_body().into_reader();
@@ -369,6 +371,9 @@ fn reads_only() -> Result<(), String> {
     Err("this client only reads; changes need a Writer".to_owned())
 }
 
+/// A response whose body has not been read yet.
+type Head = http::Response<ureq::Body>;
+
 /// What one call has already tried.
 #[derive(Default)]
 struct Retry {
@@ -418,29 +423,6 @@ impl Inner {
         self.finish(self.start(current, request, agent, within)?, request)
     }
 
-    /// Opens a stream on a short-lived thread. A TLS handshake uses 40 KB of the stack, which would otherwise stay
-    /// allocated in each of the hundreds of threads that read a watch.
-    fn start_on_own_thread(
-        &self,
-        current: &Snapshot,
-        request: &Request<'_>,
-        agent: &ureq::Agent,
-        within: Duration,
-    ) -> Result<http::Response<ureq::Body>, Failure> {
-        let start = || self.start(current, request, agent, within);
-        std::thread::scope(|scope| {
-            let name = std::thread::current().name().unwrap_or("stream").to_owned();
-            let opener = std::thread::Builder::new().name(name).stack_size(OPENER_STACK_BYTES);
-            match opener.spawn_scoped(scope, start) {
-                Ok(opener) => opener.join().unwrap_or_else(|_| {
-                    Err(invalid(request, "bug: the thread that sends it has panicked").into())
-                }),
-                // If no thread can be started, the stack of this one grows.
-                Err(_) => start(),
-            }
-        })
-    }
-
     /// Sends the request and waits for the response headers. `within` is the maximum wait for them, and then for each
     /// next byte.
     fn start(
@@ -449,7 +431,7 @@ impl Inner {
         request: &Request<'_>,
         agent: &ureq::Agent,
         within: Duration,
-    ) -> Result<http::Response<ureq::Body>, Failure> {
+    ) -> Result<Head, Failure> {
         // Without the slash, the path could change the host.
         if !request.path.starts_with('/') {
             return Err(invalid(request, "the path does not start with '/'").into());
@@ -509,11 +491,7 @@ impl Inner {
     }
 
     /// Reads the whole body, so that the connection can be reused.
-    fn finish(
-        &self,
-        response: http::Response<ureq::Body>,
-        request: &Request<'_>,
-    ) -> Result<Response, Failure> {
+    fn finish(&self, response: Head, request: &Request<'_>) -> Result<Response, Failure> {
         let code = response.status().as_u16();
         let content_type = header(&response, http::header::CONTENT_TYPE);
         let retry_after = header(&response, http::header::RETRY_AFTER);
@@ -578,6 +556,24 @@ impl Inner {
     }
 }
 
+/// Opens a stream on a short-lived thread. A TLS handshake uses 40 KB of the stack, which would otherwise stay
+/// allocated in each of the hundreds of threads that read a watch.
+fn on_own_thread(
+    request: &Request<'_>,
+    start: impl Fn() -> Result<Head, Failure> + Sync,
+) -> Result<Head, Failure> {
+    let panicked = |_| invalid(request, "bug: the thread that sends it has panicked");
+    std::thread::scope(|scope| {
+        let name = std::thread::current().name().unwrap_or("stream").to_owned();
+        let opener = std::thread::Builder::new().name(name).stack_size(OPENER_STACK_BYTES);
+        match opener.spawn_scoped(scope, &start) {
+            Ok(opener) => opener.join().map_err(panicked)?,
+            // If no thread can be started, the stack of this one grows.
+            Err(_) => start(),
+        }
+    })
+}
+
 /// Turns a status of 300 or more into an error.
 pub(crate) fn require_success(response: Response) -> Result<Response, Error> {
     if response.code >= 300 { Err(Error::Status(Box::new(response.status()))) } else { Ok(response) }
@@ -610,7 +606,7 @@ fn read_within(mut reader: impl Read, within: Duration) -> Result<Vec<u8>, ureq:
     }
 }
 
-fn header(response: &http::Response<ureq::Body>, name: http::HeaderName) -> String {
+fn header(response: &Head, name: http::HeaderName) -> String {
     response.headers().get(name).and_then(|v| v.to_str().ok()).unwrap_or_default().to_owned()
 }
 
@@ -650,12 +646,14 @@ impl Stream {
 impl Read for Stream {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let result = self.reader.read(buf);
+        // A shutdown can look like the end of the body.
+        let has_ended = result.as_ref().map_or(true, |count| *count == 0 && !buf.is_empty());
+        if has_ended && self.client.is_shut_down() {
+            return Err(io::Error::new(io::ErrorKind::ConnectionAborted, Error::ShutDown.to_string()));
+        }
         match result {
-            // A shutdown can look like the end of the body.
-            Ok(0) if !buf.is_empty() && self.client.inner.gate.is_closed() => Err(shut_down_io()),
-            Ok(n) => Ok(n),
-            Err(_) if self.client.inner.gate.is_closed() => Err(shut_down_io()),
-            Err(error) => Err(plain_kind(error)),
+            Err(error) if is_timeout(&error) => Err(io::Error::new(io::ErrorKind::TimedOut, "timed out")),
+            result => result,
         }
     }
 }
@@ -666,16 +664,12 @@ impl fmt::Debug for Stream {
     }
 }
 
-fn shut_down_io() -> io::Error {
-    io::Error::new(io::ErrorKind::ConnectionAborted, Error::ShutDown.to_string())
-}
-
 /// Sends a request. `within` is the maximum wait for the response headers, and then for each next byte.
 fn run<B: ureq::AsSendBody>(
     agent: &ureq::Agent,
     request: http::Request<B>,
     within: Duration,
-) -> Result<http::Response<ureq::Body>, ureq::Error> {
+) -> Result<Head, ureq::Error> {
     let request = agent.configure_request(request);
     agent.run(request.timeout_recv_response(Some(within)).timeout_per_read(Some(within)).build())
 }
@@ -684,10 +678,6 @@ fn run<B: ureq::AsSendBody>(
 fn is_timeout(error: &io::Error) -> bool {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<ureq::Error>());
     error.kind() == io::ErrorKind::TimedOut || matches!(inner, Some(ureq::Error::Timeout(_)))
-}
-
-fn plain_kind(error: io::Error) -> io::Error {
-    if is_timeout(&error) { io::Error::new(io::ErrorKind::TimedOut, "timed out") } else { error }
 }
 
 #[cfg(test)]

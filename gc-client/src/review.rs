@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::Error;
-use crate::api::{ACCEPT_JSON, decode_object};
+use crate::api::decode_object;
 use crate::http::{Client, Method, Request, require_success};
 
 /// The questions that the API server answers.
@@ -31,14 +31,7 @@ impl Client {
         };
         let path = format!("/apis/{api_version}/{}s", kind.to_lowercase());
         let body = json!({ "apiVersion": api_version, "kind": kind, "spec": spec }).to_string();
-        let request = Request {
-            method: Method::POST,
-            path: &path,
-            accept: ACCEPT_JSON,
-            content_type: ACCEPT_JSON,
-            body: body.as_bytes(),
-            audit_id: "",
-        };
+        let request = Request::json(Method::POST, &path, body.as_bytes());
         let send = || require_success(self.send_write(&request, &|| Ok(()))?);
         let answer = decode_object(&request, &send().or_else(|_| send())?)?;
         answer.get("status").cloned().ok_or_else(|| Error::Decode {

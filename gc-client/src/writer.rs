@@ -96,14 +96,8 @@ impl Writer {
         body: &[u8],
     ) -> Result<ObjectMeta, Error> {
         let path = object_path(&Method::PATCH, resource, namespace, name)?;
-        let request = Request {
-            method: Method::PATCH,
-            path: &path,
-            accept: ACCEPT_METADATA,
-            content_type: patch_type.content_type(),
-            body,
-            audit_id: &self.audit_id,
-        };
+        let content_type = patch_type.content_type();
+        let request = Request { content_type, ..self.request(Method::PATCH, &path, body) };
         Ok(decode(&request, &self.send_ok(&request)?, namespace, name, None)?.0)
     }
 
@@ -121,14 +115,7 @@ impl Writer {
     ) -> Result<Value, Error> {
         let path = object_path(&Method::PUT, resource, namespace, name)?;
         let (path, body) = (format!("{path}/{subresource}"), object.to_string());
-        let request = Request {
-            method: Method::PUT,
-            path: &path,
-            accept: ACCEPT_JSON,
-            content_type: ACCEPT_JSON,
-            body: body.as_bytes(),
-            audit_id: &self.audit_id,
-        };
+        let request = Request { accept: ACCEPT_JSON, ..self.request(Method::PUT, &path, body.as_bytes()) };
         decode_object(&request, &self.send_ok(&request)?)
     }
 
@@ -156,7 +143,7 @@ impl Writer {
             "propagationPolicy": options.propagation_policy.as_str(),
             "preconditions": { "uid": options.uid, "resourceVersion": options.resource_version },
         });
-        self.send_json(Method::DELETE, &path, &body)
+        self.send_ok(&self.request(Method::DELETE, &path, body.to_string().as_bytes())).map(drop)
     }
 
     /// Creates an event of `v1`.
@@ -169,20 +156,12 @@ impl Writer {
         check_segment(&Method::POST, &path, namespace)?;
         escape_into(&mut path, namespace);
         path.push_str("/events");
-        self.send_json(Method::POST, &path, event)
+        self.send_ok(&self.request(Method::POST, &path, event.to_string().as_bytes())).map(drop)
     }
 
-    /// Requests only metadata, because the response is not used.
-    fn send_json(&self, method: Method, path: &str, body: &Value) -> Result<(), Error> {
-        self.send_ok(&Request {
-            method,
-            path,
-            accept: ACCEPT_METADATA,
-            content_type: ACCEPT_JSON,
-            body: body.to_string().as_bytes(),
-            audit_id: &self.audit_id,
-        })?;
-        Ok(())
+    /// A request that sends JSON, and asks only for metadata in the response.
+    fn request<'a>(&'a self, method: Method, path: &'a str, body: &'a [u8]) -> Request<'a> {
+        Request { accept: ACCEPT_METADATA, audit_id: &self.audit_id, ..Request::json(method, path, body) }
     }
 }
 

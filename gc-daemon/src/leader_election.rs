@@ -312,11 +312,14 @@ impl LeaseClient {
     fn send(&mut self, request: &LeaseRequest, held: Option<&str>) -> LeaseReply {
         let collection = format!("/apis/coordination.k8s.io/v1/namespaces/{}/leases", self.namespace);
         let path = format!("{collection}/{}", self.name);
+        let write = |method, path: &str, lease: &Lease| {
+            self.writer.send_ok(&Request::json(method, path, self.body(lease, held).as_bytes()))
+        };
         let answer = match request {
             // The election itself tries again in time, so a 429 must not block it.
             LeaseRequest::Read => self.client.send_without_waiting(&Request::get(&path, JSON)),
-            LeaseRequest::Create(lease) => self.write(Method::POST, &collection, lease, held),
-            LeaseRequest::Update(lease) => self.write(Method::PUT, &path, lease, held),
+            LeaseRequest::Create(lease) => write(Method::POST, &collection, lease),
+            LeaseRequest::Update(lease) => write(Method::PUT, &path, lease),
         };
         match answer {
             Ok(response) => {
@@ -347,13 +350,7 @@ impl LeaseClient {
         self.last["metadata"]["annotations"][key].as_str().unwrap_or_default()
     }
 
-    fn write(
-        &self,
-        method: Method,
-        path: &str,
-        lease: &Lease,
-        held: Option<&str>,
-    ) -> Result<Response, Error> {
+    fn body(&self, lease: &Lease, held: Option<&str>) -> String {
         let mut object = with_spec(&self.last, lease, &self.namespace, &self.name);
         // A Lease that is created again gets the annotation that the deleted one had.
         let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
@@ -363,31 +360,21 @@ impl LeaseClient {
             held => annotations.insert(HELD_ANNOTATION.into(), held.into()),
         };
         object["metadata"]["annotations"] = annotations.into();
-        let body = object.to_string();
-        self.writer.send_ok(&Request {
-            method,
-            path,
-            accept: JSON,
-            content_type: JSON,
-            body: body.as_bytes(),
-            audit_id: "",
-        })
+        object.to_string()
     }
 }
 
 /// The Lease as last seen, with another spec. For a new one, the UID and the version are empty.
 fn with_spec(last: &Value, lease: &Lease, namespace: &str, name: &str) -> Value {
     let now = format!("{:.6}", Timestamp::now());
-    let mut object = if lease.uid.is_empty() {
-        json!({
+    let mut object = last.clone();
+    if lease.uid.is_empty() {
+        object = json!({
             "apiVersion": "coordination.k8s.io/v1",
             "kind": "Lease",
             "metadata": { "namespace": namespace, "name": name },
-        })
+        });
     } else {
-        last.clone()
-    };
-    if !lease.uid.is_empty() {
         object["metadata"]["uid"] = lease.uid.as_str().into();
         object["metadata"]["resourceVersion"] = lease.resource_version.as_str().into();
     }
