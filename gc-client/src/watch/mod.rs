@@ -113,13 +113,6 @@ pub struct Reflector {
     ended_outages: u64,
 }
 
-/// Why a list or a watch did not end normally.
-enum Interruption {
-    /// The caller has asked to stop, or the sink returned `Break`.
-    Stop,
-    Failed(Error),
-}
-
 impl Reflector {
     /// Prepares a reflector. It sends nothing before [`run`](Reflector::run).
     pub fn new(client: Client, resource: ApiResource, options: ReflectorOptions) -> Reflector {
@@ -156,9 +149,9 @@ impl Reflector {
             };
             match result {
                 Ok(()) => {}
-                Err(Interruption::Stop | Interruption::Failed(Error::ShutDown)) => return,
-                Err(Interruption::Failed(_)) if self.client.is_shut_down() => return,
-                Err(Interruption::Failed(error)) => {
+                Err(Error::ShutDown) => return,
+                Err(_) if is_stopped(stop) || self.client.is_shut_down() => return,
+                Err(error) => {
                     log::debug!("{error}");
                     if self.list_watch.failed(&error, began.elapsed(), sink).is_break() {
                         return;
@@ -170,7 +163,7 @@ impl Reflector {
 
     /// Waits, but checks every half second whether the client was shut down or an outage has ended, since neither wakes
     /// a wait on `stop`.
-    fn wait(&mut self, mut left: Duration, stop: &Receiver<()>) -> Result<(), Interruption> {
+    fn wait(&mut self, mut left: Duration, stop: &Receiver<()>) -> Result<(), Error> {
         while !left.is_zero() && !self.client.is_shut_down() {
             if self.client.ended_outages() != self.ended_outages
                 && let Some(soon) = self.list_watch.outage_ended()
@@ -180,28 +173,18 @@ impl Reflector {
             let slice = left.min(Duration::from_millis(500));
             match stop.recv_timeout(slice) {
                 Err(RecvTimeoutError::Timeout) => left -= slice,
-                Ok(()) | Err(RecvTimeoutError::Disconnected) => return Err(Interruption::Stop),
+                Ok(()) | Err(RecvTimeoutError::Disconnected) => return Err(Error::ShutDown),
             }
         }
         Ok(())
     }
 
-    fn list(
-        &mut self,
-        path: &str,
-        accept: &str,
-        stop: &Receiver<()>,
-        sink: Sink<'_>,
-    ) -> Result<(), Interruption> {
+    fn list(&mut self, path: &str, accept: &str, stop: &Receiver<()>, sink: Sink<'_>) -> Result<(), Error> {
         self.ended_outages = self.client.ended_outages();
         let limits = (LIST_WITHIN, LIST_MAX);
         let item = &mut |meta: MetaRef<'_>| self.list_watch.item(meta, sink);
-        match self.client.read_page(path, accept, self.options.fields.as_ref(), limits, stop, item) {
-            Ok(Some(end)) => or_stop(self.list_watch.page(end, sink)),
-            Ok(None) => Err(Interruption::Stop),
-            Err(_) if is_stopped(stop) => Err(Interruption::Stop),
-            Err(error) => Err(Interruption::Failed(error)),
-        }
+        let end = self.client.read_page(path, accept, self.options.fields.as_ref(), limits, stop, item)?;
+        or_stop(self.list_watch.page(end.ok_or(Error::ShutDown)?, sink))
     }
 
     /// Watches until the stream ends.
@@ -213,12 +196,11 @@ impl Reflector {
         permit: Option<Permit<'_>>,
         stop: &Receiver<()>,
         sink: Sink<'_>,
-    ) -> Result<(), Interruption> {
+    ) -> Result<(), Error> {
         let began = Instant::now();
         self.ended_outages = self.client.ended_outages();
-        let stream =
-            self.client.open_watch(path, accept, self.options.watch_within).map_err(Interruption::Failed)?;
-        let format = format_of(stream.content_type(), || self.label()).map_err(Interruption::Failed)?;
+        let stream = self.client.open_watch(path, accept, self.options.watch_within)?;
+        let format = format_of(stream.content_type(), || self.label())?;
         drop(permit);
         or_stop(self.list_watch.opened(sink))?;
         let reading_max = timeout + WATCH_GRACE;
@@ -231,14 +213,9 @@ impl Reflector {
             match reader.next(|event| self.list_watch.event(event, sink)) {
                 Ok(Some(ControlFlow::Continue(()))) => {}
                 Ok(Some(ControlFlow::Break(Close::VersionDecreased))) => return Ok(()),
-                Ok(Some(ControlFlow::Break(Close::Stopped))) => return Err(Interruption::Stop),
-                Ok(Some(ControlFlow::Break(Close::Failed(error)))) => {
-                    return Err(Interruption::Failed(error));
-                }
-                Ok(None) => {
-                    self.list_watch.ended(began.elapsed());
-                    return Ok(());
-                }
+                Ok(Some(ControlFlow::Break(Close::Stopped))) => return Err(Error::ShutDown),
+                Ok(Some(ControlFlow::Break(Close::Failed(error)))) => return Err(error),
+                Ok(None) => break,
                 Err(WireError::Io(error)) if error.kind() == ErrorKind::TimedOut && !is_stopped(stop) => {
                     log::debug!("{}: {error}; reading the current resourceVersion", self.label());
                     self.list_watch.timed_out(began.elapsed());
@@ -246,21 +223,12 @@ impl Reflector {
                 }
                 // A proxy closes quiet connections without the end of the response. client-go treats this as a normal
                 // end, too.
-                Err(WireError::Io(error)) if error.kind() == ErrorKind::UnexpectedEof => {
-                    self.list_watch.ended(began.elapsed());
-                    return Ok(());
-                }
-                Err(error) => return Err(self.interruption(error, stop)),
+                Err(WireError::Io(error)) if error.kind() == ErrorKind::UnexpectedEof => break,
+                Err(error) => return Err(self.client.stream_error(self.label(), error)),
             }
         }
-    }
-
-    fn interruption(&self, error: WireError, stop: &Receiver<()>) -> Interruption {
-        match error {
-            WireError::Stopped => Interruption::Stop,
-            _ if is_stopped(stop) => Interruption::Stop,
-            error => Interruption::Failed(self.client.stream_error(self.label(), error)),
-        }
+        self.list_watch.ended(began.elapsed());
+        Ok(())
     }
 
     fn label(&self) -> String {
@@ -274,8 +242,9 @@ fn needs_permit(call: &Call) -> bool {
     matches!(call, Call::List { .. })
 }
 
-fn or_stop(flow: ControlFlow<()>) -> Result<(), Interruption> {
-    if flow.is_break() { Err(Interruption::Stop) } else { Ok(()) }
+/// If the sink returns `Break`, the reflector ends as if the client had been shut down.
+fn or_stop(flow: ControlFlow<()>) -> Result<(), Error> {
+    if flow.is_break() { Err(Error::ShutDown) } else { Ok(()) }
 }
 
 #[cfg(test)]
