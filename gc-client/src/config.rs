@@ -146,15 +146,6 @@ impl Config {
         Config::load_from(&Environment::of_this_process(), kubeconfig, context)
     }
 
-    /// Reads a kubeconfig file.
-    ///
-    /// # Errors
-    ///
-    /// As [`Config::load`].
-    pub fn from_kubeconfig(path: &Path, context: Option<&str>) -> Result<Config, ConfigError> {
-        Config::load_from(&Environment::of_this_process(), Some(path), context)
-    }
-
     /// Reads a kubeconfig from memory. Relative paths in it are relative to the working directory, and
     /// [`Client::new`](crate::Client::new) checks its certificates and keys.
     ///
@@ -198,9 +189,7 @@ impl Config {
     pub fn namespace(&self) -> &str {
         &self.namespace
     }
-}
 
-impl Config {
     /// Creates a configuration from the parts of a kubeconfig.
     pub(crate) fn new(
         server: &str,

@@ -116,6 +116,10 @@ impl<T> Entry<T> {
         Location::new(self.file.display().to_string(), format!("{}.{field}", self.place))
     }
 
+    fn error(&self, field: &str, cause: &str, fix: &str) -> ConfigError {
+        self.location(field).error(cause, fix)
+    }
+
     /// Resolves a path relative to the directory of the kubeconfig.
     fn relative(&self, path: &str) -> PathBuf {
         self.file.parent().unwrap_or(Path::new("")).join(path)
@@ -123,7 +127,12 @@ impl<T> Entry<T> {
 
     /// Returns the certificate or key in the field `NAME-data`, or else in the file that the field `NAME` names, as
     /// client-go.
-    fn pem(&self, name: &str, data: Option<&str>, path: Option<&str>) -> Result<Option<Pem>, ConfigError> {
+    fn pem(
+        &self,
+        name: &str,
+        data: &Option<String>,
+        path: &Option<String>,
+    ) -> Result<Option<Pem>, ConfigError> {
         let Some(text) = non_empty(data) else {
             let file = |path| Pem::File { path: self.relative(path), location: self.location(name) };
             return Ok(non_empty(path).map(file));
@@ -271,7 +280,7 @@ fn without_values(message: &str, text: &str) -> String {
 
 impl Merged {
     fn add(&mut self, config: Kubeconfig, file: &Path) {
-        if non_empty(self.current_context.as_deref()).is_none() {
+        if non_empty(&self.current_context).is_none() {
             self.current_context = config.current_context;
         }
         add_entries(&mut self.clusters, config.clusters, "cluster", file);
@@ -290,8 +299,8 @@ fn add_entries<T: Default>(entries: &mut Vec<Entry<T>>, new: Option<Vec<Named<T>
 }
 
 /// Like client-go, treats an empty string as absent.
-fn non_empty(value: Option<&str>) -> Option<&str> {
-    value.filter(|value| !value.is_empty())
+fn non_empty(value: &Option<String>) -> Option<&str> {
+    value.as_deref().filter(|value| !value.is_empty())
 }
 
 fn resolve(
@@ -305,7 +314,7 @@ fn resolve(
         let cause = "it has no contexts, clusters or users; check that this is the right file";
         return Err(ConfigError(format!("{}: {cause}", merged.files)));
     }
-    let wanted = context.or(non_empty(merged.current_context.as_deref())).ok_or_else(|| {
+    let wanted = context.or(non_empty(&merged.current_context)).ok_or_else(|| {
         location.error(
             "it is not set",
             &format!("choose a context with --context; {}", known("context", &merged.contexts)),
@@ -313,11 +322,11 @@ fn resolve(
     })?;
     let context = find(&merged.contexts, wanted, "context", &location)?;
     let location = context.location("cluster");
-    let cluster_name = non_empty(context.value.cluster.as_deref())
+    let cluster_name = non_empty(&context.value.cluster)
         .ok_or_else(|| location.error("it is not set", &known("cluster", &merged.clusters)))?;
     let cluster = find(&merged.clusters, cluster_name, "cluster", &location)?;
     // Without a user, requests are anonymous.
-    let user = non_empty(context.value.user.as_deref())
+    let user = non_empty(&context.value.user)
         .map(|name| find(&merged.users, name, "user", &context.location("user")))
         .transpose()?;
     let mut config = build(environment, cluster, user)?;
@@ -350,8 +359,8 @@ fn build(
     cluster: &Entry<Cluster>,
     user: Option<&Entry<User>>,
 ) -> Result<Config, ConfigError> {
-    let server = non_empty(cluster.value.server.as_deref()).ok_or_else(|| {
-        cluster.location("server").error("it is not set", "write the API server's URL, https://HOST:PORT")
+    let server = non_empty(&cluster.value.server).ok_or_else(|| {
+        cluster.error("server", "it is not set", "write the API server's URL, https://HOST:PORT")
     })?;
     let mut tls = tls_of_cluster(cluster)?;
     let mut auth = Auth::None;
@@ -362,7 +371,7 @@ fn build(
     let server = with_scheme(server, &tls);
     let mut config = Config::new(&server, &cluster.location("server"), tls, auth, environment)?;
     config.impersonate = user.map(impersonation).transpose()?.unwrap_or_default();
-    if let Some(url) = non_empty(cluster.value.proxy_url.as_deref()) {
+    if let Some(url) = non_empty(&cluster.value.proxy_url) {
         config.proxy = Some((Secret::new(url), cluster.location("proxy-url")));
     }
     Ok(config)
@@ -379,25 +388,19 @@ fn with_scheme(server: &str, tls: &TlsSettings) -> String {
 
 fn tls_of_cluster(cluster: &Entry<Cluster>) -> Result<TlsSettings, ConfigError> {
     let Cluster { certificate_authority_data, certificate_authority, tls_server_name, .. } = &cluster.value;
-    let roots = cluster.pem(
-        "certificate-authority",
-        certificate_authority_data.as_deref(),
-        certificate_authority.as_deref(),
-    )?;
+    let roots = cluster.pem("certificate-authority", certificate_authority_data, certificate_authority)?;
     let insecure = cluster.value.insecure_skip_tls_verify.unwrap_or(false);
     if insecure && roots.is_some() {
-        return Err(cluster
-            .location("insecure-skip-tls-verify")
-            .error("it is set together with a certificate authority", "remove one of them"));
+        return Err(cluster.error(
+            "insecure-skip-tls-verify",
+            "it is set together with a certificate authority",
+            "remove one of them",
+        ));
     }
-    let parse_name = |name| {
-        tls::server_name(name).ok_or_else(|| {
-            cluster
-                .location("tls-server-name")
-                .error("it is not a host name", "use a name from the server's certificate")
-        })
-    };
-    let server_name = non_empty(tls_server_name.as_deref()).map(parse_name).transpose()?;
+    let fix = "use a name from the server's certificate";
+    let invalid = || cluster.error("tls-server-name", "it is not a host name", fix);
+    let server_name =
+        non_empty(tls_server_name).map(|name| tls::server_name(name).ok_or_else(invalid)).transpose()?;
     let cluster_location = cluster.location("certificate-authority");
     Ok(TlsSettings { is_plain: false, roots, identity: None, server_name, insecure, cluster_location })
 }
@@ -415,37 +418,32 @@ fn refuse_redacted(value: &str, location: &Location) -> Result<(), ConfigError> 
 
 fn identity(user: &Entry<User>) -> Result<Option<(Pem, Pem)>, ConfigError> {
     let User { client_certificate_data, client_certificate, client_key_data, client_key, .. } = &user.value;
-    let certificate =
-        user.pem("client-certificate", client_certificate_data.as_deref(), client_certificate.as_deref())?;
-    let key = user.pem("client-key", client_key_data.as_deref(), client_key.as_deref())?;
-    match (certificate, key) {
-        (Some(certificate), Some(key)) => Ok(Some((certificate, key))),
-        (None, None) => Ok(None),
-        (Some(_), None) => Err(user
-            .location("client-key")
-            .error("it is not set, but there is a client certificate", "set client-key or client-key-data")),
-        (None, Some(_)) => Err(user.location("client-certificate").error(
-            "it is not set, but there is a client key",
-            "set client-certificate or client-certificate-data",
-        )),
-    }
+    let certificate = user.pem("client-certificate", client_certificate_data, client_certificate)?;
+    let key = user.pem("client-key", client_key_data, client_key)?;
+    let (missing, present) = match (certificate, key) {
+        (Some(_), None) => ("client-key", "certificate"),
+        (None, Some(_)) => ("client-certificate", "key"),
+        (certificate, key) => return Ok(certificate.zip(key)),
+    };
+    let cause = format!("it is not set, but there is a client {present}");
+    Err(user.error(missing, &cause, &format!("set {missing} or {missing}-data")))
 }
 
 /// Like client-go, prefers a token file to a token, a token to a password, and a password to a plugin.
 fn auth_of(user: &Entry<User>, cluster: &Entry<Cluster>) -> Result<Auth, ConfigError> {
     let value = &user.value;
     let location = |field: &str| user.location(field);
-    if let Some(path) = non_empty(value.token_file.as_deref()) {
+    if let Some(path) = non_empty(&value.token_file) {
         return Ok(Auth::TokenFile { path: user.relative(path), location: location("tokenFile") });
     }
-    if let Some(token) = non_empty(value.token.as_deref()) {
+    if let Some(token) = non_empty(&value.token) {
         refuse_redacted(token, &location("token"))?;
         if token.trim_start().to_ascii_lowercase().starts_with("bearer ") {
             return Err(location("token").error("it begins with the word Bearer", "remove this word"));
         }
         return Ok(Auth::bearer(token.trim(), location("token")));
     }
-    if let Some(username) = non_empty(value.username.as_deref()) {
+    if let Some(username) = non_empty(&value.username) {
         let password = value.password.as_deref().unwrap_or_default();
         refuse_redacted(password, &location("password"))?;
         return Ok(Auth::basic(username, password, location("username")));
@@ -465,7 +463,7 @@ fn auth_of(user: &Entry<User>, cluster: &Entry<Cluster>) -> Result<Auth, ConfigE
 
 fn plugin(exec: &Exec, user: &Entry<User>, cluster: &Entry<Cluster>) -> Result<ExecPlugin, ConfigError> {
     let location = |field: &str| user.location(&format!("exec.{field}"));
-    let command = non_empty(exec.command.as_deref()).ok_or_else(|| {
+    let command = non_empty(&exec.command).ok_or_else(|| {
         location("command").error("it is not set", "set it to the command that prints the credentials")
     })?;
     let api_version = exec.api_version.clone().unwrap_or_default();
@@ -496,7 +494,7 @@ fn cluster_info(cluster: &Entry<Cluster>) -> Result<serde_json::Value, ConfigErr
     let value = &cluster.value;
     let mut info = serde_json::json!({ "server": value.server });
     for (name, field) in [("tls-server-name", &value.tls_server_name), ("proxy-url", &value.proxy_url)] {
-        if let Some(text) = non_empty(field.as_deref()) {
+        if let Some(text) = non_empty(field) {
             info[name] = text.into();
         }
     }
@@ -516,15 +514,15 @@ fn cluster_info(cluster: &Entry<Cluster>) -> Result<serde_json::Value, ConfigErr
 
 fn impersonation(user: &Entry<User>) -> Result<Vec<(HeaderName, HeaderValue)>, ConfigError> {
     let value = &user.value;
-    let Some(name) = non_empty(value.impersonate.as_deref()) else {
+    let Some(name) = non_empty(&value.impersonate) else {
         if value.as_uid.is_some() || value.as_groups.is_some() || value.as_user_extra.is_some() {
             let cause = "it is not set, but other fields of impersonation are";
-            return Err(user.location("as").error(cause, "set it to the name of a user"));
+            return Err(user.error("as", cause, "set it to the name of a user"));
         }
         return Ok(Vec::new());
     };
     let mut texts = vec![("as", "Impersonate-User".to_owned(), name)];
-    texts.extend(non_empty(value.as_uid.as_deref()).map(|uid| ("as-uid", "Impersonate-Uid".to_owned(), uid)));
+    texts.extend(non_empty(&value.as_uid).map(|uid| ("as-uid", "Impersonate-Uid".to_owned(), uid)));
     for group in value.as_groups.iter().flatten() {
         texts.push(("as-groups", "Impersonate-Group".to_owned(), group));
     }
@@ -535,9 +533,8 @@ fn impersonation(user: &Entry<User>) -> Result<Vec<(HeaderName, HeaderValue)>, C
     }
     let header = |(field, name, text): (&str, String, &str)| {
         let name = HeaderName::from_bytes(name.as_bytes()).ok();
-        name.zip(HeaderValue::from_str(text).ok()).ok_or_else(|| {
-            user.location(field).error("an HTTP header cannot contain it", "remove control characters")
-        })
+        name.zip(HeaderValue::from_str(text).ok())
+            .ok_or_else(|| user.error(field, "an HTTP header cannot contain it", "remove control characters"))
     };
     texts.into_iter().map(header).collect()
 }

@@ -282,8 +282,8 @@ fn build_agents(
         server_name: config.tls.server_name.clone(),
     };
     let proxy = config.proxy()?;
-    let base = |(input_bytes, output_bytes)| {
-        ureq::Agent::config_builder()
+    let agent = |(input_bytes, output_bytes), idle_max| {
+        let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .max_redirects(0)
             .max_redirects_will_error(false)
@@ -298,28 +298,20 @@ fn build_agents(
             .max_response_header_size(RESPONSE_HEAD_BYTES_MAX)
             .input_buffer_size(input_bytes)
             .output_buffer_size(output_bytes)
-    };
-    let in_flight = options.max_in_flight.max(1);
-    let api = base(SOCKET_BYTES)
-        .timeout_recv_response(Some(options.response_timeout))
-        .timeout_per_read(Some(options.response_timeout))
-        .max_idle_connections(in_flight)
-        .max_idle_connections_per_host(in_flight)
-        .build();
-    // Each stream is soon followed by the next one, so a few idle connections are enough.
-    let streams = |bytes| {
-        base(bytes)
-            .max_idle_connections(IDLE_STREAMS_MAX)
-            .max_idle_connections_per_host(IDLE_STREAMS_MAX)
-            .build()
+            .max_idle_connections(idle_max)
+            .max_idle_connections_per_host(idle_max);
+        tls::agent(config.build(), connector.clone(), resolver.clone())
     };
     // Without TLS, the socket's buffers hold the HTTP content. With a proxy, they hold its response headers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
-    let watch = streams(if is_direct_tls { WATCH_SOCKET_BYTES } else { SOCKET_BYTES });
-    let list = streams(if is_direct_tls { LIST_SOCKET_BYTES } else { SOCKET_BYTES });
-    let probe = base(SOCKET_BYTES).max_idle_connections(1).max_idle_connections_per_host(1).build();
-    let agent = |config| tls::agent(config, connector.clone(), resolver.clone());
-    Ok(Agents { api: agent(api), list: agent(list), watch: agent(watch), probe: agent(probe) })
+    // Each stream is soon followed by the next one, so a few idle connections are enough.
+    let streams = |bytes| agent(if is_direct_tls { bytes } else { SOCKET_BYTES }, IDLE_STREAMS_MAX);
+    Ok(Agents {
+        api: agent(SOCKET_BYTES, options.max_in_flight.max(1)),
+        list: streams(LIST_SOCKET_BYTES),
+        watch: streams(WATCH_SOCKET_BYTES),
+        probe: agent(SOCKET_BYTES, 1),
+    })
 }
 
 /// Logs the risks of the configuration, once for each client.

@@ -278,8 +278,7 @@ impl TlsConnector {
 
 /// Parses a DNS name or an IP address. An IPv6 address may have brackets.
 pub(crate) fn server_name(host: &str) -> Option<ServerName<'static>> {
-    let bare = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
-    ServerName::try_from(bare.to_owned()).ok()
+    ServerName::try_from(crate::proxy::without_brackets(host).to_owned()).ok()
 }
 
 impl<In: Transport> Connector<In> for TlsConnector {
@@ -476,7 +475,13 @@ pub(crate) fn explain(error: &ureq::Error) -> String {
         return explain_tls(tls);
     }
     match error {
-        ureq::Error::Io(error) => explain_io(error),
+        ureq::Error::Io(error) => match error.kind() {
+            io::ErrorKind::ConnectionRefused => "connection refused".to_owned(),
+            io::ErrorKind::UnexpectedEof => {
+                "the server closed the connection before the answer was complete".to_owned()
+            }
+            _ => error.to_string(),
+        },
         ureq::Error::Timeout(phase) => format!("timed out ({phase})"),
         ureq::Error::Protocol(error) => {
             format!("the server does not speak HTTP/1.1 ({error}); check the scheme and the port of its URL")
@@ -484,16 +489,6 @@ pub(crate) fn explain(error: &ureq::Error) -> String {
         ureq::Error::HostNotFound => "the server's host name does not resolve".to_owned(),
         // The other errors contain no request headers, so they cannot show a token.
         other => other.to_string(),
-    }
-}
-
-fn explain_io(error: &io::Error) -> String {
-    match error.kind() {
-        io::ErrorKind::ConnectionRefused => "connection refused".to_owned(),
-        io::ErrorKind::UnexpectedEof => {
-            "the server closed the connection before the answer was complete".to_owned()
-        }
-        _ => error.to_string(),
     }
 }
 

@@ -7,8 +7,7 @@ use expect_test::expect;
 use gc_client::{Client, Config, Error, Options, Request};
 
 fn client(scratch: &Scratch, server: &Server, user: &str) -> Client {
-    let config =
-        Config::from_kubeconfig(&scratch.kubeconfig(&format!("server: {}", server.url()), user), None);
+    let config = Config::load(Some(&scratch.kubeconfig(&format!("server: {}", server.url()), user)), None);
     Client::new(&config.unwrap(), &Options::default()).unwrap()
 }
 
@@ -123,8 +122,7 @@ fn r1_plugin_gets_arguments_environment_and_cluster() {
     let cluster = "server: https://prod.example:6443\ntls-server-name: inside\ninsecure-skip-tls-verify: true\n\
                    proxy-url: URL\nextensions: [{name: client.authentication.k8s.io/exec, extension: {audience: x}}]";
     let kubeconfig = scratch.kubeconfig(&cluster.replace("URL", &server.url()), &user);
-    let client =
-        Client::new(&Config::from_kubeconfig(&kubeconfig, None).unwrap(), &Options::default()).unwrap();
+    let client = Client::new(&Config::load(Some(&kubeconfig), None).unwrap(), &Options::default()).unwrap();
     // The proxy does not exist, so the request fails after the plugin has run.
     server_version(&client).unwrap_err();
     let ran = std::fs::read_to_string(scratch.path("runs")).unwrap().replace(server.port(), "PORT");
@@ -237,7 +235,7 @@ fn r2_no_secret_is_in_any_debug_output() {
     let exec = format!("{}\n  env: [{{name: A, value: s3cr3t-env}}]", scratch.plugin(""));
     for user in ["token: s3cr3t", "tokenFile: token", "username: u\npassword: s3cr3t", &exec] {
         let cluster = format!("server: {}\nproxy-url: http://u:s3cr3t@proxy:1", server.url());
-        let config = Config::from_kubeconfig(&scratch.kubeconfig(&cluster, user), None).unwrap();
+        let config = Config::load(Some(&scratch.kubeconfig(&cluster, user)), None).unwrap();
         let client = Client::new(&config, &Options::default()).unwrap();
         let shown = format!("{config:?} {config:#?} {client:?} {:?}", server_version(&client));
         assert!(!shown.contains("s3cr3t"), "{shown}");

@@ -12,8 +12,7 @@ fn errors(name: &str, cases: &[(&str, &str)]) -> String {
     let mut errors = String::new();
     for (n, (cluster, user)) in cases.iter().enumerate() {
         let scratch = Scratch::new(&format!("{name}-{n}"));
-        let error =
-            Config::from_kubeconfig(&scratch.kubeconfig(cluster, user), None).unwrap_err().to_string();
+        let error = Config::load(Some(&scratch.kubeconfig(cluster, user)), None).unwrap_err().to_string();
         assert_eq!(error.lines().count(), 1, "{error}");
         errors.push_str(&error.replace(&scratch.path("").display().to_string(), ""));
         errors.push('\n');
@@ -189,9 +188,9 @@ fn r7_files_that_are_no_kubeconfig() {
     ];
     for (name, bytes) in cases {
         std::fs::write(scratch.path(name), bytes).unwrap();
-        errors_text += &format!("{}\n", Config::from_kubeconfig(&scratch.path(name), None).unwrap_err());
+        errors_text += &format!("{}\n", Config::load(Some(&scratch.path(name)), None).unwrap_err());
     }
-    errors_text += &format!("{}\n", Config::from_kubeconfig(&scratch.path("missing"), None).unwrap_err());
+    errors_text += &format!("{}\n", Config::load(Some(&scratch.path("missing")), None).unwrap_err());
     expect![[r#"
         empty: it has no contexts, clusters or users; check that this is the right file
         binary: it is UTF-16, which PowerShell's > writes; save it as UTF-8
@@ -264,10 +263,10 @@ fn r7_files_mistaken_for_a_kubeconfig() {
     let mut errors_text = String::new();
     for (name, bytes) in cases {
         std::fs::write(scratch.path(name), bytes).unwrap();
-        errors_text += &format!("{}\n", Config::from_kubeconfig(&scratch.path(name), None).unwrap_err());
+        errors_text += &format!("{}\n", Config::load(Some(&scratch.path(name)), None).unwrap_err());
     }
     for name in [".", "~/config", "missing"] {
-        errors_text += &format!("{}\n", Config::from_kubeconfig(&scratch.path(name), None).unwrap_err());
+        errors_text += &format!("{}\n", Config::load(Some(&scratch.path(name)), None).unwrap_err());
     }
     assert!(!errors_text.contains("s3cr3t"), "{errors_text}");
     expect![[r#"
@@ -301,7 +300,7 @@ fn r1_unusual_yaml_is_read_as_kubectl_does() {
          clusters:\n- name: 1.0\n  cluster: {server: 'http://127.0.0.1:1/k8s/clusters/c-1/', certificate-authority-data: null, x: y}\n\
          users: null\n",
     );
-    let config = Config::from_kubeconfig(&kubeconfig, None).unwrap();
+    let config = Config::load(Some(&kubeconfig), None).unwrap();
     assert_eq!((config.server(), config.namespace()), ("http://127.0.0.1:1/k8s/clusters/c-1", "0x10"));
 }
 
@@ -309,7 +308,7 @@ fn r1_unusual_yaml_is_read_as_kubectl_does() {
 fn r1_server_without_scheme_follows_client_go() {
     let scratch = Scratch::new("no-scheme");
     let server = |cluster: &str| {
-        Config::from_kubeconfig(&scratch.kubeconfig(cluster, "token: t"), None).unwrap().server().to_owned()
+        Config::load(Some(&scratch.kubeconfig(cluster, "token: t")), None).unwrap().server().to_owned()
     };
     assert_eq!(server("server: localhost:8080"), "http://localhost:8080");
     assert_eq!(server("server: prod:6443\ninsecure-skip-tls-verify: true"), "https://prod:6443");
@@ -323,5 +322,5 @@ fn r1_json_is_yaml_too() {
         r#"{"current-context":"c","contexts":[{"name":"c","context":{"cluster":"p","user":"u"}}],
             "clusters":[{"name":"p","cluster":{"server":"http://127.0.0.1:1"}}],"users":[{"name":"u","user":{"token":"t"}}]}"#,
     );
-    assert_eq!(Config::from_kubeconfig(&kubeconfig, None).unwrap().server(), "http://127.0.0.1:1");
+    assert_eq!(Config::load(Some(&kubeconfig), None).unwrap().server(), "http://127.0.0.1:1");
 }

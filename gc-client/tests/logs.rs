@@ -67,7 +67,7 @@ fn r2_no_secret_is_logged_at_any_level() {
         (&through_proxy, "token: s3cr3t"),
     ];
     for (cluster, user) in cases {
-        let config = Config::from_kubeconfig(&scratch.kubeconfig(cluster, user), None).unwrap();
+        let config = Config::load(Some(&scratch.kubeconfig(cluster, user)), None).unwrap();
         let client = Client::new(&config, &Options::default()).unwrap();
         // Failed requests log the most.
         let _ = client.send(&Request::get("/version", ""));

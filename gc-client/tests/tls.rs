@@ -22,7 +22,7 @@ fn identity(leaf: &Leaf) -> String {
 }
 
 fn client(scratch: &Scratch, cluster: &str, user: &str) -> Client {
-    let config = Config::from_kubeconfig(&scratch.kubeconfig(cluster, user), None).unwrap();
+    let config = Config::load(Some(&scratch.kubeconfig(cluster, user)), None).unwrap();
     Client::new(&config, &Options::default()).unwrap()
 }
 

@@ -39,7 +39,7 @@ fn every_recording_is_tested() {
 
 /// Updates the recorded responses with those of a real server.
 fn record(kubeconfig: &Path) {
-    let config = Config::from_kubeconfig(kubeconfig, None).unwrap();
+    let config = Config::load(Some(kubeconfig), None).unwrap();
     let client = Client::new(&config, &Options::default()).unwrap();
     for (name, _) in RECORDED {
         let path = directory().join(format!("{name}.txt"));

@@ -249,7 +249,7 @@ impl Reference {
         command.arg("--tls-private-key-file").arg(&self.private_key);
         let server = format!("https://127.0.0.1:{port}");
         kubeconfig::write(own_kubeconfig, &server, Some(&self.certificate), None)?;
-        Ok((command, Config::from_kubeconfig(own_kubeconfig, None)?))
+        Ok((command, Config::load(Some(own_kubeconfig), None)?))
     }
 }
 

@@ -230,7 +230,7 @@ impl<R: Read> Decoder<'_, R> {
                 9 => {
                     self.buffer.being_deleted = true;
                     let end = self.end(value)?;
-                    self.skip_until(end)?;
+                    self.source.skip(end - self.source.offset())?;
                 }
                 13 => {
                     let start = self.buffer.text_len();
@@ -434,9 +434,5 @@ impl<R: Read> Decoder<'_, R> {
             Value::Varint(_) => Ok(()),
             Value::Bytes(length) | Value::Fixed(length) => self.source.skip(length),
         }
-    }
-
-    fn skip_until(&mut self, end: u64) -> Result<(), WireError> {
-        self.source.skip(end - self.source.offset())
     }
 }

@@ -54,13 +54,9 @@ impl<R: Read> Source<R> {
 
     /// Consumes the next byte. The end of the stream is an error.
     pub(super) fn byte(&mut self) -> Result<u8, WireError> {
-        match self.peek()? {
-            Some(byte) => {
-                self.consume(1);
-                Ok(byte)
-            }
-            None => Err(self.truncated()),
-        }
+        let byte = self.peek()?.ok_or_else(|| self.truncated())?;
+        self.consume(1);
+        Ok(byte)
     }
 
     /// Consumes that many bytes.
@@ -70,33 +66,23 @@ impl<R: Read> Source<R> {
             self.consume(count as usize);
             return Ok(());
         }
-        self.skip_far(count)
+        self.consume_pieces(count, |_| ())
     }
 
-    fn skip_far(&mut self, mut count: u64) -> Result<(), WireError> {
+    /// Appends that many bytes to the vector. The caller has checked the count against its limit.
+    pub(super) fn take(&mut self, count: usize, into: &mut Vec<u8>) -> Result<(), WireError> {
+        self.consume_pieces(count as u64, |piece| append(into, piece))
+    }
+
+    /// Consumes that many bytes, and passes them on as they arrive.
+    fn consume_pieces(&mut self, mut count: u64, mut sink: impl FnMut(&[u8])) -> Result<(), WireError> {
         while count > 0 {
             let step = self.available()?.len().min(usize::try_from(count).unwrap_or(usize::MAX));
             if step == 0 {
                 return Err(self.truncated());
             }
-            self.consume(step);
+            sink(self.take_buffered(step));
             count -= step as u64;
-        }
-        Ok(())
-    }
-
-    /// Appends that many bytes to the vector. The caller has checked the count against its limit.
-    pub(super) fn take(&mut self, mut count: usize, into: &mut Vec<u8>) -> Result<(), WireError> {
-        while count > 0 {
-            let bytes = self.available()?;
-            let bytes = &bytes[..bytes.len().min(count)];
-            append(into, bytes);
-            let step = bytes.len();
-            if step == 0 {
-                return Err(self.truncated());
-            }
-            self.consume(step);
-            count -= step;
         }
         Ok(())
     }

@@ -469,7 +469,7 @@ fn secure_client(address: SocketAddr, token: &str) -> Client {
     });
     let file = std::env::temp_dir().join(format!("gc-daemon-{}-{}", std::process::id(), address.port()));
     std::fs::write(&file, config.to_string()).unwrap();
-    let config = Config::from_kubeconfig(&file, None).unwrap();
+    let config = Config::load(Some(&file), None).unwrap();
     std::fs::remove_file(file).unwrap();
     Client::new(&config, &Options::default()).unwrap()
 }

@@ -25,7 +25,7 @@ fn r13_dry_run_serves_metrics_to_permitted_users() {
         let mut config: Value = serde_json::from_str(&kubeconfig(&format!("https://{free}"))).unwrap();
         config["clusters"][0]["cluster"]["insecure-skip-tls-verify"] = true.into();
         config["users"][0]["user"] = if token.is_empty() { json!({}) } else { json!({ "token": token }) };
-        let config = Config::from_kubeconfig(&write_kubeconfig(&config.to_string()), None).unwrap();
+        let config = Config::load(Some(&write_kubeconfig(&config.to_string())), None).unwrap();
         let answer = Client::new(&config, &Options::default()).unwrap().send(&Request::get(path, ""));
         let answer = answer.unwrap();
         (answer.code, String::from_utf8(answer.body).unwrap())

@@ -112,7 +112,7 @@ pub fn run(flags: &flags::Assumptions) -> Result<bool, Failure> {
 
 /// Runs the checks and returns how many failed.
 fn check_all(rig: &mut Rig, chosen: &[&'static Check]) -> Result<usize, Failure> {
-    let api = Api::connect(&Config::from_kubeconfig(&rig.admin_kubeconfig(), None)?)?;
+    let api = Api::connect(&Config::load(Some(&rig.admin_kubeconfig()), None)?)?;
     servers::prepare(&api)?;
     let proxy = EtcdProxy::start(rig.etcd_address())?;
     let mut replica = rig.start_replica(proxy.address())?;

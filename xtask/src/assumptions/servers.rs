@@ -44,7 +44,7 @@ pub struct Servers {
 impl Servers {
     /// The servers for a rig and the second server, which may still be starting.
     pub fn new(rig: &Rig, replica: &Replica, proxy: EtcdProxy) -> Result<Servers, Failure> {
-        let connect = |file| Api::connect(&Config::from_kubeconfig(file, None)?);
+        let connect = |file| Api::connect(&Config::load(Some(file), None)?);
         Ok(Servers {
             first: connect(&rig.admin_kubeconfig())?,
             second: connect(&replica.admin_kubeconfig)?,

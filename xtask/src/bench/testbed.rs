@@ -86,8 +86,8 @@ impl<'b> Testbed<'b> {
     ) -> Result<Testbed<'b>, Failure> {
         let extras = Extras { audit_policy: Some(audit_policy), ..Extras::default() };
         let rig = Rig::start_with(binaries, extras)?;
-        let loader = Loader::new(&Config::from_kubeconfig(&rig.admin_kubeconfig(), None)?)?;
-        let peer = Loader::new(&Config::from_kubeconfig(&rig.daemon_kubeconfig(), None)?)?;
+        let loader = Loader::new(&Config::load(Some(&rig.admin_kubeconfig()), None)?)?;
+        let peer = Loader::new(&Config::load(Some(&rig.daemon_kubeconfig()), None)?)?;
         Ok(Testbed { rig, loader, peer, daemon, dir, duty, count: 0 })
     }
 

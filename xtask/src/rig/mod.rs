@@ -346,7 +346,7 @@ fn wait_until_ready(dir: &RunDir, extras: &Extras, apiserver: &mut Process) -> R
         apiserver.check_alive()?;
         Ok(if ca.is_file() { Poll::Done(()) } else { Poll::NotYet("no certificate".into()) })
     })?;
-    let config = Config::from_kubeconfig(&dir.file("admin.kubeconfig"), None)?;
+    let config = Config::load(Some(&dir.file("admin.kubeconfig")), None)?;
     let api = Api::connect(&config)?;
     // The server creates these namespaces in the background, after it is ready.
     for path in ["/readyz", "/api/v1/namespaces/kube-system", "/api/v1/namespaces/default"] {

@@ -137,7 +137,7 @@ fn client(world: &World<'_>, port: u16, token: &str) -> Result<Client, Failure> 
     let file = world.kubeconfig().with_file_name(format!("secure-port-{port}.kubeconfig"));
     let token = Some(token).filter(|token| !token.is_empty());
     kubeconfig::write(&file, &format!("https://127.0.0.1:{port}"), None, token)?;
-    Ok(Client::new(&Config::from_kubeconfig(&file, None)?, &Options::default())?)
+    Ok(Client::new(&Config::load(Some(&file), None)?, &Options::default())?)
 }
 
 fn token(world: &World<'_>, account: &str) -> Result<String, Failure> {
