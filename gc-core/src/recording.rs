@@ -136,6 +136,41 @@ pub enum AttemptId {
     Release(Uid, Uid),
 }
 
+impl Entry {
+    /// Makes the call that this entry stands for. The event loop and the replay both change the state in this way, so they
+    /// cannot differ. Attempts and other controllers have their own state, so their entries change nothing here.
+    pub fn apply(&self, state: &mut State, builder: &mut GraphBuilder, out: &mut Output) {
+        let now = state.now();
+        match self {
+            Entry::Start(_) | Entry::Controller { .. } | Entry::Step(_) => {}
+            Entry::Object { source, api_version, kind, has_two_kinds, meta } => meta.lend(&[], |meta| {
+                let mut seen = meta.observation(*source, api_version, kind);
+                state.graph.observe(&seen, &mut Vec::new());
+                if *has_two_kinds {
+                    (seen.source, seen.kind) = (SourceId(source.0 ^ 1), "");
+                    state.graph.observe(&seen, &mut Vec::new());
+                }
+            }),
+            Entry::Unobserved(owner) => state.graph.restore_unobserved(owner),
+            Entry::Watch { monitor, received_at, event } => {
+                builder.handle_event(state, now, *received_at, *monitor, event, out);
+            }
+            Entry::Discovery(discovery) => builder.discovered(state, now, discovery, out),
+            Entry::Definition { name, resource_version, is_served } => {
+                builder.definition_read(state, (name, resource_version, *is_served), out);
+            }
+            Entry::ApiServices(found) => builder.api_services_listed(state, found, out),
+            Entry::FirstListsDue => builder.first_lists_due(now, out),
+            Entry::CouldNotCollect => builder.could_not_collect(now),
+            Entry::CouldNotStart(monitor) => builder.could_not_start(*monitor),
+            Entry::Finding(finding) => state.apply(finding, &mut out.effects),
+            Entry::Releases(releases) => state.recheck_cascades(releases, &mut out.effects),
+            Entry::Inherited(cascades) => state.inherit_cascades(cascades),
+            Entry::Options(options) => state.set_options(options.clone()),
+        }
+    }
+}
+
 impl AttemptStep {
     /// The first step of an attempt.
     pub fn first(attempt: AttemptId) -> AttemptStep {
@@ -256,7 +291,13 @@ impl Replay {
         } else if let Some(mut state) = self.state.take() {
             state.set_now(at);
             let mut output = Output::default();
-            self.change(&mut state, at, what, &mut output);
+            match &what {
+                Entry::Object { meta, .. } => _ = meta.lend(&[], |meta| self.select(meta)),
+                Entry::Watch { monitor, event, .. } => self.tell_event(&state, *monitor, event),
+                Entry::Step(step) => self.step(&mut state, AttemptStep::clone(step)),
+                _ => {}
+            }
+            what.apply(&mut state, &mut self.builder, &mut output);
             self.tell_output(&state, &output);
             self.state = Some(state);
         }
@@ -274,41 +315,6 @@ impl Replay {
         if !start.continues {
             (self.deletes, self.orphans, self.releases, self.jobs, self.terminations) = Default::default();
             self.unknown_until = Duration::ZERO;
-        }
-    }
-
-    fn change(&mut self, state: &mut State, at: Duration, what: Entry, out: &mut Output) {
-        match what {
-            Entry::Start(_) | Entry::Controller { .. } => {}
-            Entry::Object { source, api_version, kind, has_two_kinds, meta } => {
-                meta.lend(&[], |meta| {
-                    self.select(meta);
-                    let mut seen = meta.observation(source, &api_version, &kind);
-                    state.graph.observe(&seen, &mut Vec::new());
-                    if has_two_kinds {
-                        (seen.source, seen.kind) = (SourceId(source.0 ^ 1), "");
-                        state.graph.observe(&seen, &mut Vec::new());
-                    }
-                });
-            }
-            Entry::Unobserved(owner) => state.graph.restore_unobserved(&owner),
-            Entry::Watch { monitor, received_at, event } => {
-                self.tell_event(state, monitor, &event);
-                self.builder.handle_event(state, at, received_at, monitor, &event, out);
-            }
-            Entry::Discovery(discovery) => self.builder.discovered(state, at, &discovery, out),
-            Entry::Definition { name, resource_version, is_served } => {
-                self.builder.definition_read(state, (&name, &resource_version, is_served), out);
-            }
-            Entry::ApiServices(found) => self.builder.api_services_listed(state, &found, out),
-            Entry::FirstListsDue => self.builder.first_lists_due(at, out),
-            Entry::CouldNotCollect => self.builder.could_not_collect(at),
-            Entry::CouldNotStart(monitor) => self.builder.could_not_start(monitor),
-            Entry::Finding(finding) => state.apply(&finding, &mut out.effects),
-            Entry::Releases(releases) => state.recheck_cascades(&releases, &mut out.effects),
-            Entry::Inherited(cascades) => state.inherit_cascades(&cascades),
-            Entry::Options(options) => state.set_options(options),
-            Entry::Step(step) => self.step(state, *step),
         }
     }
 }
@@ -442,11 +448,7 @@ impl Replay {
 
     /// Tells what a watch shows about the subject and its owners.
     fn tell_event(&mut self, state: &State, monitor: MonitorId, event: &WatchEvent<MetaBatch>) {
-        let (objects, is_gone) = match event {
-            WatchEvent::Listed(objects) | WatchEvent::Applied(objects) => (objects, false),
-            WatchEvent::Deleted(objects) => (objects, true),
-            _ => return,
-        };
+        let Some(objects) = event.objects() else { return };
         let resource = self.builder.monitors().get(monitor).map(|monitor| monitor.resource.to_string());
         let Some(resource) = resource else { return };
         let subjects = self.subjects.iter().filter_map(|uid| state.graph().get(uid));
@@ -461,7 +463,7 @@ impl Replay {
             };
             let MetaRef { namespace, name, uid, .. } = meta;
             let object = format!("{relation}{resource} {namespace}/{name} (UID {uid})");
-            self.tell(&if is_gone {
+            self.tell(&if let WatchEvent::Deleted(_) = event {
                 format!("a watch shows that {object} is gone")
             } else {
                 format!("a watch shows {object}: {}", describe_meta(&meta.to_owned()))
@@ -577,7 +579,7 @@ impl<T: fmt::Display> fmt::Display for Step<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Step::Call(request) => request.fmt(f),
-            Step::Done(outcome) => write_outcome(f, outcome),
+            Step::Done(outcome) => write!(f, "result: {outcome}"),
         }
     }
 }
@@ -586,7 +588,7 @@ impl fmt::Display for OrphanStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             OrphanStep::Call(request) => request.fmt(f),
-            OrphanStep::Done(outcome) => write_outcome(f, outcome),
+            OrphanStep::Done(outcome) => write!(f, "result: {outcome}"),
             OrphanStep::Release(releases) => {
                 write!(f, "dependents that lose this owner first: {}", releases.len())
             }
@@ -595,10 +597,6 @@ impl fmt::Display for OrphanStep {
             }
         }
     }
-}
-
-fn write_outcome(f: &mut fmt::Formatter<'_>, outcome: &impl fmt::Display) -> fmt::Result {
-    write!(f, "result: {outcome}")
 }
 
 /// Stores a map as a list of pairs, because the keys of JSON objects are texts.

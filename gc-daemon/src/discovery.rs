@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use gc_client::{ApiResource, Client, Discovery, Error, Fields, Request, discover};
+use gc_core::recording::Entry;
 use gc_core::watches::{DiscoveryResult, DiscoveryTrigger, Schedule};
 use log::{debug, info, warn};
 use serde::Deserialize;
@@ -36,17 +37,8 @@ pub enum Question {
 pub enum Answer {
     /// The served resources.
     Discovery(Result<Discovery, Error>),
-    /// Whether the server serves the resource of a CustomResourceDefinition.
-    Definition {
-        /// The name of the definition.
-        name: String,
-        /// The resourceVersion that was read.
-        resource_version: String,
-        /// See [`Definition::is_served`].
-        is_served: bool,
-    },
-    /// The name of each APIService, and whether it refers to a Service.
-    ApiServices(Vec<(String, bool)>),
+    /// An [`Entry::Definition`] or an [`Entry::ApiServices`].
+    Found(Entry),
 }
 
 /// Starts the thread. It ends when one of the channels is disconnected.
@@ -104,33 +96,27 @@ fn run(client: &Client, questions: &Receiver<Question>, answers: &Sender<Answer>
                 }
                 Ok(Question::Definition(definitions, name)) => read_definition(client, &definitions, name),
                 Ok(Question::ApiServices(api_services)) => {
-                    let listed = list_api_services(client, &api_services);
-                    listed
-                        .map_err(|error| debug!("cannot list APIServices: {error}"))
-                        .ok()
-                        .map(Answer::ApiServices)
+                    let listed = list_api_services(client, &api_services).map(Entry::ApiServices);
+                    listed.inspect_err(|error| debug!("cannot list APIServices: {error}")).ok()
                 }
                 Err(RecvTimeoutError::Timeout) => break,
                 Err(RecvTimeoutError::Disconnected) => return,
             };
-            if answer.is_some_and(|answer| answers.send(answer).is_err()) {
+            if answer.is_some_and(|answer| answers.send(Answer::Found(answer)).is_err()) {
                 return;
             }
         }
     }
 }
 
-fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> Option<Answer> {
-    match Definition::read(client, definitions, &name) {
-        Ok(read) => {
-            let is_served = read.is_served();
-            Some(Answer::Definition { name, resource_version: read.metadata.resource_version, is_served })
-        }
-        Err(error) => {
-            debug!("cannot read the definition {name}: {error}");
-            None
-        }
-    }
+fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> Option<Entry> {
+    let read = Definition::read(client, definitions, &name);
+    let read = read.inspect_err(|error| debug!("cannot read the definition {name}: {error}")).ok()?;
+    Some(Entry::Definition {
+        name,
+        is_served: read.is_served(),
+        resource_version: read.metadata.resource_version,
+    })
 }
 
 /// A CustomResourceDefinition without its schemas, which can have a megabyte.

@@ -47,21 +47,12 @@ pub struct Received {
 impl Received {
     /// The number of objects. An event without objects counts as one.
     pub fn count(&self) -> usize {
-        self.objects().map_or(1, MetaBatch::len)
+        self.event.objects().map_or(1, MetaBatch::len)
     }
 
     /// Whether the event counts towards the limit of large events; see [`EventSender::large`].
     pub fn is_large(&self) -> bool {
-        self.objects().is_some_and(|objects| LARGE_BYTES < objects.bytes())
-    }
-
-    fn objects(&self) -> Option<&MetaBatch> {
-        match &self.event {
-            WatchEvent::Listed(objects) | WatchEvent::Applied(objects) | WatchEvent::Deleted(objects) => {
-                Some(objects)
-            }
-            _ => None,
-        }
+        self.event.objects().is_some_and(|objects| LARGE_BYTES < objects.bytes())
     }
 }
 

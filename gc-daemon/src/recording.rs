@@ -12,7 +12,6 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
-use gc_client::WatchEvent;
 use gc_core::recording::{Entry, Line, Start};
 use gc_core::watches::GraphBuilder;
 use gc_core::{Reply, State};
@@ -135,10 +134,7 @@ impl Recording {
 
 fn size_of(entry: &Entry) -> usize {
     match entry {
-        Entry::Watch {
-            event: WatchEvent::Listed(objects) | WatchEvent::Applied(objects) | WatchEvent::Deleted(objects),
-            ..
-        } => STEP_BYTES + objects.bytes(),
+        Entry::Watch { event, .. } => STEP_BYTES + event.objects().map_or(0, |objects| objects.bytes()),
         Entry::Step(step) => {
             // An object can have 100,000 owner references and finalizers.
             let live = match &step.reply {

@@ -17,7 +17,7 @@ use gc_client::{ApiResource, Discovery, Error, WatchEvent};
 use gc_core::api::MetaBatch;
 use gc_core::recording::Entry;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
-use gc_core::{CascadeCause, Finding};
+use gc_core::{CascadeCause, Finding, State};
 use gc_graph::{Coordinate, Node};
 use gc_queue::Snapshot;
 use hashbrown::{HashMap, HashSet};
@@ -162,7 +162,7 @@ pub fn run(
         health.beat(Instant::now());
         match event {
             Event::Watch(first) => daemon.handle_events(first, &events),
-            Event::Finding(finding) => daemon.handle_finding(&finding),
+            Event::Finding(finding) => daemon.handle_finding(finding),
             Event::Answer(answer) => daemon.handle_answer(answer),
             Event::LeadershipChanged => daemon.leadership_changed(),
             Event::Reloaded(flags) => daemon.reload(&flags),
@@ -263,7 +263,6 @@ struct Loop<'a> {
 impl Loop<'_> {
     /// Applies an event of a watch, and others that wait, while the state is locked.
     fn handle_events(&mut self, first: Received, events: &Receiver<Received>) {
-        let now = self.shared.now();
         let mut state = self.shared.state();
         // A scrape of the metrics waits until these events are applied.
         let mut received_metrics = lock(&self.shared.sources.changes.received);
@@ -281,13 +280,16 @@ impl Loop<'_> {
             if self.builder.monitors().get(monitor).is_some() {
                 self.shared.context.journal.observe(&state, monitor.source, &event);
             }
-            let received_at = self.shared.time(at);
-            self.builder.handle_event(&mut state, now, received_at, monitor, &event, &mut self.output);
+            let entry = Entry::Watch { monitor, received_at: self.shared.time(at), event };
+            entry.apply(&mut state, &mut self.builder, &mut self.output);
             let began = std::mem::replace(&mut last, Instant::now());
             record(&mut received_metrics, count, waited, last.saturating_duration_since(began));
             if self.shared.context.recording.is_some() {
-                self.shared.record(&state, || Entry::Watch { monitor, received_at, event });
-            } else if let WatchEvent::Listed(batch) | WatchEvent::Applied(batch) = event {
+                self.shared.record(&state, || entry);
+            } else if let Entry::Watch {
+                event: WatchEvent::Listed(batch) | WatchEvent::Applied(batch), ..
+            } = entry
+            {
                 self.readers.reuse(batch);
             }
             if is_large {
@@ -307,33 +309,28 @@ impl Loop<'_> {
         self.apply_output();
     }
 
-    fn handle_finding(&mut self, finding: &Finding) {
+    /// Changes the state, and records the change (R5d).
+    fn change(&mut self, state: &mut State, entry: Entry) {
+        entry.apply(state, &mut self.builder, &mut self.output);
+        self.shared.record(state, || entry);
+    }
+
+    fn handle_finding(&mut self, finding: Finding) {
         debug!("{finding:?}");
-        let mut state = self.shared.state();
-        state.apply(finding, &mut self.output.effects);
-        self.shared.record(&state, || Entry::Finding(finding.clone()));
-        drop(state);
+        self.change(&mut self.shared.state(), Entry::Finding(finding));
         self.apply_output();
     }
 
     fn handle_answer(&mut self, answer: Answer) {
         match answer {
             Answer::Discovery(answer) => self.handle_discovery(answer),
-            Answer::Definition { name, resource_version, is_served } => {
-                if !is_served {
+            Answer::Found(entry) => {
+                if let Entry::Definition { name, is_served: false, .. } = &entry {
                     info!(
                         "the definition {name} is not accepted by the server or has no served version: it is ignored"
                     );
                 }
-                let definition = (name.as_str(), resource_version.as_str(), is_served);
-                let mut state = self.shared.state();
-                self.builder.definition_read(&mut state, definition, &mut self.output);
-                self.shared.record(&state, || Entry::Definition { name, resource_version, is_served });
-            }
-            Answer::ApiServices(found) => {
-                let mut state = self.shared.state();
-                self.builder.api_services_listed(&mut state, &found, &mut self.output);
-                self.shared.record(&state, || Entry::ApiServices(found));
+                self.change(&mut self.shared.state(), entry);
             }
         }
         self.apply_output();
@@ -365,10 +362,7 @@ impl Loop<'_> {
         if !self.workers.is_empty() {
             self.report_unserved_names();
         }
-        let mut state = self.shared.state();
-        let now = state.now();
-        self.builder.discovered(&mut state, now, &discovery, &mut self.output);
-        self.shared.record(&state, || Entry::Discovery(discovery));
+        self.change(&mut self.shared.state(), Entry::Discovery(discovery));
     }
 
     fn report_leader(&self) {
@@ -466,8 +460,7 @@ impl Loop<'_> {
             self.lease_monitor = Some(id);
         }
         if !self.readers.start(id, resource) {
-            self.builder.could_not_start(id);
-            self.shared.record(&self.shared.state(), || Entry::CouldNotStart(id));
+            self.change(&mut self.shared.state(), Entry::CouldNotStart(id));
         }
     }
 
@@ -554,9 +547,7 @@ impl Loop<'_> {
             && self.workers.is_empty()
         {
             error!("{error}; trying again");
-            let state = self.shared.state();
-            self.shared.record(&state, || Entry::CouldNotCollect);
-            return self.builder.could_not_collect(state.now());
+            return self.change(&mut self.shared.state(), Entry::CouldNotCollect);
         }
         let nodes = self.shared.state().graph().len();
         let resources = self.builder.monitors().iter().count();
@@ -667,12 +658,11 @@ impl Loop<'_> {
     }
 
     /// Holds the cascades that the previous leader has held (R5g).
-    fn inherit_cascades(&self) {
+    fn inherit_cascades(&mut self) {
         let cascades = cascades::from_annotation(&self.shared.context.leadership.inherited_cascades());
         if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
             let mut state = self.shared.state();
-            state.inherit_cascades(&cascades);
-            self.shared.record(&state, || Entry::Inherited(cascades));
+            self.change(&mut state, Entry::Inherited(cascades));
             self.shared.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
         }
     }
@@ -687,8 +677,7 @@ impl Loop<'_> {
         let releases = if self.is_leader { self.shared.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
         if state.has_cascades_to_recheck() || !releases.is_empty() {
-            state.recheck_cascades(&releases, &mut self.output.effects);
-            self.shared.record(&state, || Entry::Releases(releases));
+            self.change(&mut state, Entry::Releases(releases));
         }
         if !self.is_leader {
             return;
@@ -713,9 +702,7 @@ impl Loop<'_> {
 
     /// Applies the settings of a changed configuration file (R1b).
     fn reload(&mut self, flags: &Flags) {
-        let mut state = self.shared.state();
-        state.set_options(flags.options());
-        self.shared.record(&state, || Entry::Options(flags.options()));
+        self.change(&mut self.shared.state(), Entry::Options(flags.options()));
         self.unchecked_names = flags.named_resources();
     }
 
@@ -726,14 +713,6 @@ impl Loop<'_> {
             (false, true) => self.health.set_ready(),
             (true, false) => self.health.set_not_ready("the resources cannot be watched"),
             _ => {}
-        }
-    }
-
-    fn check_first_lists(&mut self) {
-        let state = self.shared.state();
-        if self.builder.due().is_some_and(|due| due <= state.now()) {
-            self.builder.first_lists_due(state.now(), &mut self.output);
-            self.shared.record(&state, || Entry::FirstListsDue);
         }
     }
 
@@ -753,7 +732,9 @@ impl Loop<'_> {
             self.leadership_changed();
         }
         self.report_leader();
-        self.check_first_lists();
+        if self.builder.due().is_some_and(|due| due <= self.shared.now()) {
+            self.change(&mut self.shared.state(), Entry::FirstListsDue);
+        }
         self.apply_output();
         self.continue_recording();
         self.report_shortage();

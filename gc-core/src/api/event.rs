@@ -49,6 +49,14 @@ pub enum WatchEvent<O> {
 }
 
 impl<O> WatchEvent<O> {
+    /// The objects that the event is about, if any.
+    pub fn objects(&self) -> Option<&O> {
+        match self {
+            Self::Listed(objects) | Self::Applied(objects) | Self::Deleted(objects) => Some(objects),
+            _ => None,
+        }
+    }
+
     /// Converts the objects of the event to another type.
     pub fn map<P>(self, convert: impl FnOnce(O) -> P) -> WatchEvent<P> {
         match self {
