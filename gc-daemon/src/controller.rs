@@ -18,6 +18,7 @@ use gc_queue::{Guard, Queue};
 use log::{error, info};
 
 use crate::events::Recorder;
+use crate::flags::Flags;
 use crate::journal::SharedJournal;
 use crate::leader_election::Leadership;
 use crate::metrics::Metrics;
@@ -32,6 +33,8 @@ const STOP_WITHIN: Duration = Duration::from_millis(4_500);
 /// The services that the controllers of one daemon share.
 #[derive(Debug)]
 pub struct Context {
+    /// The flags at the start. A reload does not change them.
+    pub flags: Flags,
     /// Reads from the API server.
     pub client: Client,
     /// Changes objects. Nothing else here can, so a dry run has none (R4).

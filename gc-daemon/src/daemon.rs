@@ -16,21 +16,19 @@ use serde_json::json;
 
 use crate::controller::Context;
 use crate::events::Recorder;
-use crate::flags::{ALWAYS_IGNORED, Controller, Flags, MetricsBindAddress};
+use crate::flags::{Controller, Flags, MetricsBindAddress};
 use crate::leader_election::{Election, Leadership};
 use crate::metrics::{Metrics, Sources};
 use crate::namespaces;
 use crate::open_files;
 use crate::recording::Recording;
 use crate::reload;
-use crate::run::{Settings, inputs, run};
+use crate::run::run;
 use crate::serve::access::Access;
 use crate::serve::certificate::{Certificate, Files};
 use crate::serve::{self, Pages, Security, Server};
-use crate::status::Status;
 use crate::threads::{self, lock};
 use crate::ttl::{self, Controllers};
-use crate::workers::Shared;
 
 /// The number of requests that may be in flight per worker. A worker that orphans dependents sends several in parallel.
 const IN_FLIGHT_PER_WORKER: usize = 2;
@@ -48,7 +46,8 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     let controllers = ttl_controllers(flags)?;
     let options = client_options(flags, &controllers);
     let secure_connections = if flags.secure_port == 0 { 0 } else { serve::SECURE_CONNECTIONS_MAX };
-    let settings = settings(flags, options.max_in_flight + secure_connections)?;
+    let watches_max =
+        open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)?;
     let config =
         Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(|e| e.to_string())?;
     let client = Client::new(&config, &options).map_err(|e| e.to_string())?;
@@ -61,7 +60,8 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, pages)?;
-    let election = election(flags, &config, &options)?;
+    let election =
+        flags.lease().map(|lease| Election::start(&config, &options, lease, flags.timing())).transpose()?;
     let leadership = election
         .as_ref()
         .map_or_else(|| Arc::new(Leadership::without_election()), |it| it.leadership.clone());
@@ -71,13 +71,14 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     let recorder = Recorder::start(writer.as_ref(), &metrics)?;
     let journal = sources.journal.clone();
     let context = Context {
+        flags: flags.clone(),
         client,
         writer,
         metrics: metrics.clone(),
         recorder,
         journal: journal.clone(),
         leadership,
-        recording: recording(flags, journal.start())?,
+        recording: flags.record.as_ref().map(|path| Recording::start(path, journal.start())).transpose()?,
         is_stopping: AtomicBool::new(false),
     };
     let context = Arc::new(context);
@@ -92,37 +93,17 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     if flags.dry_run {
         info!("this is a dry run: nothing is changed");
     }
-    let mut ttl = Controllers::start(controllers, &context)?;
-    if flags.runs(Controller::Namespace) {
-        let settings = namespaces::Settings {
-            workers: flags.concurrent_namespace_syncs,
-            finalize_delay: flags.namespace_finalize_delay,
-        };
-        ttl.start_namespaces(&settings, &context, sources.namespaces.clone())?;
-    }
-    let (inputs, findings) = inputs(sources.changes.clone(), reloads);
-    let shared = Arc::new(Shared::new(sources, context, findings));
-    let outcome = run(&settings, &shared, inputs, ttl, election.as_ref(), stop);
+    let ttl = Controllers::start(controllers, &context, &sources.namespaces)?;
+    let outcome = run(sources, context.clone(), watches_max, &reloads, ttl, election.as_ref(), stop);
     if let Some(election) = election {
         // Nothing is written any more, so another instance can take over.
         threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
     }
     metrics.deletion_log.flush(&journal);
     journal.flush();
-    shared.context.recording.iter().for_each(Recording::flush);
+    context.recording.iter().for_each(Recording::flush);
     drop((server, secure_server));
     outcome
-}
-
-fn recording(flags: &Flags, zero: Instant) -> Result<Option<Recording>, String> {
-    flags.record.as_ref().map(|directory| Recording::start(directory, zero)).transpose()
-}
-
-fn election(flags: &Flags, config: &Config, options: &Options) -> Result<Option<Election>, String> {
-    if !flags.leader_elect || flags.dry_run {
-        return Ok(None);
-    }
-    Election::start(config, options, &flags.lease()).map(Some)
 }
 
 /// The TTL controllers that the flags enable. A profile in the file replaces the built-in profile for the same
@@ -205,33 +186,13 @@ fn client_options(flags: &Flags, ttl_controllers: &[ttl::Settings]) -> Options {
     }
 }
 
-fn settings(flags: &Flags, max_in_flight: usize) -> Result<Settings, String> {
-    let named = flags.gc_ignored_resources.iter().map(String::as_str);
-    let ignored = ALWAYS_IGNORED.into_iter().chain(named).map(|name| {
-        let (resource, group) = name.split_once('.').unwrap_or((name, ""));
-        (group.to_owned(), resource.to_owned())
-    });
-    Ok(Settings {
-        concurrent_gc_syncs: flags.concurrent_gc_syncs,
-        ignored: ignored.collect(),
-        named_by_flags: flags.named_resources(),
-        collects: flags.runs(Controller::GarbageCollector),
-        watches_max: open_files::watches_max(open_files::limit(), max_in_flight)?,
-    })
-}
-
 fn pages(flags: &Flags, sources: &Sources, metrics: &Arc<Metrics>) -> Pages {
     let state = Arc::clone(&sources.state);
-    let lease =
-        (flags.leader_elect && !flags.dry_run).then(|| flags.lease()).map(|it| (it.namespace, it.name));
-    let status_sources = sources.clone();
     Pages {
-        status: Arc::new(move || Status::new(&status_sources, &lease)),
+        sources: sources.clone(),
+        lease: flags.lease().map(|(namespace, name)| (namespace.to_owned(), name.to_owned())),
         flags: Arc::new(flags.values.clone().into()),
-        health: Arc::clone(&sources.health),
         metrics: Arc::clone(metrics),
-        journal: Arc::clone(&sources.journal),
-        state: Arc::clone(&sources.state),
         graph_dot: Arc::new(move |uids| {
             let uids: Vec<Uid> = uids.iter().map(|uid| Uid::new(uid)).collect();
             lock(&state).graph().dot(&uids)

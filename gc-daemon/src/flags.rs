@@ -16,6 +16,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, CommandFactory, FromArgMatches, Parser};
 use gc_core::leader_election::Timing;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
+use hashbrown::HashSet;
 use jiff::SignedDuration;
 
 use crate::config_file::{self, Contents};
@@ -575,9 +576,14 @@ impl Flags {
         }
         self.check_lease()
     }
-}
 
-impl Flags {
+    /// The resources that are not watched, as (group, resource).
+    pub(crate) fn ignored_resources(&self) -> HashSet<(String, String)> {
+        let names = self.gc_ignored_resources.iter().map(String::as_str).chain(ALWAYS_IGNORED);
+        let parts = names.map(|name| name.split_once('.').unwrap_or((name, "")));
+        parts.map(|(resource, group)| (group.to_owned(), resource.to_owned())).collect()
+    }
+
     /// The settings of the decisions.
     pub(crate) fn options(&self) -> gc_core::Options {
         gc_core::Options {
@@ -587,22 +593,24 @@ impl Flags {
         }
     }
 
-    /// The Lease of the leader election.
-    pub fn lease(&self) -> leader_election::Settings {
-        leader_election::Settings {
-            namespace: self.leader_elect_resource_namespace.clone(),
-            name: self.leader_elect_resource_name.clone(),
-            timing: Timing {
-                lease_duration: self.leader_elect_lease_duration,
-                renew_deadline: self.leader_elect_renew_deadline,
-                retry_period: self.leader_elect_retry_period,
-            },
+    /// The namespace and the name of the Lease, if there is a leader election.
+    pub fn lease(&self) -> Option<(&str, &str)> {
+        let lease = (&*self.leader_elect_resource_namespace, &*self.leader_elect_resource_name);
+        (self.leader_elect && !self.dry_run).then_some(lease)
+    }
+
+    /// The durations of the leader election.
+    pub fn timing(&self) -> Timing {
+        Timing {
+            lease_duration: self.leader_elect_lease_duration,
+            renew_deadline: self.leader_elect_renew_deadline,
+            retry_period: self.leader_elect_retry_period,
         }
     }
 
     /// The leader must be able to renew its Lease several times, and must stop before another instance starts.
     fn check_lease(&self) -> Result<(), Exit> {
-        let Timing { lease_duration, renew_deadline, retry_period } = self.lease().timing;
+        let Timing { lease_duration, renew_deadline, retry_period } = self.timing();
         let seconds = |duration: Duration| format!("{}s", duration.as_secs_f32());
         let bad = |flag: &str, value, rule: &str, other| {
             let (value, other) = (seconds(value), seconds(other));

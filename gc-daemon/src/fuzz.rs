@@ -3,16 +3,13 @@
 
 use std::os::unix::ffi::OsStringExt;
 use std::sync::Arc;
-use std::time::Instant;
 
 use gc_tests::fuzz::{self, Memory, Plan, Target, ensure, ensure_one_line, outline};
 
 use crate::flags::Flags;
-use crate::health::Health;
 use crate::metrics::{Metrics, Sources};
 use crate::serve::access::Viewer;
 use crate::serve::{Pages, answer};
-use crate::status::Status;
 
 const FLAGS: Target = Target {
     name: "flags",
@@ -160,14 +157,11 @@ const HTTP_HEAD: Target = Target {
     memory: Memory { fixed_bytes: 1 << 20, per_input_byte: 200 },
     check: |head| {
         let sources = Sources::new(gc_core::State::new(gc_core::Options::default()), 1);
-        let (status_sources, state) = (sources.clone(), Arc::clone(&sources.state));
         let pages = Pages {
-            status: Arc::new(move || Status::new(&status_sources, &None)),
+            sources: sources.clone(),
+            lease: None,
             flags: Arc::default(),
-            health: Arc::new(Health::new(Instant::now())),
             metrics: Arc::new(Metrics::new(sources)),
-            journal: Arc::default(),
-            state,
             graph_dot: Arc::new(|uids| format!("{uids:?}")),
             has_reasons: true,
         };

@@ -124,8 +124,9 @@ impl Health {
 
     /// Records why some kinds cannot be watched, if threads or file descriptors are missing. `None` means that all can
     /// be watched. Until then the daemon is not ready, because only the operator can solve the problem (F4).
-    pub fn set_shortage(&self, reason: Option<String>) {
-        lock(&self.state).shortage = reason;
+    /// Returns the previous reason.
+    pub fn set_shortage(&self, reason: Option<String>) -> Option<String> {
+        std::mem::replace(&mut lock(&self.state).shortage, reason)
     }
 
     /// Records whether the objects of a watched kind have been listed. If not, the daemon is degraded: it collects, but

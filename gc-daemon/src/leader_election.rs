@@ -8,7 +8,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crossbeam_channel::{Receiver, Sender, after, bounded, select};
-use gc_client::{Client, Config, Error, Method, Options, Request, Response, WatchEvent, Writer};
+use gc_client::{Client, Config, Error, Method, Options, Request, WatchEvent, Writer};
 use gc_core::api::MetaBatch;
 use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, Next, Timing};
 use gc_graph::Coordinate;
@@ -22,17 +22,6 @@ use crate::requests::status_code;
 use crate::threads::{self, lock};
 
 const JSON: &str = "application/json";
-
-/// The Lease and its durations, from the flags.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settings {
-    /// The namespace of the Lease.
-    pub namespace: String,
-    /// The name of the Lease.
-    pub name: String,
-    /// The durations.
-    pub timing: Timing,
-}
 
 /// Whether this instance may write. All threads share it.
 #[derive(Debug)]
@@ -168,7 +157,8 @@ pub struct Election {
     pub leadership: Arc<Leadership>,
     /// Receives a message after this instance has begun or ceased to lead.
     pub changes: Receiver<()>,
-    settings: Settings,
+    namespace: String,
+    name: String,
     /// Wakes the thread after a watch has shown a change of the Lease.
     lease_changed: Sender<()>,
     /// Dropped to release the Lease.
@@ -182,13 +172,20 @@ impl Election {
     /// # Errors
     ///
     /// One line: the configuration is invalid, or the thread cannot be started.
-    pub fn start(config: &Config, options: &Options, settings: &Settings) -> Result<Election, String> {
+    pub fn start(
+        config: &Config,
+        options: &Options,
+        (namespace, name): (&str, &str),
+        timing: Timing,
+    ) -> Result<Election, String> {
         // After a timeout, there is still time for another renewal.
-        let response_timeout = settings.timing.renew_deadline / 2;
+        let response_timeout = timing.renew_deadline / 2;
         let options = Options { max_in_flight: 1, qps: 0.0, response_timeout, ..options.clone() };
         let client = Client::new(config, &options).map_err(|error| error.to_string())?;
-        let elector = LeaderElector::new(&identity(), settings.timing);
-        let lease = LeaseClient::new(client, settings);
+        let elector = LeaderElector::new(&identity(), timing);
+        let writer = Writer::new(client.clone());
+        let lease =
+            LeaseClient { client, writer, namespace: namespace.into(), name: name.into(), last: Value::Null };
         let leadership = Arc::new(Leadership::new(None));
         let (changes_in, changes) = bounded(1);
         let (lease_changed, notifications) = bounded(1);
@@ -196,18 +193,13 @@ impl Election {
         let candidate =
             Candidate { elector, lease, leadership: Arc::clone(&leadership), changes: changes_in };
         let thread = threads::spawn("election", move || candidate.run(&notifications, &stopped))?;
-        let settings = settings.clone();
-        Ok(Election { leadership, changes, settings, lease_changed, stop, thread })
-    }
-
-    /// The namespace and the name of the Lease.
-    pub fn lease(&self) -> (&str, &str) {
-        (&self.settings.namespace, &self.settings.name)
+        let (namespace, name) = (namespace.to_owned(), name.to_owned());
+        Ok(Election { leadership, changes, namespace, name, lease_changed, stop, thread })
     }
 
     /// The Lease as the object of an event, without its UID.
     pub fn coordinate(&self) -> Coordinate {
-        let Settings { namespace, name, .. } = self.settings.clone();
+        let (namespace, name) = (self.namespace.clone(), self.name.clone());
         let (api_version, kind) = ("coordination.k8s.io/v1".into(), "Lease".into());
         Coordinate { api_version, kind, namespace, name, ..Coordinate::default() }
     }
@@ -217,7 +209,7 @@ impl Election {
     pub fn handle_event(&self, event: &WatchEvent<MetaBatch>) {
         let (WatchEvent::Applied(leases) | WatchEvent::Deleted(leases)) = event else { return };
         leases.for_each(|lease| {
-            if lease.name == self.settings.name && lease.namespace == self.settings.namespace {
+            if lease.name == self.name && lease.namespace == self.namespace {
                 // If the channel is full, an earlier message is about to wake the thread.
                 _ = self.lease_changed.try_send(());
             }
@@ -304,11 +296,6 @@ struct LeaseClient {
 }
 
 impl LeaseClient {
-    fn new(client: Client, settings: &Settings) -> LeaseClient {
-        let Settings { namespace, name, .. } = settings.clone();
-        LeaseClient { writer: Writer::new(client.clone()), client, namespace, name, last: Value::Null }
-    }
-
     fn send(&mut self, request: &LeaseRequest, held: Option<&str>) -> LeaseReply {
         let collection = format!("/apis/coordination.k8s.io/v1/namespaces/{}/leases", self.namespace);
         let path = format!("{collection}/{}", self.name);

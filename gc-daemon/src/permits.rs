@@ -15,7 +15,6 @@ pub struct Permits {
     breaker: Mutex<CircuitBreaker>,
     request_ended: Condvar,
     start: Instant,
-    workers: usize,
 }
 
 /// Permission to send one request. If it is dropped without [`Permit::finish`] or [`Permit::cancel`], the request counts as
@@ -37,7 +36,6 @@ impl Permits {
             breaker: Mutex::new(CircuitBreaker::new(workers)),
             request_ended: Condvar::new(),
             start: Instant::now(),
-            workers,
         }
     }
 
@@ -85,11 +83,6 @@ impl Permits {
         let now = self.start.elapsed();
         let (delay, should_warn) = self.lock().postpone(resource, now);
         postpone(resource, delay, should_warn)
-    }
-
-    /// The number given to [`Permits::new`].
-    pub fn workers(&self) -> usize {
-        self.workers
     }
 
     /// Forgets how resources have answered: the connection to the server was lost, and it may be another server now.

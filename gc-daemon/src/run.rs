@@ -23,11 +23,13 @@ use gc_queue::Snapshot;
 use hashbrown::{HashMap, HashSet};
 use log::{debug, error, info, warn};
 
+use crate::controller::Context;
 use crate::discovery::{Answer, Question};
-use crate::flags::Flags;
+use crate::flags::{Controller, Flags};
 use crate::health::{Health, Malformed};
 use crate::lag::WatchLag;
 use crate::leader_election::Election;
+use crate::metrics::Sources;
 use crate::readers::{EventSender, Readers, Received};
 use crate::text::{list_names, shorten};
 use crate::threads::{self, lock};
@@ -66,21 +68,6 @@ const MALFORMED_REASON_BYTES_MAX: usize = 500;
 /// The maximum number of kinds that a log line names. `/metrics` has all of them.
 const NAMED_KINDS_MAX: usize = 20;
 
-/// The settings of the garbage collector.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// The number of workers for each of the two queues.
-    pub concurrent_gc_syncs: usize,
-    /// Resources that are not watched, as (group, resource).
-    pub ignored: HashSet<(String, String)>,
-    /// Flags, and the resources that they name.
-    pub named_by_flags: Vec<(&'static str, Vec<String>)>,
-    /// The number of watches that the limit on open files allows.
-    pub watches_max: usize,
-    /// Whether the garbage collector runs. Otherwise the loop serves only the other controllers.
-    pub collects: bool,
-}
-
 /// Everything that can wake the event loop.
 #[derive(Debug)]
 enum Event {
@@ -103,36 +90,39 @@ enum Event {
 }
 
 /// Runs until `stop` receives a message or is disconnected. The loop also tells the TTL controllers which resources are
-/// served.
+/// served. `watches_max` is the number of watches that the limit on open files allows.
 ///
 /// # Errors
 ///
 /// A one-line message if a required thread could not be started or has ended.
 pub fn run(
-    settings: &Settings,
-    shared: &Arc<Shared>,
-    inputs: Inputs,
+    sources: Sources,
+    context: Arc<Context>,
+    watches_max: usize,
+    reloads: &Receiver<Box<Flags>>,
     ttl: Controllers,
     election: Option<&Election>,
     stop: &Receiver<()>,
 ) -> Result<(), String> {
-    let Inputs { sender, events, large_events, findings, reloads } = inputs;
+    let (sender, events) = bounded(EVENTS_MAX);
+    let (large, large_events) = bounded(LARGE_EVENTS_MAX);
+    let sender = EventSender { sender, large, changes: sources.changes.clone() };
+    let (findings_in, findings) = bounded(FINDINGS_MAX);
+    let shared = &Arc::new(Shared::new(sources, context, findings_in));
     let (answers_in, answers) = bounded(1);
     let (questions, received_questions) = bounded(QUESTIONS_MAX);
     let discovery = discovery::spawn(&shared.context.client, received_questions, answers_in)?;
     let health = &*shared.sources.health;
     let mut daemon = Loop {
-        settings,
         shared,
         health,
-        builder: GraphBuilder::new(settings.ignored.clone()),
-        readers: Readers::new(shared.context.client.clone(), sender, settings.watches_max),
+        builder: GraphBuilder::new(shared.context.flags.ignored_resources()),
+        readers: Readers::new(shared.context.client.clone(), sender, watches_max),
         questions,
         workers: Vec::new(),
         is_discovery_failing: false,
         unserved: Vec::new(),
-        unchecked_names: settings.named_by_flags.clone(),
-        shortage: None,
+        unchecked_names: shared.context.flags.named_resources(),
         reported_kinds: HashSet::new(),
         unwatched_kinds: HashMap::new(),
         malformed: Vec::new(),
@@ -177,25 +167,6 @@ pub fn run(
     outcome
 }
 
-/// The event loop's channels.
-pub struct Inputs {
-    sender: EventSender,
-    events: Receiver<Received>,
-    /// See [`EventSender::large`].
-    large_events: Receiver<()>,
-    findings: Receiver<Finding>,
-    reloads: Receiver<Box<Flags>>,
-}
-
-/// Creates the channels. Workers send their findings to the returned sender.
-pub fn inputs(changes: Arc<GraphChanges>, reloads: Receiver<Box<Flags>>) -> (Inputs, Sender<Finding>) {
-    let (sender, events) = bounded(EVENTS_MAX);
-    let (large, large_events) = bounded(LARGE_EVENTS_MAX);
-    let sender = EventSender { sender, large, changes };
-    let (findings_in, findings) = bounded(FINDINGS_MAX);
-    (Inputs { sender, events, large_events, findings, reloads }, findings_in)
-}
-
 /// The objects on their way from the watches to the graph, with the metrics of a work queue.
 #[derive(Debug, Default)]
 pub struct GraphChanges {
@@ -226,7 +197,6 @@ fn record(received: &mut Snapshot, count: usize, waited: Duration, worked: Durat
 
 /// The state of the event loop.
 struct Loop<'a> {
-    settings: &'a Settings,
     shared: &'a Arc<Shared>,
     health: &'a Health,
     builder: GraphBuilder,
@@ -252,10 +222,8 @@ struct Loop<'a> {
     is_leader: bool,
     /// The resources in flags that the next discovery must be searched for.
     unchecked_names: Vec<(&'static str, Vec<String>)>,
-    /// A message for each resource in [`Settings::named_by_flags`] that is not served.
+    /// A message for each resource in [`Flags::named_resources`] that is not served.
     unserved: Vec<String>,
-    /// The last message about kinds that this process cannot watch.
-    shortage: Option<String>,
     /// A buffer that is reused for all events.
     output: Output,
 }
@@ -345,7 +313,7 @@ impl Loop<'_> {
             debug!("discovery of {group_version} failed, its watches stay as they are: {why}");
         }
         self.ttl.discovered(&discovery);
-        if !self.settings.collects {
+        if !self.shared.context.flags.runs(Controller::GarbageCollector) {
             if !self.is_ready {
                 self.health.set_not_ready("waiting for the first lists");
             }
@@ -366,9 +334,9 @@ impl Loop<'_> {
     }
 
     fn report_leader(&self) {
-        let Some(election) = self.election else { return };
+        let Some((_, lease)) = self.shared.context.flags.lease() else { return };
         self.health.set_leader(self.shared.context.leadership.describe());
-        self.shared.context.metrics.set_leader(election.lease().1, self.is_leader);
+        self.shared.context.metrics.set_leader(lease, self.is_leader);
     }
 
     /// A new leader begins with everything that the graph shows to be unfinished, as after a restart (S6).
@@ -612,7 +580,7 @@ impl Loop<'_> {
 
     /// The number of workers for both queues together.
     fn workers_wanted(&self) -> usize {
-        2 * (self.settings.concurrent_gc_syncs + SPARE_WORKERS)
+        2 * (self.shared.context.flags.concurrent_gc_syncs + SPARE_WORKERS)
     }
 
     /// The name of a required thread that has ended.
@@ -626,14 +594,10 @@ impl Loop<'_> {
         let shortage = self.readers.shortage();
         let shortage =
             shortage.map(|(count, why)| format!("{count} of {served} kinds are not watched: {why}"));
-        match (&self.shortage, &shortage) {
+        match (self.health.set_shortage(shortage.clone()), shortage) {
             (None, Some(shortage)) => warn!("{shortage}"),
             (Some(_), None) => info!("all {served} kinds are watched now"),
             _ => {}
-        }
-        if self.shortage != shortage {
-            self.health.set_shortage(shortage.clone());
-            self.shortage = shortage;
         }
     }
 
@@ -682,7 +646,7 @@ impl Loop<'_> {
         if !self.is_leader {
             return;
         }
-        let lease = self.election.map(Election::lease);
+        let lease = self.shared.context.flags.lease();
         let held = state.take_held_cascades(REPORTED_WAITS_MAX);
         self.shared.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
         drop(state);
@@ -748,7 +712,7 @@ impl Loop<'_> {
         self.shared.drop_void_items();
         self.shared.searches.start_next();
         self.ttl.tick();
-        if !self.settings.collects {
+        if !self.shared.context.flags.runs(Controller::GarbageCollector) {
             self.update_readiness();
         }
         let unsynced = self.builder.monitors().iter().filter(|monitor| !monitor.is_synced()).count();

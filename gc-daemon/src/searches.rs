@@ -20,6 +20,7 @@ use hashbrown::HashMap;
 use log::warn;
 
 use crate::controller::Context;
+use crate::metrics::Sources;
 use crate::open_files;
 use crate::requests::status_code;
 use crate::threads::{self, lock};
@@ -219,9 +220,9 @@ impl Schedule {
 }
 
 impl Searches {
-    /// `to_orphan` gets the owners back when their search has ended.
-    pub fn new(context: Arc<Context>, to_orphan: Queue<Uid>, waiting: WaitingOwners) -> Searches {
-        Searches { context, to_orphan, waiting }
+    /// The owners return to [`Sources::to_orphan`] when their search has ended.
+    pub fn new(context: Arc<Context>, sources: &Sources) -> Searches {
+        Searches { context, to_orphan: sources.to_orphan.clone(), waiting: sources.waiting_owners.clone() }
     }
 
     /// Returns what is known about this owner.

@@ -28,9 +28,9 @@ use serde::Serialize;
 use crate::health::{Health, Report};
 use crate::journal::SharedJournal;
 use crate::logging;
-use crate::metrics::{self, Metrics};
+use crate::metrics::{self, Metrics, Sources};
 use crate::reload::FlagValues;
-use crate::status::Status;
+use crate::status::{Lease, Status};
 use crate::threads::{STACK_BYTES, lock};
 use crate::{config_file, flags};
 use access::{Access, Viewer};
@@ -107,18 +107,14 @@ const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
 /// The data for the pages.
 #[derive(Clone)]
 pub struct Pages {
-    /// For the health checks.
-    pub health: Arc<Health>,
+    /// The state, the health and the journal.
+    pub sources: Sources,
     /// For `/metrics`.
     pub metrics: Arc<Metrics>,
-    /// For `/debug/journal` and the live page.
-    pub journal: Arc<SharedJournal>,
-    /// For the live page.
-    pub state: Arc<Mutex<State>>,
     /// For the debug graph.
     pub graph_dot: GraphDot,
     /// For `/status`.
-    pub(crate) status: Arc<dyn Fn() -> Status + Send + Sync>,
+    pub lease: Lease,
     /// For `/flagz` and `/configz`.
     pub flags: FlagValues,
     /// Whether the health checks say why they fail. They must not do so on the secure port, where everybody can read
@@ -562,7 +558,8 @@ fn statusz(uptime: Duration) -> String {
 
 /// Makes the page at this path.
 fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
-    let Pages { health, metrics, journal, graph_dot, status, has_reasons, .. } = pages;
+    let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, has_reasons, .. } = pages;
+    let status = || Status::new(&pages.sources, &pages.lease);
     let probe = |endpoint: &str, report: Report| {
         let report = if *has_reasons { report } else { report.without_reasons() };
         Answer::probe(endpoint, &report, query.iter().any(|(key, _)| key == "verbose"))
@@ -614,11 +611,11 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
 /// The objects that hold a terminating object, for `kubectl gc why` (X1c).
 fn remaining(query: &[(String, String)], pages: &Pages) -> Option<Remaining> {
     let uid = Uid::new(&query.iter().find(|(key, _)| key == "uid")?.1);
-    let state = lock(&pages.state);
-    let remaining = Remaining::new(&state, &uid, pages.journal.now())?;
+    let state = lock(&pages.sources.state);
+    let remaining = Remaining::new(&state, &uid, pages.sources.journal.now())?;
     let target = state.graph().get(&uid)?.coordinate();
     drop(state);
-    Some(Remaining { last_gone_seconds: pages.journal.last_gone_seconds(&target), ..remaining })
+    Some(Remaining { last_gone_seconds: pages.sources.journal.last_gone_seconds(&target), ..remaining })
 }
 
 pub(crate) struct Answer {

@@ -73,7 +73,6 @@ pub struct Shared {
     /// While this is true, no worker begins an attempt.
     paused: Mutex<bool>,
     resumed: Condvar,
-    start: Instant,
     /// Calculates the flow of a namespace from its name.
     hasher: RandomState,
     long_attempts: LongAttempts,
@@ -85,13 +84,8 @@ impl Shared {
     /// Workers send their findings to the event loop.
     pub fn new(sources: Sources, context: Arc<Context>, findings: Sender<Finding>) -> Shared {
         Shared {
-            searches: Searches::new(
-                context.clone(),
-                sources.to_orphan.clone(),
-                sources.waiting_owners.clone(),
-            ),
-            long_attempts: LongAttempts::new(sources.permits.workers()),
-            start: sources.journal.start(),
+            searches: Searches::new(context.clone(), &sources),
+            long_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs),
             sources,
             context,
             findings,
@@ -229,12 +223,12 @@ impl Shared {
 
     /// The current time, as `gc_core` expects it: since the daemon started.
     pub fn now(&self) -> Duration {
-        self.start.elapsed()
+        self.sources.journal.now()
     }
 
     /// Converts a moment to the time that `gc_core` expects.
     pub fn time(&self, moment: Instant) -> Duration {
-        moment.saturating_duration_since(self.start)
+        moment.saturating_duration_since(self.sources.journal.start())
     }
 
     fn send(&self, request: &Request, reason: Reason<'_>) -> Reply {

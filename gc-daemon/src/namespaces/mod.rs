@@ -30,15 +30,6 @@ use crate::threads::{self, lock};
 use kinds::KindsCache;
 pub(crate) use worker::REQUESTS_IN_PARALLEL;
 
-/// The settings of the namespace controller.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// The number of namespaces that are processed at the same time.
-    pub workers: usize,
-    /// The minimum time between the deletion of a namespace and the lists that show it as empty.
-    pub finalize_delay: Duration,
-}
-
 /// The running controller.
 #[derive(Debug)]
 pub struct NamespaceController {
@@ -51,7 +42,6 @@ pub struct NamespaceController {
 struct Shared {
     context: Arc<Context>,
     writer: Writer,
-    finalize_delay: Duration,
     queue: Queue<Uid>,
     /// The terminating namespaces. Entries are removed when the namespace is gone, so there are never more than in the
     /// cluster.
@@ -84,14 +74,12 @@ impl NamespaceController {
     ///
     /// A one-line message if a thread could not be started.
     pub fn start(
-        settings: &Settings,
         context: &Arc<Context>,
         queue: Queue<Uid>,
     ) -> Result<(NamespaceController, Vec<JoinHandle<()>>), String> {
         let shared = Arc::new(Shared {
             context: Arc::clone(context),
             writer: context.writer.clone().ok_or("the namespace controller cannot run dry")?,
-            finalize_delay: settings.finalize_delay,
             queue,
             terminations: Mutex::default(),
             kinds: KindsCache::default(),
@@ -100,7 +88,7 @@ impl NamespaceController {
             start: Instant::now(),
         });
         let mut workers = Vec::new();
-        for i in 0..settings.workers {
+        for i in 0..context.flags.concurrent_namespace_syncs {
             let shared = Arc::clone(&shared);
             workers.push(threads::spawn(&format!("namespace-{i}"), move || worker::run(&shared))?);
         }
@@ -146,8 +134,8 @@ impl Shared {
                 // itself.
                 if !terminations.contains_key(&uid) {
                     debug!("namespace {} is being deleted", meta.name);
-                    let termination = Termination::new(meta.name, uid.clone(), self.finalize_delay);
-                    terminations.insert(uid.clone(), termination);
+                    let delay = self.context.flags.namespace_finalize_delay;
+                    terminations.insert(uid.clone(), Termination::new(meta.name, uid.clone(), delay));
                     self.queue.add(uid);
                 }
             }

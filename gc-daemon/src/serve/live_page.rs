@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::access::Viewer;
 use super::{Answer, Pages};
+use crate::status::Status;
 use crate::threads::lock;
 
 /// The content type of server-sent events.
@@ -67,7 +68,7 @@ impl View<'_> {
 
     fn may_list(&self, api_version: &str, kind: &str, namespace: &str) -> bool {
         self.viewer.may_list_all() || {
-            let resource = lock(&self.pages.state).kinds().resolve(api_version, kind).cloned();
+            let resource = lock(&self.pages.sources.state).kinds().resolve(api_version, kind).cloned();
             resource.is_some_and(|it| {
                 self.viewer.may_list(&it.to_string(), if it.namespaced { namespace } else { "" })
             })
@@ -76,7 +77,7 @@ impl View<'_> {
 
     /// The messages of `/status` can name any object. Without the permission for that page, only numbers are left.
     fn status(&self) -> Value {
-        let mut status = json!((self.pages.status)());
+        let mut status = json!(Status::new(&self.pages.sources, &self.pages.lease));
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
             for (name, field) in fields {
                 match name.as_str() {
@@ -95,7 +96,7 @@ impl View<'_> {
     }
 
     fn waiting(&self) -> Vec<Holder> {
-        let mut holders = lock(&self.pages.state).holders(self.pages.journal.now());
+        let mut holders = lock(&self.pages.sources.state).holders(self.pages.sources.journal.now());
         for holder in &mut holders {
             holder.objects.retain(|it| self.is_visible(&it.object));
             if holder.objects.is_empty() {
@@ -106,7 +107,7 @@ impl View<'_> {
     }
 
     fn deletions(&self) -> Summary {
-        let mut summary = self.pages.journal.summary();
+        let mut summary = self.pages.sources.journal.summary();
         summary.causes.retain(|cause| self.is_visible(&cause.object));
         summary
     }
@@ -115,25 +116,25 @@ impl View<'_> {
     /// permissions are checked first, and only for the namespaces in the text, which limits the number of requests.
     fn search(&self, text: &str) -> Vec<Coordinate> {
         if self.viewer.may_list_all() {
-            return search(lock(&self.pages.state).graph(), text, |_| true);
+            return search(lock(&self.pages.sources.state).graph(), text, |_| true);
         }
         let scope_of =
             |node: Node<'_>| [node.api_version(), node.kind(), node.namespace()].map(str::to_owned);
         let namespaces: BTreeSet<&str> = text.split([' ', '/']).chain([""]).collect();
         let is_searched = |node: Node<'_>| !node.is_virtual() && namespaces.contains(node.namespace());
         let mut scopes = BTreeSet::new();
-        search(lock(&self.pages.state).graph(), text, |node| {
+        search(lock(&self.pages.sources.state).graph(), text, |node| {
             is_searched(node) && scopes.insert(scope_of(node))
         });
         scopes.retain(|[api_version, kind, namespace]| self.may_list(api_version, kind, namespace));
         let is_included = |node: Node<'_>| is_searched(node) && scopes.contains(&scope_of(node));
-        let mut found = search(lock(&self.pages.state).graph(), text, is_included);
+        let mut found = search(lock(&self.pages.sources.state).graph(), text, is_included);
         found.retain(|object| self.is_visible(object));
         found
     }
 
     fn relatives(&self, uid: &Uid) -> Relatives {
-        let mut relatives = Relatives::new(lock(&self.pages.state).graph(), uid);
+        let mut relatives = Relatives::new(lock(&self.pages.sources.state).graph(), uid);
         if !relatives.objects.first().is_some_and(|it| self.is_visible(&it.object)) {
             return Relatives { objects: Vec::new(), is_complete: true };
         }
@@ -144,7 +145,8 @@ impl View<'_> {
     }
 
     fn journal(&self, name: &str) -> Vec<Record> {
-        let mut records = self.pages.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
+        let mut records =
+            self.pages.sources.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
         records.retain(|record| self.viewer.may_list(&record.resource, &record.namespace));
         // An owner reference can lead to another namespace, and the journal does not have the namespaces of owners.
         for record in records.iter_mut().filter(|_| !self.viewer.may_list_all()) {

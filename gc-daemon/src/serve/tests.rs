@@ -1,8 +1,8 @@
 use super::certificate::Files;
 use super::*;
-use crate::metrics::Sources;
 use expect_test::{Expect, expect};
 use gc_client::{Client, Config, Options, Request};
+use gc_core::State;
 use gc_core::api::MetaRef;
 use gc_graph::SourceId;
 use gc_tests::http::Front;
@@ -15,16 +15,11 @@ use serde_json::{Value, json};
 fn pages() -> Pages {
     let sources = Sources::new(State::new(gc_core::Options::default()), 1);
     Pages {
-        status: Arc::new({
-            let sources = sources.clone();
-            move || Status::new(&sources, &None)
-        }),
+        sources: sources.clone(),
+        lease: None,
         flags: Arc::new(Mutex::new(
             [("concurrent-gc-syncs".into(), "50".into()), ("v".into(), "0".into())].into(),
         )),
-        health: Arc::new(Health::new(Instant::now())),
-        journal: Arc::clone(&sources.journal),
-        state: Arc::clone(&sources.state),
         metrics: Arc::new(Metrics::new(sources)),
         graph_dot: Arc::new(|uids| format!("strict digraph full {{ // {uids:?}\n}}\n")),
         has_reasons: true,
@@ -193,7 +188,7 @@ fn r14_parts_of_the_page_are_json() {
     let pages = pages();
     let meta = MetaRef { name: "<img src=x onerror=alert(1)>", uid: "u", ..MetaRef::default() };
     let observation = meta.observation(SourceId(0), "rbac.authorization.k8s.io/v1", "ClusterRole");
-    lock(&pages.state).observe(&observation, &mut Vec::new());
+    lock(&pages.sources.state).observe(&observation, &mut Vec::new());
     let server = start(pages);
     let mut actual = String::new();
     for path in ["/ui/search?text=img", "/ui/relatives?uid=u", "/ui/waiting", "/ui/deletions"] {
@@ -221,7 +216,7 @@ fn r14_event_streams_send_changes_and_block_nobody() {
     use std::io::{BufRead, BufReader};
     let sources = Sources::new(State::new(gc_core::Options::default()), 1);
     let health = Arc::clone(&sources.health);
-    let server = start(Pages { status: Arc::new(move || Status::new(&sources, &None)), ..pages() });
+    let server = start(Pages { sources, ..pages() });
     let open = |_| {
         let mut stream = TcpStream::connect(server.local_addr()).unwrap();
         stream.set_read_timeout(Some(STREAM_TIME_MAX / 2)).unwrap();

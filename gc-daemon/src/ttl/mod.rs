@@ -26,7 +26,8 @@ use gc_graph::Uid;
 use gc_queue::Queue;
 
 use crate::controller::Context;
-use crate::namespaces::{self, NamespaceController};
+use crate::flags::Controller;
+use crate::namespaces::NamespaceController;
 use crate::threads;
 use controller::TtlController;
 
@@ -53,12 +54,16 @@ pub struct Controllers {
 }
 
 impl Controllers {
-    /// Starts the controllers. They do nothing before the first call of [`Controllers::discovered`].
+    /// Starts the controllers. Those for TTLs do nothing before the first call of [`Controllers::discovered`].
     ///
     /// # Errors
     ///
     /// A one-line message: a path in a profile is invalid, or a thread could not be started.
-    pub fn start(settings: Vec<Settings>, context: &Arc<Context>) -> Result<Controllers, String> {
+    pub fn start(
+        settings: Vec<Settings>,
+        context: &Arc<Context>,
+        namespaces: &Queue<Uid>,
+    ) -> Result<Controllers, String> {
         let mut controllers = Controllers::default();
         for settings in settings {
             let workers = settings.workers;
@@ -70,24 +75,12 @@ impl Controllers {
             }
             controllers.threads.push(threads::spawn("ttl", move || controller.schedule())?);
         }
+        if context.flags.runs(Controller::Namespace) {
+            let (controller, workers) = NamespaceController::start(context, namespaces.clone())?;
+            controllers.namespaces = Some(controller);
+            controllers.threads.extend(workers);
+        }
         Ok(controllers)
-    }
-
-    /// Starts the controller that deletes namespaces.
-    ///
-    /// # Errors
-    ///
-    /// A one-line message if a thread could not be started.
-    pub fn start_namespaces(
-        &mut self,
-        settings: &namespaces::Settings,
-        context: &Arc<Context>,
-        queue: Queue<Uid>,
-    ) -> Result<(), String> {
-        let (controller, workers) = NamespaceController::start(settings, context, queue)?;
-        self.namespaces = Some(controller);
-        self.threads.extend(workers);
-        Ok(())
     }
 
     /// Tells the controllers which resources are served (T4).
