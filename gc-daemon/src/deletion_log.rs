@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use gc_core::journal::PastCascade;
-use gc_core::{Request, Target};
+use gc_core::journal::{PastCascade, Reason};
+use gc_core::{OwnerReference, Reply, Request, Target};
 use log::{Level, debug, info, log_enabled};
 
 use crate::journal::SharedJournal;
+use crate::text::list_names;
 use crate::threads::lock;
 
 /// This many deletions in a row are logged individually, which is enough for a cascade of usual size.
@@ -23,6 +24,8 @@ const SUMMARY_EVERY: Duration = Duration::from_secs(10);
 const NAMED_RESOURCES_MAX: usize = 10;
 /// The maximum number of root causes that follow a summary.
 const NAMED_CAUSES_MAX: usize = 5;
+/// The maximum number of owners that the log names for a deleted object.
+const NAMED_OWNERS_MAX: usize = 5;
 
 /// Logs deletions. All threads that delete objects share it.
 #[derive(Debug, Default)]
@@ -31,14 +34,18 @@ pub struct DeletionLog {
 }
 
 impl DeletionLog {
-    /// Logs a DELETE that the server has accepted, or that a dry run has not sent (R4). `reason` is only called if this
-    /// deletion has its own line.
-    pub fn record(&self, request: &Request, is_dry_run: bool, reason: impl FnOnce() -> String) {
+    /// Logs a DELETE that the server has accepted, or that a dry run has not sent (R4). Other requests are ignored.
+    pub fn record(&self, request: &Request, reply: &Reply, reason: Reason<'_>) {
         let Request::Delete { target, uid, resource_version, policy } = request else { return };
-        let verb = if is_dry_run { "would delete" } else { "deleted" };
-        lock(&self.limiter).is_dry_run = is_dry_run;
-        let line =
-            || format!("{verb} {target} ({policy}, uid {uid}, version {resource_version}): {}", reason());
+        let verb = match reply {
+            Reply::Deleted => "deleted",
+            Reply::DryRun => "would delete",
+            _ => return,
+        };
+        lock(&self.limiter).is_dry_run = *reply == Reply::DryRun;
+        let line = || {
+            format!("{verb} {target} ({policy}, uid {uid}, version {resource_version}): {}", describe(reason))
+        };
         if log_enabled!(Level::Debug) {
             debug!("{}", line());
         } else if lock(&self.limiter).allows_line(target, Instant::now()) {
@@ -67,14 +74,27 @@ impl DeletionLog {
     }
 }
 
+fn describe(reason: Reason<'_>) -> String {
+    match reason {
+        Reason::Owners(owners, ..) => format!("its owners are gone or wait for it: {}", named(owners)),
+        Reason::Expired => "its TTL has expired".into(),
+        Reason::NamespaceDeleted => "its namespace is being deleted".into(),
+        // Only patches have these reasons.
+        Reason::Orphaned(_) | Reason::DependentsDone => String::new(),
+    }
+}
+
+fn named(owners: &[OwnerReference]) -> String {
+    let names = owners.iter().map(|owner| format!("{} {} (uid {})", owner.kind, owner.name, owner.uid));
+    list_names(names, owners.len(), NAMED_OWNERS_MAX)
+}
+
 /// Decides which deletions get their own line, and counts the others.
 #[derive(Debug, Default)]
 struct Limiter {
     is_dry_run: bool,
-    /// The used part of the burst. It decreases by one every [`LINE_EVERY`].
-    used: u32,
-    /// When `used` last decreased.
-    earning_since: Option<Instant>,
+    /// When the whole burst is available again. Each line adds [`LINE_EVERY`].
+    full_at: Option<Instant>,
     /// The time of the first deletion that the next summary contains.
     omitted_since: Option<Instant>,
     /// The number of deletions that the next summary contains, by resource.
@@ -83,23 +103,13 @@ struct Limiter {
 
 impl Limiter {
     fn allows_line(&mut self, target: &Target, now: Instant) -> bool {
-        let since = *self.earning_since.get_or_insert(now);
-        let earned = now.saturating_duration_since(since).as_millis() / LINE_EVERY.as_millis();
-        let earned = u32::try_from(earned).unwrap_or(u32::MAX);
-        if 0 < earned {
-            self.used = self.used.saturating_sub(earned);
-            self.earning_since = Some(since + LINE_EVERY * earned);
-        }
-        if self.used < BURST {
-            self.used += 1;
+        let full_at = self.full_at.unwrap_or(now).max(now) + LINE_EVERY;
+        if full_at <= now + LINE_EVERY * BURST {
+            self.full_at = Some(full_at);
             return true;
         }
         self.omitted_since.get_or_insert(now);
-        let resource = target.resource.to_string();
-        match self.omitted.get_mut(&resource) {
-            Some(count) => *count += 1,
-            None => _ = self.omitted.insert(resource, 1),
-        }
+        *self.omitted.entry(target.resource.to_string()).or_default() += 1;
         false
     }
 
@@ -172,5 +182,18 @@ mod tests {
         assert_eq!(lines(Duration::from_millis(199)), 0);
         assert_eq!(lines(Duration::from_millis(1_000)), 5);
         assert_eq!(lines(Duration::from_secs(3_600)), BURST as usize);
+    }
+
+    #[test]
+    fn r2_deletion_log_names_the_owners() {
+        let owner = |n: usize| OwnerReference {
+            kind: "ReplicaSet".into(),
+            name: format!("web-{n}"),
+            uid: format!("u{n}"),
+            ..OwnerReference::default()
+        };
+        let owners: Vec<OwnerReference> = (0..7).map(owner).collect();
+        assert_eq!(named(&owners[..2]), "ReplicaSet web-0 (uid u0), ReplicaSet web-1 (uid u1)");
+        assert!(named(&owners).ends_with("ReplicaSet web-4 (uid u4) and 2 more"));
     }
 }

@@ -73,10 +73,7 @@ impl Recorder {
         Recorder::start_with(metrics, move |namespace, event| {
             // A dry run records no events.
             let Some(writer) = &writer else { return Ok(()) };
-            let begun = Instant::now();
-            let answer = writer.create_event(namespace, event);
-            counted.request("POST", status_code(&answer), begun.elapsed());
-            answer
+            counted.measure("POST", || writer.create_event(namespace, event))
         })
     }
 

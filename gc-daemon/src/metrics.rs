@@ -10,6 +10,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use gc_client::Error;
 use gc_core::{Propagation, State};
 use gc_graph::Uid;
 use gc_queue::{Queue, Snapshot};
@@ -29,6 +30,7 @@ use crate::health::Health;
 use crate::journal::SharedJournal;
 use crate::lag::WatchLag;
 use crate::permits::Permits;
+use crate::requests::status_code;
 use crate::run::GraphChanges;
 use crate::searches::WaitingOwners;
 use crate::status::Failures;
@@ -199,6 +201,17 @@ impl Metrics {
         };
         self.requests.get_or_create(&[("verb", verb.into()), ("code", code)]).inc();
         self.request_duration.get_or_create(&[("verb", verb.into())]).observe(duration.as_secs_f64());
+    }
+
+    /// Sends a request, and counts it like [`Metrics::request`].
+    pub fn measure<T>(
+        &self,
+        verb: &'static str,
+        send: impl FnOnce() -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let (began, answer) = (Instant::now(), send());
+        self.request(verb, status_code(&answer), began.elapsed());
+        answer
     }
 
     /// Counts a deletion with this propagation policy.

@@ -9,9 +9,9 @@ use gc_core::{Reply, Request, RequestEnd};
 use crate::controller::Context;
 use crate::metrics::Metrics;
 
-/// Sends one request once and waits for its answer. Writes are recorded in the journal with their reason. Reads also
-/// return the requested `fields`. Without a timeout, the client's timeout applies. Returns the reply, and what the
-/// answer says about the resource.
+/// Sends one request once and waits for its answer. Writes are recorded in the journal with their reason, and deletions
+/// in the log. Reads also return the requested `fields`. Without a timeout, the client's timeout applies. Returns the
+/// reply, and what the answer says about the resource.
 pub fn send(
     context: &Context,
     request: &Request,
@@ -19,46 +19,40 @@ pub fn send(
     fields: Option<&Fields>,
     timeout: Option<Duration>,
 ) -> (Reply, RequestEnd) {
-    let send = |audit_id: &str| send_with_id(context, request, audit_id, fields, timeout);
-    context.journal.record(request, reason, send)
-}
-
-fn send_with_id(
-    context: &Context,
-    request: &Request,
-    audit_id: &str,
-    fields: Option<&Fields>,
-    timeout: Option<Duration>,
-) -> (Reply, RequestEnd) {
-    let timeout = timeout.unwrap_or(Duration::MAX);
-    let client = context.client.with_response_timeout(timeout);
-    let writer = context.writer.as_ref();
-    let writer = writer.map(|writer| writer.with_response_timeout(timeout).with_audit_id(audit_id));
-    let target = request.target();
-    let (resource, namespace, name) = (&*target.resource, target.namespace.as_str(), target.name.as_str());
-    let begun = Instant::now();
-    let answer = match (request, &writer) {
-        (Request::Read(_), _) => match fields {
-            Some(fields) => client.read_fields(resource, namespace, name, fields).map(Reply::Fields),
-            None => client.read(resource, namespace, name).map(Reply::from),
-        },
-        (_, None) => {
-            context.metrics.dry_run_writes.inc();
-            return (Reply::DryRun, RequestEnd::NotSent);
-        }
-        (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
-            let uid = uid.to_string();
-            let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
-            writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted)
-        }
-        (Request::Patch { kind, body, .. }, Some(writer)) => {
-            writer.patch(resource, namespace, name, *kind, body.as_bytes()).map(Reply::from)
-        }
-    };
-    count(&context.metrics, request, &answer, begun);
-    let error = answer.as_ref().err().cloned();
-    let reply = answer.unwrap_or_else(|error| Reply::from_error(target, &error));
-    let end = end_of(error.as_ref(), &reply);
+    let (reply, end) = context.journal.record(request, reason, |audit_id| {
+        let timeout = timeout.unwrap_or(Duration::MAX);
+        let client = context.client.with_response_timeout(timeout);
+        let writer = context.writer.as_ref();
+        let writer = writer.map(|writer| writer.with_response_timeout(timeout).with_audit_id(audit_id));
+        let target = request.target();
+        let (resource, namespace, name) =
+            (&*target.resource, target.namespace.as_str(), target.name.as_str());
+        let begun = Instant::now();
+        let answer = match (request, &writer) {
+            (Request::Read(_), _) => match fields {
+                Some(fields) => client.read_fields(resource, namespace, name, fields).map(Reply::Fields),
+                None => client.read(resource, namespace, name).map(Reply::from),
+            },
+            (_, None) => {
+                context.metrics.dry_run_writes.inc();
+                return (Reply::DryRun, RequestEnd::NotSent);
+            }
+            (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
+                let uid = uid.to_string();
+                let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
+                writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted)
+            }
+            (Request::Patch { kind, body, .. }, Some(writer)) => {
+                writer.patch(resource, namespace, name, *kind, body.as_bytes()).map(Reply::from)
+            }
+        };
+        count(&context.metrics, request, &answer, begun);
+        let error = answer.as_ref().err().cloned();
+        let reply = answer.unwrap_or_else(|error| Reply::from_error(target, &error));
+        let end = end_of(error.as_ref(), &reply);
+        (reply, end)
+    });
+    context.metrics.deletion_log.record(request, &reply, reason);
     (reply, end)
 }
 
@@ -76,23 +70,17 @@ pub fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
 
 fn count(metrics: &Metrics, request: &Request, answer: &Result<Reply, Error>, begun: Instant) {
     let code = status_code(answer);
-    let duration = begun.elapsed();
-    match request {
-        Request::Read(_) => metrics.request("GET", code, duration),
-        Request::Delete { policy, .. } => {
-            metrics.request("DELETE", code, duration);
-            if code == 200 {
-                metrics.deleted(*policy);
-            }
-        }
-        Request::Patch { change, .. } => {
-            metrics.request("PATCH", code, duration);
-            match code {
-                200 => metrics.patched(change.as_str()),
-                409 => metrics.patch_conflict(change.as_str()),
-                _ => {}
-            }
-        }
+    let verb = match request {
+        Request::Read(_) => "GET",
+        Request::Delete { .. } => "DELETE",
+        Request::Patch { .. } => "PATCH",
+    };
+    metrics.request(verb, code, begun.elapsed());
+    match (request, code) {
+        (Request::Delete { policy, .. }, 200) => metrics.deleted(*policy),
+        (Request::Patch { change, .. }, 200) => metrics.patched(change.as_str()),
+        (Request::Patch { change, .. }, 409) => metrics.patch_conflict(change.as_str()),
+        _ => {}
     }
 }
 

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use gc_client::Error;
+use gc_client::{Error, MetaRef};
 use gc_core::{ApiResource, DependentSearch, FoundDependents, OrphanAttempt};
 use gc_graph::{Coordinate, Uid};
 use gc_queue::Queue;
@@ -22,7 +22,6 @@ use log::warn;
 use crate::controller::Context;
 use crate::metrics::Sources;
 use crate::open_files;
-use crate::requests::status_code;
 use crate::threads::{self, lock};
 use crate::workers::in_parallel;
 
@@ -316,12 +315,10 @@ fn list_one(
     resource: &Arc<ApiResource>,
     found: &Mutex<(Found, usize)>,
 ) -> Result<(), Error> {
-    let (api_version, began) = (resource.api_version(), Instant::now());
-    // This needs no permit of the circuit breaker, because a kind that does not answer in one namespace can be listed
-    // in others.
-    let answer = searches.context.client.list(resource, namespace, &mut |meta| {
+    let api_version = resource.api_version();
+    let mut add = |meta: MetaRef<'_>| {
         for reference in meta.owner_references {
-            let mut found = found.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut found = lock(found);
             let (found, left) = &mut *found;
             let Some(found) = found.get_mut(&Uid::new(reference.uid)) else { continue };
             if *left == 0 && !found.dependents.is_empty() {
@@ -338,9 +335,10 @@ fn list_one(
             };
             found.add(dependent, meta.malformed.is_some());
         }
-    });
-    searches.context.metrics.request("LIST", status_code(&answer), began.elapsed());
-    answer
+    };
+    // This needs no permit of the circuit breaker, because a kind that does not answer in one namespace can be listed
+    // in others.
+    searches.context.metrics.measure("LIST", || searches.context.client.list(resource, namespace, &mut add))
 }
 
 #[cfg(test)]

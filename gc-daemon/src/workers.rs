@@ -255,7 +255,7 @@ impl Shared {
             watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
         }
         match (request, &reply) {
-            // The caller logs this together with the reason.
+            // This is already in the log, together with the reason.
             (Request::Delete { .. }, Reply::Deleted | Reply::DryRun) => {}
             (Request::Patch { target, body, .. }, Reply::DryRun) => info!("would patch {target}: {body}"),
             (Request::Patch { target, body, .. }, Reply::Object(_)) => debug!("patched {target}: {body}"),
@@ -410,14 +410,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 Turn::Read(begun) => reading = Some(begun),
             }
         }
-        let reason = attempt.reason();
-        let answer = shared.send(&request, reason);
-        if let (Request::Delete { .. }, Reply::Deleted | Reply::DryRun) = (&request, &answer)
-            && let Reason::Owners(owners, ..) = reason
-        {
-            log_deletion(shared, &request, owners);
-        }
-        reply = Some(answer);
+        reply = Some(shared.send(&request, attempt.reason()));
     }
 }
 
@@ -455,21 +448,6 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(
         worker();
     });
     results.into_inner().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// The maximum number of owners that the log names for a deleted object.
-const NAMED_OWNERS_MAX: usize = 5;
-
-/// Logs what was deleted and why: an object is only deleted when no owner is left that keeps it.
-fn log_deletion(shared: &Shared, request: &Request, owners: &[OwnerReference]) {
-    let reason = || format!("its owners are gone or wait for it: {}", named(owners));
-    let is_dry_run = shared.context.writer.is_none();
-    shared.context.metrics.deletion_log.record(request, is_dry_run, reason);
-}
-
-fn named(owners: &[OwnerReference]) -> String {
-    let names = owners.iter().map(|owner| format!("{} {} (uid {})", owner.kind, owner.name, owner.uid));
-    list_names(names, owners.len(), NAMED_OWNERS_MAX)
 }
 
 fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
@@ -555,18 +533,5 @@ mod tests {
         assert_eq!(start_missing(&mut workers, 4, spawn), Ok(()));
         let names: Vec<_> = workers.iter().filter_map(|worker| worker.thread().name()).collect();
         assert_eq!(names, ["delete-0", "orphan-0", "delete-1", "orphan-1"]);
-    }
-
-    #[test]
-    fn r2_deletion_log_names_the_owners() {
-        let owner = |n: usize| OwnerReference {
-            kind: "ReplicaSet".into(),
-            name: format!("web-{n}"),
-            uid: format!("u{n}"),
-            ..OwnerReference::default()
-        };
-        let owners: Vec<OwnerReference> = (0..7).map(owner).collect();
-        assert_eq!(named(&owners[..2]), "ReplicaSet web-0 (uid u0), ReplicaSet web-1 (uid u1)");
-        assert!(named(&owners).ends_with("ReplicaSet web-4 (uid u4) and 2 more"));
     }
 }

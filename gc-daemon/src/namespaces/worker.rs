@@ -1,10 +1,8 @@
 //! The workers of the namespace controller. They send the requests of each attempt.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use gc_client::{ApiResource, Error};
-use gc_core::Request;
 use gc_core::journal::Reason;
 use gc_core::namespaces::{Listing, Namespace, Outcome, Reply, Step, Termination};
 use gc_core::recording::ControllerInput;
@@ -14,7 +12,7 @@ use serde_json::Value;
 
 use super::{Shared, namespaces};
 use crate::controller::Context;
-use crate::requests::{self, status_code};
+use crate::requests::{self};
 use crate::threads::lock;
 use crate::workers::in_parallel;
 
@@ -66,9 +64,13 @@ fn attempt(shared: &Shared, uid: &Uid, termination: &mut Termination) -> Option<
 }
 
 fn send(shared: &Shared, name: &str, step: &Step) -> Reply {
-    let Context { client, .. } = &*shared.context;
+    let Context { client, metrics, .. } = &*shared.context;
+    let replace = |subresource, namespace: &Namespace| {
+        let send = || shared.writer.replace(&namespaces(), ("", name, subresource), namespace.object());
+        to_reply(name, metrics.measure("PUT", send))
+    };
     match step {
-        Step::Read => update(shared, name, "GET", || client.read_object(&namespaces(), "", name)),
+        Step::Read => to_reply(name, metrics.measure("GET", || client.read_object(&namespaces(), "", name))),
         Step::FindKinds => shared.kinds.read(client).map_or_else(
             |error| Reply::Failed(format!("the kinds cannot be discovered: {error}")),
             Reply::Kinds,
@@ -81,30 +83,20 @@ fn send(shared: &Shared, name: &str, step: &Step) -> Reply {
         Step::Delete(requests, before) => {
             let replies = in_parallel(requests, REQUESTS_IN_PARALLEL, "namespace-delete", |request| {
                 let is_due = shared.now() < *before && !shared.context.is_stopping();
-                is_due.then(|| (request.clone(), delete(shared, request)))
+                let send =
+                    || requests::send(&shared.context, request, Reason::NamespaceDeleted, None, None).0;
+                is_due.then(|| (request.clone(), send()))
             });
             Reply::Deleted(replies.into_iter().flatten().collect())
         }
-        Step::UpdateStatus(namespace) => update(shared, name, "PUT", || {
-            shared.writer.replace(&namespaces(), ("", name, "status"), namespace.object())
-        }),
-        Step::Finalize(namespace) => update(shared, name, "PUT", || {
-            shared.writer.replace(&namespaces(), ("", name, "finalize"), namespace.object())
-        }),
+        Step::UpdateStatus(namespace) => replace("status", namespace),
+        Step::Finalize(namespace) => replace("finalize", namespace),
         Step::Done(_) => Reply::Failed("the attempt has ended".into()),
     }
 }
 
-/// Reads or updates the namespace itself.
-fn update(
-    shared: &Shared,
-    name: &str,
-    verb: &'static str,
-    send: impl FnOnce() -> Result<Value, Error>,
-) -> Reply {
-    let began = Instant::now();
-    let answer = send();
-    shared.context.metrics.request(verb, status_code(&answer), began.elapsed());
+/// Converts the answer to a read or an update of the namespace itself.
+fn to_reply(name: &str, answer: Result<Value, Error>) -> Reply {
     match answer {
         Ok(object) => Namespace::new(object)
             .map_or_else(|| Reply::Failed("the answer is not a namespace".into()), Reply::Namespace),
@@ -115,26 +107,12 @@ fn update(
 
 fn list(shared: &Shared, namespace: &str, resource: &Arc<ApiResource>) -> Listing {
     let mut listing = Listing::new(Arc::clone(resource));
-    let began = Instant::now();
-    let answer = shared.context.client.list(resource, namespace, &mut |object| listing.add(&object));
-    shared.context.metrics.request("LIST", status_code(&answer), began.elapsed());
-    match answer {
+    let list = || shared.context.client.list(resource, namespace, &mut |object| listing.add(&object));
+    match shared.context.metrics.measure("LIST", list) {
         // Some aggregated APIs have resources that cannot be listed, although discovery returns the verb `list`.
         Err(Error::Status(status)) if status.code == 405 => {}
         Err(error) => listing.fail(format!("{resource}: {error}")),
         Ok(()) => {}
     }
     listing
-}
-
-fn delete(shared: &Shared, request: &Request) -> gc_core::Reply {
-    let (reply, _) = requests::send(&shared.context, request, Reason::NamespaceDeleted, None, None);
-    if reply == gc_core::Reply::Deleted {
-        shared
-            .context
-            .metrics
-            .deletion_log
-            .record(request, false, || "its namespace is being deleted".into());
-    }
-    reply
 }

@@ -135,26 +135,15 @@ impl TtlController {
         let outcome = match resource {
             Some(resource) => {
                 let mut attempt = Attempt::new(self.profile.clone(), resource.clone(), Job::clone(&job));
-                self.context.run_attempt(
-                    |reply| self.step(&mut attempt, &resource, reply),
-                    |request| {
-                        let (reply, _) = requests::send(
-                            &self.context,
-                            request,
-                            journal::Reason::Expired,
-                            Some(&self.fields),
-                            None,
-                        );
-                        match &reply {
-                            Reply::Deleted => {
-                                let deletion_log = &self.context.metrics.deletion_log;
-                                deletion_log.record(request, false, || "its TTL has expired".into());
-                            }
-                            _ => trace!("{request:?} -> {reply:?}"),
-                        }
-                        reply
-                    },
-                )
+                let step = |reply| self.step(&mut attempt, &resource, reply);
+                self.context.run_attempt(step, |request| {
+                    let reason = journal::Reason::Expired;
+                    let (reply, _) = requests::send(&self.context, request, reason, Some(&self.fields), None);
+                    if reply != Reply::Deleted {
+                        trace!("{request:?} -> {reply:?}");
+                    }
+                    reply
+                })
             }
             None => Some(Outcome::Failed("the resource is no longer served".into())),
         };
