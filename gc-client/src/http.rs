@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ureq::http;
-pub use ureq::http::Method;
+pub use ureq::http::{Method, StatusCode};
 
 use crate::api::ACCEPT_JSON;
 use crate::config::{Config, ConfigError};

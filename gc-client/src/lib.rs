@@ -42,7 +42,7 @@ pub use gc_core::api::{
     ApiResource, Discovery, Error, Field, Malformed, MetaRef, ObjectFields, ObjectMeta, OwnerReference,
     OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent,
 };
-pub use http::{Client, Method, Options, Request, Response, Stream};
+pub use http::{Client, Method, Options, Request, Response, StatusCode, Stream};
 pub use review::Review;
 pub use similar::similar_resource;
 pub use watch::list_watch;

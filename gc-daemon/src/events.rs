@@ -5,12 +5,12 @@
 //! client-go counts repeated events by patching the first one. This recorder posts an event once in ten minutes and drops
 //! repetitions, so its count is always 1.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::hash::BuildHasher;
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{Receiver, Sender, bounded, select};
+use crossbeam_channel::{Receiver, Sender, bounded, select_biased};
 use gc_client::{Error, Writer};
 use gc_graph::{Coordinate, InvalidOwnerReference, Uid};
 use hashbrown::HashMap;
@@ -18,7 +18,6 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::metrics::Metrics;
-use crate::requests::status_code;
 use crate::text::shorten;
 use crate::threads;
 
@@ -43,9 +42,8 @@ const MESSAGE_BYTES_MAX: usize = 1_024;
 pub struct Recorder {
     queue: Sender<Note>,
     metrics: Arc<Metrics>,
-    /// Dropped to stop the thread.
-    stop: Option<Sender<()>>,
-    thread: Mutex<Option<JoinHandle<()>>>,
+    /// The thread, and a sender that is dropped to stop it.
+    thread: Option<(JoinHandle<()>, Sender<()>)>,
 }
 
 /// An event before it has a time.
@@ -85,12 +83,7 @@ impl Recorder {
         let (stop, stopped) = bounded(0);
         let poster = Poster { post, metrics: Arc::clone(metrics), stopped };
         let thread = threads::spawn("events", move || poster.run(&notes))?;
-        Ok(Recorder {
-            queue,
-            metrics: Arc::clone(metrics),
-            stop: Some(stop),
-            thread: Mutex::new(Some(thread)),
-        })
+        Ok(Recorder { queue, metrics: Arc::clone(metrics), thread: Some((thread, stop)) })
     }
 
     /// Records the warning `OwnerRefInvalidNamespace` on a dependent whose owner is in another namespace (G4).
@@ -142,9 +135,8 @@ impl Recorder {
 
 impl Drop for Recorder {
     fn drop(&mut self) {
-        drop(self.stop.take());
-        let thread = self.thread.get_mut().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(thread) = thread {
+        if let Some((thread, stop)) = self.thread.take() {
+            drop(stop);
             // A panic in the thread was already logged.
             let _ = thread.join();
         }
@@ -164,11 +156,7 @@ impl<P: Fn(&str, &Value) -> Result<(), Error>> Poster<P> {
         let mut recent = Recent::default();
         let mut last_ns = 0;
         loop {
-            // If both channels are ready, `select!` picks either.
-            if self.is_stopped_within(Duration::ZERO) {
-                return;
-            }
-            let note = select! {
+            let note = select_biased! {
                 recv(self.stopped) -> _ => return,
                 recv(notes) -> note => note,
             };
@@ -266,9 +254,7 @@ impl Recent {
                 self.objects.remove(&oldest);
             }
         }
-        let mut hasher = DefaultHasher::new();
-        (note.reason, &note.message).hash(&mut hasher);
-        let message = hasher.finish();
+        let message = self.objects.hasher().hash_one((note.reason, &note.message));
         let posted = self.objects.entry(note.object.uid.clone());
         let posted = posted.or_insert_with(|| Posted { since: now, messages: Vec::new() });
         if posted.messages.contains(&message) {
@@ -292,14 +278,9 @@ fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
     *last_ns = now.as_nanosecond().max(*last_ns + 1);
     let Note { component, object, reason, message } = note;
     let time = format!("{now:.0}");
-    let mut involved = json!({
-        "apiVersion": object.api_version,
-        "kind": object.kind,
-        "name": object.name,
-        "uid": object.uid.to_string(),
-    });
-    if !object.namespace.is_empty() {
-        involved["namespace"] = Value::from(object.namespace.as_str());
+    let mut involved = json!(object);
+    if let Some(fields) = involved.as_object_mut().filter(|_| object.namespace.is_empty()) {
+        fields.remove("namespace");
     }
     json!({
         "apiVersion": "v1",

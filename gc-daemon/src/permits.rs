@@ -1,10 +1,12 @@
 //! Permits for requests, so that a resource that does not answer cannot occupy all workers (F1).
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{Admission, ApiResource, CircuitBreaker, Reply, RequestEnd, Target};
 use log::warn;
+
+use crate::threads::lock;
 
 /// How long a worker waits for a permit before it asks again. Usually another request ends first and wakes it.
 const WAIT_MAX: Duration = Duration::from_millis(50);
@@ -17,8 +19,7 @@ pub struct Permits {
     start: Instant,
 }
 
-/// Permission to send one request. If it is dropped without [`Permit::finish`] or [`Permit::cancel`], the request counts as
-/// failed.
+/// Permission to send one request. If it is dropped without [`Permit::finish`], the request counts as failed.
 #[derive(Debug)]
 pub struct Permit<'p> {
     permits: &'p Permits,
@@ -49,7 +50,7 @@ impl Permits {
     pub fn acquire(&self, target: &Target, wait_max: Duration) -> Result<Permit<'_>, Reply> {
         let resource = &target.resource;
         let began = self.start.elapsed();
-        let mut breaker = self.lock();
+        let mut breaker = lock(&self.breaker);
         loop {
             let sent_at = self.start.elapsed();
             match breaker.admit(target, sent_at) {
@@ -81,23 +82,18 @@ impl Permits {
     /// The reply for an item that waits for another worker's read, if this read is late.
     pub fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
         let now = self.start.elapsed();
-        let (delay, should_warn) = self.lock().postpone(resource, now);
+        let (delay, should_warn) = lock(&self.breaker).postpone(resource, now);
         postpone(resource, delay, should_warn)
     }
 
     /// Forgets how resources have answered: the connection to the server was lost, and it may be another server now.
     pub fn reset(&self) {
-        self.lock().reset();
+        lock(&self.breaker).reset();
     }
 
     /// How many resources do not answer.
     pub fn broken_len(&self) -> usize {
-        self.lock().broken_len(self.start.elapsed())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, CircuitBreaker> {
-        // Nothing in the breaker panics; if it did, its worst state delays requests.
-        self.breaker.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.breaker).broken_len(self.start.elapsed())
     }
 }
 
@@ -110,11 +106,6 @@ fn postpone(resource: &ApiResource, delay: Duration, should_warn: bool) -> Reply
 }
 
 impl Permit<'_> {
-    /// The request is not sent after all.
-    pub fn cancel(mut self) {
-        self.end = RequestEnd::NotSent;
-    }
-
     /// Records how the request ended.
     pub fn finish(mut self, end: RequestEnd) {
         self.end = end;
@@ -124,7 +115,7 @@ impl Permit<'_> {
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
         let now = self.permits.start.elapsed();
-        self.permits.lock().finish(&self.target, self.sent_at, now, self.end);
+        lock(&self.permits.breaker).finish(&self.target, self.sent_at, now, self.end);
         self.permits.request_ended.notify_one();
     }
 }
@@ -150,7 +141,7 @@ mod tests {
         let first = permits.acquire(&pod, Duration::ZERO);
         assert!(first.is_ok());
         assert!(matches!(permits.acquire(&pod, Duration::ZERO), Err(Reply::Failed(_))));
-        first.unwrap().cancel();
+        first.unwrap().finish(RequestEnd::NotSent);
         assert!(permits.acquire(&pod, Duration::ZERO).is_ok());
     }
 }

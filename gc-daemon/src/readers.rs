@@ -1,11 +1,12 @@
 //! The threads of the watches. Each of them lists and watches one resource, and sends the events to the event loop.
 
+use std::hash::{BuildHasher, RandomState};
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, bounded};
 use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
@@ -173,7 +174,8 @@ impl Watch {
         mut handle: impl FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()> + Send + 'static,
     ) -> Result<Watch, String> {
         let (_stop, stopped) = bounded(0);
-        let options = ReflectorOptions { seed: seed(), ..options };
+        // With a random seed for the jitter, two replicas do not send their requests at the same time.
+        let options = ReflectorOptions { seed: RandomState::new().hash_one(0), ..options };
         let reflector = Reflector::new(client.clone(), resource.clone(), options);
         let failing_since = Arc::<Mutex<Option<Instant>>>::default();
         let since = Arc::clone(&failing_since);
@@ -199,12 +201,6 @@ impl Watch {
     pub fn is_failing(&self) -> bool {
         lock(&self.failing_since).is_some_and(|since| FAILING_MAX <= since.elapsed())
     }
-}
-
-/// A seed for the jitter of watches, so that two replicas do not send their requests at the same time.
-fn seed() -> u64 {
-    let since_epoch = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    (u64::from(std::process::id()) << 32) ^ since_epoch.as_micros() as u64
 }
 
 /// Sends events to the event loop.

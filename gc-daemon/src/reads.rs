@@ -1,10 +1,12 @@
 //! Reads of owners that several workers need at the same time. The dependents of one owner are processed one after the
 //! other; one worker reads the owner, and the others wait for what it learns.
 
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{LATE_AFTER, Postponed, Target};
+
+use crate::threads::lock;
 
 /// The minimum delay of a long attempt if another one of its namespace is running.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
@@ -40,7 +42,7 @@ pub struct Reading<'r> {
 impl Reads {
     /// Begins to read this owner. If another worker is reading it, waits for that read, for [`LATE_AFTER`] at most.
     pub fn begin(&self, target: &Target) -> Turn<'_> {
-        let mut in_flight = self.lock();
+        let mut in_flight = lock(&self.in_flight);
         let mut has_waited = false;
         while let Some((_, since)) = in_flight.iter().find(|(read, _)| read == target) {
             let left = LATE_AFTER.saturating_sub(since.elapsed());
@@ -57,15 +59,11 @@ impl Reads {
         in_flight.push((target.clone(), Instant::now()));
         Turn::Read(Reading { reads: self, target: target.clone() })
     }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<(Target, Instant)>> {
-        self.in_flight.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Drop for Reading<'_> {
     fn drop(&mut self) {
-        self.reads.lock().retain(|(target, _)| *target != self.target);
+        lock(&self.reads.in_flight).retain(|(target, _)| *target != self.target);
         self.reads.one_ended.notify_all();
     }
 }
@@ -104,7 +102,7 @@ impl LongAttempts {
     /// The delay after which to try again, if the flow has a long attempt already or the limit is reached. `now` is the time
     /// since any fixed moment.
     pub fn begin(&self, flow: u64, now: Duration) -> Result<LongAttempt<'_>, Duration> {
-        let mut running = self.lock();
+        let mut running = lock(&self.running);
         if self.max <= running.flows.len() || running.flows.contains(&flow) {
             let returns_at = running.postponed.next(now + LONG_ATTEMPT_DELAY, LONG_ATTEMPT_STEP);
             return Err(returns_at.saturating_sub(now));
@@ -112,15 +110,11 @@ impl LongAttempts {
         running.flows.push(flow);
         Ok(LongAttempt { attempts: self, flow })
     }
-
-    fn lock(&self) -> MutexGuard<'_, Running> {
-        self.running.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Drop for LongAttempt<'_> {
     fn drop(&mut self) {
-        self.attempts.lock().flows.retain(|flow| *flow != self.flow);
+        lock(&self.attempts.running).flows.retain(|flow| *flow != self.flow);
     }
 }
 
@@ -164,7 +158,7 @@ mod tests {
             // A thread that begins after the read has ended reads the owner itself.
             assert!(all.iter().all(Result::is_ok), "{all:?}");
         });
-        assert!(reads.lock().is_empty());
+        assert!(lock(&reads.in_flight).is_empty());
         assert!(matches!(reads.begin(&owner("a")), Turn::Read(_)));
     }
 

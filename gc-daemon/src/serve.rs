@@ -19,14 +19,13 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::{Builder, JoinHandle};
 use std::time::{Duration, Instant};
 
-use gc_core::State;
+use gc_client::StatusCode;
 use gc_core::explain::Remaining;
 use gc_graph::Uid;
 use rustls::ServerConnection;
 use serde::Serialize;
 
-use crate::health::{Health, Report};
-use crate::journal::SharedJournal;
+use crate::health::Report;
 use crate::logging;
 use crate::metrics::{self, Metrics, Sources};
 use crate::reload::FlagValues;
@@ -562,7 +561,8 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
     let status = || Status::new(&pages.sources, &pages.lease);
     let probe = |endpoint: &str, report: Report| {
         let report = if *has_reasons { report } else { report.without_reasons() };
-        Answer::probe(endpoint, &report, query.iter().any(|(key, _)| key == "verbose"))
+        let body = report.body(endpoint, query.iter().any(|(key, _)| key == "verbose"));
+        Answer { code: report.code(), ..Answer::ok(PLAIN_TEXT, body) }
     };
     match path {
         "/" => Answer::ok(PLAIN_TEXT, INDEX.to_owned()),
@@ -641,24 +641,8 @@ impl Answer {
         Answer { code, content_type: PLAIN_TEXT, body: format!("{what}\n"), head_only: false }
     }
 
-    fn probe(endpoint: &str, report: &Report, verbose: bool) -> Answer {
-        let body = report.body(endpoint, verbose);
-        Answer { code: report.code(), content_type: PLAIN_TEXT, body, head_only: false }
-    }
-
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let reason = match self.code {
-            200 => "OK",
-            400 => "Bad Request",
-            401 => "Unauthorized",
-            403 => "Forbidden",
-            404 => "Not Found",
-            405 => "Method Not Allowed",
-            408 => "Request Timeout",
-            431 => "Request Header Fields Too Large",
-            503 => "Service Unavailable",
-            _ => "Internal Server Error",
-        };
+        let status = StatusCode::from_u16(self.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         let Answer { code, content_type, body, head_only } = self;
         let hint = match code {
             401 => "WWW-Authenticate: Bearer\r\n",
@@ -671,7 +655,7 @@ impl Answer {
         };
         let policy = if *content_type == live_page::HTML { live_page::POLICY } else { "default-src 'none'" };
         let head = format!(
-            "HTTP/1.1 {code} {reason}\r\n{hint}Content-Type: {content_type}\r\n{length}\
+            "HTTP/1.1 {status}\r\n{hint}Content-Type: {content_type}\r\n{length}\
              X-Content-Type-Options: nosniff\r\nContent-Security-Policy: {policy}\r\n\
              Cache-Control: no-cache, private\r\nConnection: close\r\n\r\n"
         );

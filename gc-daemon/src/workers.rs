@@ -11,8 +11,8 @@ use crossbeam_channel::Sender;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep, Entry};
 use gc_core::{
-    DeleteAttempt, Finding, LATE_AFTER, OrphanAttempt, OrphanStep, Outcome, OwnerReference, ReleaseAttempt,
-    Reply, Request, State, Step, Target,
+    DeleteAttempt, Finding, LATE_AFTER, OrphanAttempt, OrphanStep, Outcome, ReleaseAttempt, Reply, Request,
+    RequestEnd, State, Step, Target,
 };
 use gc_graph::{Effect, Node, Uid};
 use gc_queue::Queue;
@@ -25,7 +25,6 @@ use crate::reads::{LongAttempts, Reads, Turn};
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
-use crate::text::list_names;
 use crate::threads::lock;
 
 /// The maximum number of dependents of one owner that are orphaned at the same time. Several owners share this limit.
@@ -241,7 +240,7 @@ impl Shared {
             Err(not_sent) => return not_sent,
         };
         if is_write && self.is_paused() {
-            permit.cancel();
+            permit.finish(RequestEnd::NotSent);
             return Reply::Failed("not sent: collection is paused".into());
         }
         let watch_lag = &self.context.metrics.watch_lag;

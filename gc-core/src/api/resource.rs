@@ -32,6 +32,12 @@ pub struct ApiResource {
 }
 
 impl ApiResource {
+    /// A resource that is known without discovery. It counts as cluster-scoped, and its verbs are not set.
+    pub fn new(group: &str, version: &str, resource: &str, kind: &str) -> ApiResource {
+        let [group, version, resource, kind] = [group, version, resource, kind].map(str::to_owned);
+        ApiResource { group, version, resource, kind, ..ApiResource::default() }
+    }
+
     /// `v1` for the core group, `group/version` for the others.
     pub fn api_version(&self) -> String {
         if self.group.is_empty() { self.version.clone() } else { format!("{}/{}", self.group, self.version) }

@@ -57,13 +57,7 @@ fn read(client: &Client) -> Result<NamespacedKinds, Error> {
 /// The resources that define others have the same path on every API server. They are read even if discovery does not return
 /// them.
 fn defining(group: &str, resource: &str, kind: &str) -> ApiResource {
-    ApiResource {
-        group: group.into(),
-        version: "v1".into(),
-        resource: resource.into(),
-        kind: kind.into(),
-        ..ApiResource::default()
-    }
+    ApiResource::new(group, "v1", resource, kind)
 }
 
 /// Some API servers have no custom resources, or no aggregated APIs. Then discovery does not return this resource either.

@@ -55,16 +55,7 @@ struct Shared {
 
 /// The resource of namespaces, which every API server serves.
 fn namespaces() -> ApiResource {
-    ApiResource {
-        version: "v1".into(),
-        resource: "namespaces".into(),
-        kind: "Namespace".into(),
-        preferred: true,
-        can_delete: true,
-        can_list: true,
-        can_watch: true,
-        ..ApiResource::default()
-    }
+    ApiResource::new("", "v1", "namespaces", "Namespace")
 }
 
 impl NamespaceController {

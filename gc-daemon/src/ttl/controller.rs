@@ -282,10 +282,7 @@ impl TtlController {
         known: Option<&Arc<ApiResource>>,
     ) -> Option<Arc<ApiResource>> {
         let profile = &self.profile;
-        let group_version = match profile.group() {
-            "" => profile.version().to_owned(),
-            group => format!("{group}/{}", profile.version()),
-        };
+        let group_version = ApiResource::new(profile.group(), profile.version(), "", "").api_version();
         if discovery.failed.iter().any(|(failed, _)| *failed == group_version) {
             return known.cloned();
         }

@@ -48,12 +48,7 @@ const HEAD: [&str; 7] = ["PROFILE", "NAMESPACE", "NAME", "PHASE", "FINISHED", "T
 /// Returns a line for each object of a profile.
 fn list_one(client: &Client, profile: &Profile) -> Result<String, String> {
     let fields = Fields::new(profile.paths()).map_err(|error| error.to_string())?;
-    let resource = ApiResource {
-        group: profile.group().into(),
-        version: profile.version().into(),
-        resource: profile.resource().into(),
-        ..ApiResource::default()
-    };
+    let resource = ApiResource::new(profile.group(), profile.version(), profile.resource(), "");
     let mut rows = String::new();
     let listed = client.list_fields(&resource, "", Some(&fields), &mut |meta: MetaRef<'_>| {
         rows += &(row(profile, &meta, now_ms()).join("\t") + "\n");
