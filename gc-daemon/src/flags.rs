@@ -5,10 +5,12 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fmt::Display;
 use std::io::Write as _;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::str::FromStr;
 use std::time::Duration;
 
 use clap::error::{ContextKind, ErrorKind};
@@ -20,7 +22,6 @@ use hashbrown::HashSet;
 use jiff::SignedDuration;
 
 use crate::config_file::{self, Contents};
-use crate::leader_election;
 
 /// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
 /// nothing.
@@ -61,7 +62,7 @@ const FLAGS_OF_CONTROLLERS: [(&str, Controller); 8] = [
 ];
 
 /// More workers than this in one controller would only wait for the API server, which limits concurrent writes.
-const WORKERS_MAX: u32 = 1_000;
+const WORKERS_MAX: usize = 1_000;
 /// No API server handles more requests per second or more requests at once than this. A larger number is a typing
 /// error.
 const REQUESTS_MAX: u32 = 10_000;
@@ -74,7 +75,7 @@ const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 /// The maximum length of an object's name.
 const NAME_LENGTH_MAX: usize = 253;
 /// The highest level that klog uses.
-const VERBOSITY_MAX: u32 = 10;
+const VERBOSITY_MAX: u8 = 10;
 /// The maximum number of characters of a value in an error message, so that the message stays one line.
 const SHOWN_VALUE_MAX: usize = 80;
 /// The maximum number of characters of an error message from clap, which may contain a value.
@@ -402,18 +403,9 @@ pub struct Flags {
 }
 
 impl Flags {
-    /// Parses the command line of this process. `Err` contains the text to print and the exit code, also for `--help`
-    /// and `--version`.
-    pub fn from_env() -> Result<Flags, Exit> {
-        Flags::from_args(std::env::args_os())
-    }
-
-    /// Parses a command line. The first argument is the program name.
-    pub fn from_args<I, T>(args: I) -> Result<Flags, Exit>
-    where
-        I: IntoIterator<Item = T>,
-        T: Into<OsString>,
-    {
+    /// Parses a command line. The first argument is the program name. `Err` contains the text to print and the exit
+    /// code, also for `--help` and `--version`.
+    pub fn from_args(args: impl IntoIterator<Item: Into<OsString>>) -> Result<Flags, Exit> {
         Flags::parse_with(args.into_iter().map(Into::into).collect(), config_file::read)
     }
 
@@ -438,7 +430,7 @@ impl Flags {
         if flags.config.is_some() {
             (flags.command_line, flags.from_file) = (command_line, from_file);
         }
-        flags.check_together()?;
+        flags.check_together().map_err(|problem| Exit::bad_flag(&problem))?;
         flags.warnings = flags.without_effect(&matches);
         flags.values = values(&matches);
         Ok(flags)
@@ -517,41 +509,40 @@ impl Flags {
     }
 
     /// Checks combinations of flags.
-    fn check_together(&self) -> Result<(), Exit> {
-        let fail = |problem: String| Err(Exit::bad_flag(&problem));
+    fn check_together(&self) -> Result<(), String> {
         for controller in Controller::ALL {
             let is_named =
                 |runs| self.controllers.contains(&ControllerChoice { controller: Some(controller), runs });
             if is_named(true) && is_named(false) {
                 let name = controller.name();
-                return fail(format!("--controllers: contains both {name} and -{name}; remove one"));
+                return Err(format!("--controllers: contains both {name} and -{name}; remove one"));
             }
             let can_run_dry = controller == Controller::GarbageCollector;
             if self.dry_run && !can_run_dry && self.runs(controller) {
                 let name = controller.name();
-                return fail(format!(
+                return Err(format!(
                     "--dry-run: {name} does not support it; remove this controller from --controllers"
                 ));
             }
         }
         if !self.ttl_list && Controller::ALL.iter().all(|controller| !self.runs(*controller)) {
-            return fail("--controllers: turns off all controllers; add one, or *".into());
+            return Err("--controllers: turns off all controllers; add one, or *".into());
         }
         if let (Some(resource), None) = (self.ttl_allowed_resources.first(), &self.ttl_config) {
-            return fail(format!(
+            return Err(format!(
                 "--ttl-allowed-resources {resource}: has no effect without --ttl-config; set that, too"
             ));
         }
         let never = |it: &&String| NEVER_IGNORED.contains(&it.as_str());
         if let Some(resource) = self.gc_ignored_resources.iter().find(never) {
-            return fail(format!(
+            return Err(format!(
                 "--gc-ignored-resources {resource}: cannot be ignored, because its objects define which resources exist; \
                  remove it"
             ));
         }
         if self.kube_api_burst > 0 && self.kube_api_qps == 0.0 {
             let burst = self.kube_api_burst;
-            return fail(format!(
+            return Err(format!(
                 "--kube-api-burst {burst}: has no effect without --kube-api-qps; set that, too"
             ));
         }
@@ -559,18 +550,18 @@ impl Flags {
             (None, None) => {}
             (Some(_), Some(_)) if self.secure_port != 0 => {}
             (Some(_), Some(_)) => {
-                return fail("--tls-cert-file: has no effect without --secure-port; set that, too".into());
+                return Err("--tls-cert-file: has no effect without --secure-port; set that, too".into());
             }
             (Some(_), None) => {
-                return fail("--tls-cert-file: needs --tls-private-key-file; set that, too".into());
+                return Err("--tls-cert-file: needs --tls-private-key-file; set that, too".into());
             }
             (None, Some(_)) => {
-                return fail("--tls-private-key-file: needs --tls-cert-file; set that, too".into());
+                return Err("--tls-private-key-file: needs --tls-cert-file; set that, too".into());
             }
         }
         let count = self.gc_ignored_resources.len();
         if count > IGNORED_RESOURCES_MAX {
-            return fail(format!(
+            return Err(format!(
                 "--gc-ignored-resources: has {count} resources; {IGNORED_RESOURCES_MAX} are allowed"
             ));
         }
@@ -609,14 +600,12 @@ impl Flags {
     }
 
     /// The leader must be able to renew its Lease several times, and must stop before another instance starts.
-    fn check_lease(&self) -> Result<(), Exit> {
+    fn check_lease(&self) -> Result<(), String> {
         let Timing { lease_duration, renew_deadline, retry_period } = self.timing();
         let seconds = |duration: Duration| format!("{}s", duration.as_secs_f32());
         let bad = |flag: &str, value, rule: &str, other| {
             let (value, other) = (seconds(value), seconds(other));
-            Err(Exit::bad_flag(&format!(
-                "--leader-elect-{flag} {value}: must be {rule} {other}; change one of them"
-            )))
+            Err(format!("--leader-elect-{flag} {value}: must be {rule} {other}; change one of them"))
         };
         if lease_duration <= renew_deadline {
             let rule = "longer than --leader-elect-renew-deadline";
@@ -690,16 +679,16 @@ impl Exit {
         let argument = context(ContextKind::InvalidArg);
         let flag = argument.split([' ', '[']).next().unwrap_or_default();
         let cause = std::error::Error::source(error).map(ToString::to_string).unwrap_or_default();
-        match error.kind() {
+        let value = shown(&context(ContextKind::InvalidValue));
+        let problem = match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
-                Exit { text: error.to_string().trim_end().to_owned(), code: 0 }
+                return Exit { text: error.to_string().trim_end().to_owned(), code: 0 };
             }
             ErrorKind::ValueValidation => {
-                let value = shown(&context(ContextKind::InvalidValue));
-                Exit::bad_flag(&format!("{flag} {value}: {cause}"))
+                format!("{flag} {value}: {cause}")
             }
             ErrorKind::InvalidValue => {
-                Exit::bad_flag(&format!("{flag}: needs a value; see gc-daemon --help"))
+                format!("{flag}: needs a value; see gc-daemon --help")
             }
             ErrorKind::UnknownArgument if argument.starts_with('-') => {
                 let similar = context(ContextKind::SuggestedArg);
@@ -708,10 +697,10 @@ impl Exit {
                     Some(similar) if similar.starts_with("--") => format!("did you mean {similar}?"),
                     _ => "see gc-daemon --help".to_owned(),
                 };
-                Exit::bad_flag(&format!("{}: no such flag; {advice}", shown(&argument)))
+                format!("{}: no such flag; {advice}", shown(&argument))
             }
             ErrorKind::ArgumentConflict => {
-                Exit::bad_flag(&format!("{flag}: is set more than once; remove one"))
+                format!("{flag}: is set more than once; remove one")
             }
             ErrorKind::UnknownArgument => {
                 let value = shown(&argument);
@@ -727,21 +716,21 @@ impl Exit {
                     }
                     _ => "see gc-daemon --help".to_owned(),
                 };
-                Exit::bad_flag(&format!("{value}: flags begin with two hyphens; {advice}"))
+                format!("{value}: flags begin with two hyphens; {advice}")
             }
-            ErrorKind::InvalidUtf8 => Exit::bad_flag("an argument is not valid UTF-8; use other characters"),
+            ErrorKind::InvalidUtf8 => "an argument is not valid UTF-8; use other characters".to_owned(),
             ErrorKind::TooManyValues => {
-                let value = shown(&context(ContextKind::InvalidValue));
-                Exit::bad_flag(&format!("{flag} {value}: {flag} takes no value"))
+                format!("{flag} {value}: {flag} takes no value")
             }
             _ => {
                 let text = error.to_string();
                 let first = text.lines().next().unwrap_or_default().trim_start_matches("error: ");
                 // Clap's message may contain an argument with control characters.
                 let printable = |c: char| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c };
-                Exit::bad_flag(&first.chars().take(SHOWN_LINE_MAX).map(printable).collect::<String>())
+                first.chars().take(SHOWN_LINE_MAX).map(printable).collect()
             }
-        }
+        };
+        Exit::bad_flag(&problem)
     }
 }
 
@@ -843,7 +832,7 @@ fn object_name(text: &str) -> Result<String, String> {
 }
 
 fn workers(text: &str) -> Result<usize, String> {
-    whole_number(text, 1, WORKERS_MAX).map(|n| n as usize)
+    whole_number(text, 1, WORKERS_MAX)
 }
 
 fn controller_choice(text: &str) -> Result<ControllerChoice, String> {
@@ -863,21 +852,20 @@ fn controller_choice(text: &str) -> Result<ControllerChoice, String> {
 }
 
 fn cascade_limit(text: &str) -> Result<CascadeLimit, String> {
-    let max = u32::try_from(CASCADE_LIMIT_MAX).unwrap_or(u32::MAX);
     let (text, share) = text.split_once(':').unwrap_or((text, "0%"));
     let percent = share.strip_suffix('%').and_then(|number| whole_number(number, 0, 99).ok());
-    let percent = percent.ok_or("must end in a share below 100%, as in pods=100:5%")? as usize;
+    let percent = percent.ok_or("must end in a share below 100%, as in pods=100:5%")?;
     let Some((resource, number)) = text.split_once('=') else {
         // In other flags, 0 means no limit.
-        let objects =
-            whole_number(text, 1, max).map_err(|cause| format!("{cause}, or RESOURCE=N such as pods=10"))?;
-        return Ok(CascadeLimit { resource: None, objects: objects as usize, percent });
+        let objects = whole_number(text, 1, CASCADE_LIMIT_MAX)
+            .map_err(|cause| format!("{cause}, or RESOURCE=N such as pods=10"))?;
+        return Ok(CascadeLimit { resource: None, objects, percent });
     };
     let resource = Some(group_resource(resource)?);
     if 0 < percent && resource.as_deref() == Some(RESTORED) {
         return Err("cannot have a share; remove it".into());
     }
-    Ok(CascadeLimit { resource, objects: whole_number(number, 0, max)? as usize, percent })
+    Ok(CascadeLimit { resource, objects: whole_number(number, 0, CASCADE_LIMIT_MAX)?, percent })
 }
 
 fn burst(text: &str) -> Result<u32, String> {
@@ -885,13 +873,11 @@ fn burst(text: &str) -> Result<u32, String> {
 }
 
 pub(crate) fn verbosity(text: &str) -> Result<u8, String> {
-    let number = whole_number(text, 0, VERBOSITY_MAX)?;
-    u8::try_from(number).map_err(|e| e.to_string())
+    whole_number(text, 0, VERBOSITY_MAX)
 }
 
 fn port(text: &str) -> Result<u16, String> {
-    let number = whole_number(text, 0, u16::MAX.into())?;
-    u16::try_from(number).map_err(|e| e.to_string())
+    whole_number(text, 0, u16::MAX)
 }
 
 fn bind_address(text: &str) -> Result<IpAddr, String> {
@@ -906,7 +892,7 @@ fn duration(text: &str) -> Result<Duration, String> {
     duration.ok_or_else(|| "must be a duration such as 45s, 10m or 1h30m".to_owned())
 }
 
-fn whole_number(text: &str, min: u32, max: u32) -> Result<u32, String> {
+fn whole_number<N: Copy + Display + FromStr + PartialOrd>(text: &str, min: N, max: N) -> Result<N, String> {
     match text.parse() {
         Ok(number) if (min..=max).contains(&number) => Ok(number),
         _ => Err(format!("must be a whole number from {min} to {max}")),

@@ -27,7 +27,7 @@ fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|command| command == "replay") {
         return replay();
     }
-    let flags = match Flags::from_env() {
+    let flags = match Flags::from_args(std::env::args_os()) {
         Ok(flags) => flags,
         Err(exit) => return exit.report(),
     };
