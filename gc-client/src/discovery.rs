@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
-use hashbrown::HashMap;
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
-
 use crate::api::ACCEPT_JSON;
 use crate::error::shorten;
 use crate::http::require_success;
 use crate::{ApiResource, Client, Discovery, Error, Request, Response};
+use hashbrown::HashMap;
+use serde::Deserialize;
 
 /// Aggregated discovery, and the plain form for servers before Kubernetes 1.26.
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,\
@@ -125,15 +123,14 @@ fn read_groups(get: Get<'_>, path: &str) -> Result<Vec<Group>, Error> {
     }
     let response = require_success(response)?;
     if is_aggregated(&response) {
-        let list: ApiGroupDiscoveryList = read(path, &response, "APIGroupDiscoveryList")?;
+        let list = read(path, &response, "APIGroupDiscoveryList")?;
         return Ok(list.items.into_iter().flatten().map(aggregated_group).collect());
     }
     if path == "/api" {
-        let ApiVersions { versions } = read(path, &response, "APIVersions")?;
-        let versions = versions.unwrap_or_default();
+        let versions = read(path, &response, "APIVersions")?.versions.unwrap_or_default();
         return Ok(vec![Group::plain(String::new(), versions.first().cloned(), versions.into_iter())]);
     }
-    let ApiGroupList { groups } = read(path, &response, "APIGroupList")?;
+    let Document { groups, .. } = read(path, &response, "APIGroupList")?;
     let group = |group: ApiGroup| {
         let versions = group.versions.into_iter().flatten().map(|v| v.version);
         Group::plain(group.name, group.preferred_version.map(|v| v.version), versions)
@@ -153,7 +150,7 @@ fn is_aggregated(response: &Response) -> bool {
 }
 
 /// Parses a document of this kind. Without checking the kind, any other JSON document would count as empty discovery.
-fn read<T: DeserializeOwned>(path: &str, response: &Response, expected: &str) -> Result<T, Error> {
+fn read(path: &str, response: &Response, expected: &str) -> Result<Document, Error> {
     let decode = |cause: String| Error::Decode { request: format!("GET {path}"), cause: shorten(&cause) };
     if response.content_type.starts_with("text/") {
         let found = response.content_type.split(';').next().unwrap_or_default();
@@ -161,12 +158,11 @@ fn read<T: DeserializeOwned>(path: &str, response: &Response, expected: &str) ->
             "it is {found:.40}, so this is not a Kubernetes API server; check the server's URL in the kubeconfig"
         )));
     }
-    let Kind { kind } = serde_json::from_slice(&response.body).map_err(|e| decode(e.to_string()))?;
-    if kind.as_deref() != Some(expected) {
-        let found = kind.unwrap_or_else(|| "document without a kind".into());
-        return Err(decode(format!("expected {expected}, found a {found:.100}")));
+    let document: Document = serde_json::from_slice(&response.body).map_err(|e| decode(e.to_string()))?;
+    match document.kind.as_deref().unwrap_or("document without a kind") {
+        found if found == expected => Ok(document),
+        found => Err(decode(format!("expected {expected}, found a {found:.100}"))),
     }
-    serde_json::from_slice(&response.body).map_err(|e| decode(e.to_string()))
 }
 
 fn aggregated_group(found: GroupDiscovery) -> Group {
@@ -239,7 +235,7 @@ fn fetch(get: Get<'_>, group: &str, version: &str, requests: usize) -> Contents 
     let path = if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{group}/{version}") };
     let response = get(&path, ACCEPT_JSON).and_then(require_success);
     match response.and_then(|response| read(&path, &response, "APIResourceList")) {
-        Ok(ApiResourceList { resources }) => {
+        Ok(Document { resources, .. }) => {
             let main = resources.into_iter().flatten().filter(|r| !r.resource.contains('/'));
             Contents::Known(main.filter_map(|r| resource(group, version, r)).collect())
         }
@@ -249,7 +245,6 @@ fn fetch(get: Get<'_>, group: &str, version: &str, requests: usize) -> Contents 
 
 /// Adds a group and marks the preferred version of each resource.
 fn add_group(discovery: &mut Discovery, group: Group) {
-    let first = discovery.resources.len();
     // The index of the preferred version of each resource.
     let mut preferred_versions: HashMap<String, usize> = HashMap::new();
     for version in group.versions {
@@ -276,27 +271,25 @@ fn add_group(discovery: &mut Discovery, group: Group) {
             discovery.resources.push(resource);
         }
     }
-    for (index, resource) in discovery.resources.iter_mut().enumerate().skip(first) {
-        resource.preferred = preferred_versions.get(&resource.resource) == Some(&index);
-    }
+    preferred_versions.into_values().for_each(|index| discovery.resources[index].preferred = true);
 }
 
 fn group_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
 
-/// The kind of a document.
+/// Any document of discovery. Its kind says which list it has. Go encodes an empty list as `null`.
 #[derive(Deserialize)]
-struct Kind {
+struct Document {
     kind: Option<String>,
-}
-
-// Go encodes an empty list as `null`.
-
-/// `apidiscovery.k8s.io/v2` and `v2beta1`, which are equal in these fields.
-#[derive(Deserialize)]
-struct ApiGroupDiscoveryList {
+    /// Aggregated discovery: `apidiscovery.k8s.io/v2` and `v2beta1`, which are equal in these fields.
     items: Option<Vec<GroupDiscovery>>,
+    /// Plain discovery at `/api`.
+    versions: Option<Vec<String>>,
+    /// Plain discovery at `/apis`.
+    groups: Option<Vec<ApiGroup>>,
+    /// Plain discovery at `/api/v1` and `/apis/GROUP/VERSION`.
+    resources: Option<Vec<ResourceEntry>>,
 }
 
 #[derive(Deserialize)]
@@ -349,30 +342,12 @@ struct ResponseKind {
     kind: String,
 }
 
-/// Plain discovery at `/api`.
-#[derive(Deserialize)]
-struct ApiVersions {
-    versions: Option<Vec<String>>,
-}
-
-/// Plain discovery at `/apis`.
-#[derive(Deserialize)]
-struct ApiGroupList {
-    groups: Option<Vec<ApiGroup>>,
-}
-
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ApiGroup {
     name: String,
     versions: Option<Vec<VersionDiscovery>>,
     preferred_version: Option<VersionDiscovery>,
-}
-
-/// `/api/v1` and `/apis/GROUP/VERSION`.
-#[derive(Deserialize)]
-struct ApiResourceList {
-    resources: Option<Vec<ResourceEntry>>,
 }
 
 #[cfg(test)]
