@@ -7,12 +7,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use gc_client::ApiResource;
 
-use crate::status::{Problem, current_time};
+use crate::status::{Problem, Problems, Status, current_time};
 use crate::text::list_names;
 use crate::threads::lock;
 
@@ -43,9 +42,7 @@ const NAMED_KINDS_MAX: usize = 20;
 /// ```
 #[derive(Debug)]
 pub struct Health {
-    start: Instant,
-    /// Milliseconds between `start` and the last beat.
-    beat_ms: AtomicU64,
+    last_beat: Mutex<Instant>,
     state: Mutex<State>,
 }
 
@@ -78,16 +75,6 @@ struct Kind {
     error: String,
 }
 
-/// What `/status` shows of the health.
-#[derive(Debug)]
-pub(crate) struct HealthStatus {
-    /// Why `/readyz` fails. Empty if it succeeds.
-    pub not_ready: String,
-    pub leader: Option<String>,
-    pub failing_kinds: Vec<Problem>,
-    pub malformed: Malformed,
-}
-
 /// Malformed objects. They are never deleted, because they cannot be read completely (S9).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Malformed {
@@ -101,15 +88,14 @@ impl Health {
     /// Creates the health of a daemon that is starting: alive, but not ready.
     pub fn new(now: Instant) -> Health {
         let state = State { not_ready: Some("starting".to_owned()), ..State::default() };
-        Health { start: now, beat_ms: AtomicU64::new(0), state: Mutex::new(state) }
+        Health { last_beat: Mutex::new(now), state: Mutex::new(state) }
     }
 
     /// Records that the event loop makes progress. The loop calls this every few seconds, even when there is nothing to
     /// do.
     pub fn beat(&self, now: Instant) {
-        let ms = now.saturating_duration_since(self.start).as_millis();
-        // `Relaxed` is sufficient, because no other data depends on this number.
-        self.beat_ms.fetch_max(u64::try_from(ms).unwrap_or(u64::MAX), Ordering::Relaxed);
+        let mut last = lock(&self.last_beat);
+        *last = now.max(*last);
     }
 
     /// Records that the daemon collects (S4).
@@ -214,7 +200,8 @@ impl Health {
         Report { checks, failed_code: 503 }
     }
 
-    pub(crate) fn status(&self, now: Instant) -> HealthStatus {
+    /// The parts of `/status` that show the health. The others are empty.
+    pub(crate) fn status(&self, now: Instant) -> Status {
         let failed = self.readyz(now).checks.into_iter().find_map(|check| check.result.err());
         let state = lock(&self.state);
         let failing = state.kinds.iter().filter(|(_, kind)| !kind.is_listed || !kind.error.is_empty());
@@ -230,17 +217,20 @@ impl Health {
             let message = "is defined, but the API server does not serve it".to_owned();
             Problem { name: name.clone(), since: since.clone(), message, ..Problem::default() }
         });
-        HealthStatus {
+        let failing: Vec<Problem> = failing.chain(missing).collect();
+        let message = "is never deleted, because its metadata cannot be read in full";
+        let malformed = state.malformed.names.iter().map(|name| Problem::of(name, message.into()));
+        Status {
             not_ready: failed.unwrap_or_default(),
             leader: state.leader.clone().map(|leader| leader.unwrap_or_else(|nobody| nobody)),
-            failing_kinds: failing.chain(missing).collect(),
-            malformed: state.malformed.clone(),
+            failing_kinds: Problems::new(failing.len(), failing.into_iter()),
+            malformed_objects: Problems::new(state.malformed.count, malformed),
+            ..Status::default()
         }
     }
 
     fn event_loop(&self, now: Instant) -> Check {
-        let beat = Duration::from_millis(self.beat_ms.load(Ordering::Relaxed));
-        let silence = now.saturating_duration_since(self.start).saturating_sub(beat);
+        let silence = now.saturating_duration_since(*lock(&self.last_beat));
         let result = if silence < BEAT_LIMIT {
             Ok(String::new())
         } else {

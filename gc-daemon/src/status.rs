@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use gc_core::journal::PastCascade;
-use gc_graph::{Coordinate, Graph, Uid, printable};
+use gc_graph::{Graph, Uid, printable};
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::Serialize;
@@ -25,29 +25,29 @@ pub(crate) const FAILURES_MIN: u32 = 8;
 pub(crate) type Lease = Option<(String, String)>;
 
 /// The content of the page.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Status {
-    version: &'static str,
+    pub version: &'static str,
     /// Why `/readyz` fails; empty if it succeeds.
-    not_ready: String,
+    pub not_ready: String,
     /// Who leads; missing without leader election.
-    leader: Option<String>,
-    failing_kinds: Problems,
+    pub leader: Option<String>,
+    pub failing_kinds: Problems,
     /// Kinds that owner references name.
-    unserved_kinds: Problems,
-    failing_objects: Problems,
-    waiting_orphaned_owners: Problems,
-    held_cascades: Problems,
-    malformed_objects: Problems,
+    pub unserved_kinds: Problems,
+    pub failing_objects: Problems,
+    pub waiting_orphaned_owners: Problems,
+    pub held_cascades: Problems,
+    pub malformed_objects: Problems,
     /// Of the last week, also without `--cascade-limit`.
-    large_cascades: Problems,
-    queues: Vec<QueueStatus>,
+    pub large_cascades: Problems,
+    pub queues: Vec<QueueStatus>,
 }
 
 /// Some of the problems of one sort, and the number of all.
-#[derive(Debug, Serialize)]
-struct Problems {
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Problems {
     count: usize,
     items: Vec<Problem>,
 }
@@ -68,7 +68,7 @@ pub(crate) struct Problem {
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct QueueStatus {
+pub(crate) struct QueueStatus {
     name: &'static str,
     /// Objects that can be processed now.
     ready: usize,
@@ -84,7 +84,6 @@ struct QueueStatus {
 impl Status {
     pub fn new(sources: &Sources, lease: &Lease) -> Status {
         let health = sources.health.status(Instant::now());
-        let failing_kinds = health.failing_kinds.len();
         let queues = sources.queues().into_iter().map(|(name, queue)| QueueStatus {
             name,
             ready: queue.depth + queue.pending_again,
@@ -116,23 +115,15 @@ impl Status {
             message: cascades::describe(&it, lease),
             ..Problem::default()
         });
-        let malformed = health.malformed.names.into_iter();
-        let malformed = malformed.map(|name| {
-            let message = "is never deleted, because its metadata cannot be read in full".to_owned();
-            Problem { name, message, ..Problem::default() }
-        });
         Status {
             version: env!("CARGO_PKG_VERSION"),
-            not_ready: health.not_ready,
-            leader: health.leader,
-            failing_kinds: Problems::new(failing_kinds, health.failing_kinds.into_iter()),
             unserved_kinds: Problems::new(state.waiting_for_kind_len().1, unserved),
             failing_objects: Problems::new(failing.len(), failing.into_iter()),
             waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
             held_cascades: Problems::new(state.held_cascades_len(), cascades),
-            malformed_objects: Problems::new(health.malformed.count, malformed),
             large_cascades,
             queues: queues.collect(),
+            ..health
         }
     }
 }
@@ -147,13 +138,13 @@ fn large_cascades(sources: &Sources) -> Problems {
 }
 
 impl Problems {
-    fn new(count: usize, items: impl Iterator<Item = Problem>) -> Problems {
+    pub fn new(count: usize, items: impl Iterator<Item = Problem>) -> Problems {
         Problems { count, items: items.take(NAMED_MAX).collect() }
     }
 }
 
 impl Problem {
-    fn of(object: &Coordinate, message: String) -> Problem {
+    pub fn of(object: &impl fmt::Display, message: String) -> Problem {
         Problem { name: object.to_string(), message, ..Problem::default() }
     }
 }
