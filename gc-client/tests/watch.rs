@@ -88,6 +88,7 @@ fn text(event: &WatchEvent<MetaRef<'_>>) -> String {
         WatchEvent::Applied(meta) => format!("applied {} at {}", meta.name, meta.resource_version),
         WatchEvent::Deleted(meta) => format!("deleted {} at {}", meta.name, meta.resource_version),
         WatchEvent::Bookmark(resource_version) => format!("bookmark {resource_version}"),
+        WatchEvent::NamespacesListed(namespaces) => format!("listed {namespaces:?}"),
         WatchEvent::VersionDecreased(resource_version) => format!("went back to {resource_version}"),
         WatchEvent::Ended => "ended".into(),
         WatchEvent::Probing => "probing".into(),
@@ -254,7 +255,7 @@ fn s5_unknown_content_type_is_an_error() {
         >?limit=2
         failed: GET /api/v1/pods: cannot read the answer: a list without items (after 2 bytes); list started
         >?limit=2
-        failed: the server answered 500: odd; list started
+        failed: the server answered 501: odd; list started
         >?limit=2; list done at 5
         >?watch timeoutSeconds=1&resourceVersion=5; watching
         failed: GET /api/v1/pods: cannot read the answer: a field that is longer than the message around it (after 5 bytes); list started
@@ -268,7 +269,7 @@ fn s5_unknown_content_type_is_an_error() {
         whole("text/html", b"<html>please log in</html>"),
         whole(PROTOBUF, b"<html>please log in</html>"),
         whole("application/json", b"{}"),
-        whole("application/json", br#"{"kind":"Status","apiVersion":"v1","code":500,"message":"odd"}"#),
+        whole("application/json", br#"{"kind":"Status","apiVersion":"v1","code":501,"message":"odd"}"#),
         list(&[], "5", ""),
         whole(PROTOBUF_WATCH, b"\0\0\0\x03abc"),
         whole(PROTOBUF_WATCH, &event("VANISHED", "a", "6")),

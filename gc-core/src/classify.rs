@@ -73,6 +73,17 @@ impl State {
         Known::NeedsRead(target)
     }
 
+    /// Classifies the reference to an owner that the graph shows to exist, but only by reads.
+    pub(crate) fn classify_without_graph(&self, reference: &OwnerReference, item_namespace: &str) -> Known {
+        let Some(owner) = self.owner_coordinate(reference, item_namespace) else {
+            return Known::KindNotServed;
+        };
+        match self.owners.absent_since(&owner).filter(|since| self.clock.is_recent(*since)) {
+            Some(proved_at) => Known::Absent(proved_at),
+            None => self.target(&owner).map_or(Known::Unresolvable, Known::NeedsRead),
+        }
+    }
+
     /// If the owner's kind is not served, the owner cannot be read. But a watch may have shown its deletion before, for
     /// example because the kind's CustomResourceDefinition was deleted.
     fn classify_without_kind(&self, reference: &OwnerReference, item_namespace: &str) -> Known {

@@ -8,6 +8,7 @@ use crate::blocking_cycle::owners_in_a_cycle;
 use crate::classify::Known;
 use crate::evidence::Evidence;
 use crate::journal::{FactSource, OwnerFact, Reason};
+use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
 use crate::patch::{Edit, edit_references};
 use crate::patch_attempt::{Change, PatchAttempt};
@@ -55,8 +56,8 @@ pub struct DeleteAttempt {
     deleted_version: String,
     /// Whether the references were made non-blocking (D9). A webhook may have restored them.
     has_unblocked: bool,
-    /// False if the caller drops the deletion, so that no limit applies to it (R5).
-    is_deletion_sent: bool,
+    /// See [`DeleteAttempt::before_release`].
+    is_before_release: bool,
     /// The evidence for the owners' classes.
     evidence: Evidence,
     /// Evidence from the moment at which the request in flight was created. Its reply proves nothing about a later
@@ -118,15 +119,19 @@ impl DeleteAttempt {
             decisions: 0,
             deleted_version: String::new(),
             has_unblocked: false,
-            is_deletion_sent: true,
+            is_before_release: false,
             evidence: Evidence::default(),
             request_evidence: Evidence::default(),
         }
     }
 
-    /// An attempt whose caller sends reads and patches, but never a deletion.
-    pub(crate) fn without_deletion(uid: Uid) -> DeleteAttempt {
-        DeleteAttempt { is_deletion_sent: false, ..DeleteAttempt::new(uid) }
+    /// Checks the owners of a dependent that is about to be orphaned (O1). The graph need not have the dependent. The
+    /// caller sends reads and patches, but never a deletion, so no limit applies (R5).
+    pub(crate) fn before_release(state: &State, coordinate: Coordinate) -> Option<DeleteAttempt> {
+        let (attempt, target) = (DeleteAttempt::new(coordinate.uid.clone()), state.target(&coordinate)?);
+        let (stage, evidence) =
+            (Stage::ReadItem(Item { coordinate, target, is_virtual: false }), state.evidence());
+        Some(DeleteAttempt { is_before_release: true, stage, evidence, ..attempt })
     }
 
     /// The node's UID.
@@ -157,12 +162,9 @@ impl DeleteAttempt {
         let Stage::ReadOwner(item, decision) = &self.stage else { return Vec::new() };
         let references =
             decision.live.owner_references.iter().skip(decision.classes.len()).take(OWNERS_AHEAD_MAX);
-        let is_from_graph = decision.source == Source::Graph;
-        let reads = references.filter_map(|reference| {
-            match state.classify(reference, &item.target.namespace, is_from_graph) {
-                Known::NeedsRead(target) => Some(target),
-                _ => None,
-            }
+        let reads = references.filter_map(|reference| match Self::known(state, item, decision, reference) {
+            Known::NeedsRead(target) => Some(target),
+            _ => None,
         });
         reads.take(max).collect()
     }
@@ -190,6 +192,7 @@ impl DeleteAttempt {
             }
             (Stage::Start, _) => self.start(state),
             (Stage::Release(patch), reply) => self.release(state, patch, reply),
+            (Stage::ReadItem(item), None) if self.is_before_release => self.read_item(item),
             // Another attempt has read the owner.
             (Stage::ReadOwner(item, decision), None) => self.classify(state, item, decision),
             (Stage::ReadItem(item), Some(reply)) => self.item_read(state, item, reply),
@@ -352,6 +355,9 @@ impl DeleteAttempt {
         if live.owner_references.is_empty() {
             return forget(Why::NoOwners);
         }
+        if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
+            return forget(Why::OwnerAlive);
+        }
         if live.resource_version.is_empty() {
             return retry(format!(
                 "{} was read without a resourceVersion, so it is not changed",
@@ -369,7 +375,7 @@ impl DeleteAttempt {
     /// D5: classifies the remaining references. The server is asked if the state does not know the owner.
     fn classify(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         while let Some(reference) = decision.live.owner_references.get(decision.classes.len()) {
-            match state.classify(reference, &item.target.namespace, decision.source == Source::Graph) {
+            match Self::known(state, &item, &decision, reference) {
                 Known::Class(class) => decision.add(class, FactSource::Watch, state.now()),
                 Known::Absent(proved_at) => {
                     self.evidence.include(proved_at);
@@ -391,6 +397,23 @@ impl DeleteAttempt {
             }
         }
         self.execute(state, item, decision)
+    }
+
+    /// What is known about the owner in a reference without another request.
+    fn known(state: &State, item: &Item, decision: &Decision, reference: &OwnerReference) -> Known {
+        let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
+        let is_orphaned = || {
+            references.len() <= CHECKED_OWNERS_MAX
+                && references.iter().any(|it| state.is_orphaned(it, namespace))
+        };
+        match state.classify(reference, namespace, decision.source == Source::Graph) {
+            // The watch of this owner may be behind. If the owner is gone, an orphaned item must lose this reference, too.
+            // One owner that was read is enough to keep the item.
+            Known::Class(Class::Solid) if is_orphaned() && !decision.classes.contains(&Class::Solid) => {
+                state.classify_without_graph(reference, namespace)
+            }
+            known => known,
+        }
     }
 
     /// Classifies an owner that was read (D5, D16).
@@ -504,7 +527,7 @@ impl DeleteAttempt {
                 item.target
             ));
         }
-        if self.is_deletion_sent
+        if !self.is_before_release
             && let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
         {
             return Step::Done(held);

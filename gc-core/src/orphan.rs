@@ -30,7 +30,7 @@ const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// them. Otherwise, anybody who adds references again and again could keep a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
 /// The other owners of a dependent are not checked if there are more than this, because each of them may have to be read.
-const CHECKED_OWNERS_MAX: usize = 16;
+pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
 /// How often an owner with a malformed dependent is checked again. A check costs no request.
 const MALFORMED_RETRY: Duration = Duration::from_secs(10);
 
@@ -343,8 +343,9 @@ impl OrphanAttempt {
         }
         let patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
         let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
-        let other_owners = has_lost_another_owner(state, &dependent.uid, &self.uid)
-            .then(|| Box::new(DeleteAttempt::without_deletion(dependent.uid.clone())));
+        let other_owners = (!was_owned || has_other_owners(state, &dependent.uid))
+            .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))
+            .flatten();
         ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
     }
 
@@ -384,21 +385,15 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
     Some(dependent.owners().any(|it| it == owner))
 }
 
-/// Whether the graph does not show that all other owners of the dependent exist. If only the reference to the orphaned
-/// owner were removed, the others would be the reason to delete the dependent.
-fn has_lost_another_owner(state: &State, dependent: &Uid, owner: &Uid) -> bool {
-    let Some(node) = state.graph().get(dependent).filter(|node| !node.is_being_deleted()) else {
+/// Whether the dependent has owners that are not being orphaned, and that have to be checked. If they are gone, and only
+/// the reference to the orphaned owner were removed, they would be the reason to delete the dependent.
+fn has_other_owners(state: &State, dependent: &Uid) -> bool {
+    let Some(node) = state.graph().get(dependent).filter(|it| !it.is_being_deleted() && !it.is_malformed())
+    else {
         return false;
     };
-    let is_kept = |(reference, other): ([&str; 3], OwnerState<'_>)| match other {
-        OwnerState::Observed(other) => {
-            other.uid() == *owner
-                || other.is_orphaning()
-                || state.is_alive(&other, reference, node.namespace())
-        }
-        _ => false,
-    };
-    node.named_owners().nth(CHECKED_OWNERS_MAX).is_none() && !node.named_owners().all(is_kept)
+    let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if owner.is_orphaning());
+    node.named_owners().nth(CHECKED_OWNERS_MAX).is_none() && !node.named_owners().all(is_orphaning)
 }
 
 fn check_orphaning(

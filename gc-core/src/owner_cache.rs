@@ -15,9 +15,6 @@ const WAITING_OWNERS_MAX: usize = 1_000;
 const ORPHANED_OWNERS_MAX: usize = 5_000;
 /// Workers need far fewer unconfirmed absences than this at the same time.
 const UNCONFIRMED_MAX: usize = 10_000;
-/// Absent owners with longer coordinates are not cached. Those of real objects have at most about 700 bytes, but an
-/// owner reference may contain names of any length.
-const COORDINATE_BYTES_MAX: usize = 1 << 10;
 
 /// The minimum time between two reads that confirm an absence (D16). Meanwhile, a watch that is behind may catch up.
 pub(crate) const CONFIRM_DELAY: Duration = Duration::from_secs(2);
@@ -55,10 +52,8 @@ impl OwnerCache {
 
     /// Records that this owner was absent at this time.
     pub(crate) fn record_absent(&mut self, owner: Coordinate, since: Duration) {
-        if owner.to_string().len() <= COORDINATE_BYTES_MAX {
-            let since = self.absent_since(&owner).max(Some(since)).unwrap_or(since);
-            self.absent.insert(owner, since);
-        }
+        let since = self.absent_since(&owner).max(Some(since)).unwrap_or(since);
+        self.absent.insert(owner, since);
     }
 
     /// When this owner was last proved absent.
@@ -235,16 +230,6 @@ mod tests {
 
     fn owner(name: &str) -> Coordinate {
         Coordinate { name: name.into(), uid: Uid::new("u"), ..Coordinate::default() }
-    }
-
-    #[test]
-    fn g10_absent_owner_with_huge_name_is_not_cached() {
-        let mut cache = OwnerCache::new(&Options::default());
-        let name_bytes_max = COORDINATE_BYTES_MAX - owner("").to_string().len();
-        cache.record_absent(owner(&"n".repeat(name_bytes_max + 1)), Duration::ZERO);
-        assert_eq!(cache.absent_len(), 0);
-        cache.record_absent(owner(&"n".repeat(name_bytes_max)), Duration::ZERO);
-        assert_eq!(cache.absent_len(), 1);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The state of the collector, and the changes that watches and workers report.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -240,9 +241,30 @@ impl State {
     /// The list is complete. Objects that it did not show are gone.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.watches.end_list(source);
+        self.delete_unlisted(effects, |graph, effects| graph.end_list(source, effects));
+    }
+
+    /// The list is complete only for these namespaces (S11). The source does not count as caught up.
+    pub fn end_list_by_namespace(
+        &mut self,
+        source: SourceId,
+        listed: &BTreeSet<String>,
+        effects: &mut Vec<Effect>,
+    ) {
+        self.watches.abandon_list(source);
+        self.delete_unlisted(effects, |graph, effects| {
+            graph.delete_unlisted(source, |it| listed.contains(it), effects);
+        });
+    }
+
+    fn delete_unlisted(
+        &mut self,
+        effects: &mut Vec<Effect>,
+        delete: impl FnOnce(&mut Graph, &mut Vec<Effect>),
+    ) {
         let (since, first) = (self.clock.received_at(), effects.len());
         self.graph.set_proof_time(to_proof_time(since));
-        self.graph.end_list(source, effects);
+        delete(&mut self.graph, effects);
         self.group_missing_owners(effects.get(first..).unwrap_or_default());
         self.update_owner_cache(since, effects, first);
         self.terminating.forget_absent(&self.graph);

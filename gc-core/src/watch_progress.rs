@@ -160,6 +160,11 @@ impl WatchProgress {
         self.watches.values().any(|watch| watch.list_began_at.is_some())
     }
 
+    /// The list has ended, but lacks some objects.
+    pub(crate) fn abandon_list(&mut self, source: SourceId) {
+        self.watches.entry(source).and_modify(|watch| watch.list_began_at = None);
+    }
+
     /// The list is complete.
     pub(crate) fn end_list(&mut self, source: SourceId) {
         if let Some(watch) = self.watches.get_mut(&source)

@@ -723,13 +723,26 @@ impl Graph {
     /// The list of a source is complete. Every node of the source that was not observed since [`Graph::begin_list`] is
     /// deleted as in G8, all at once and in the order of the arena. Without a list in progress, nothing happens.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
+        self.delete_unlisted(source, |_| true, effects);
+        self.source_mut(source).listing = false;
+    }
+
+    /// Like [`Graph::end_list`], but only for the namespaces in which the list is complete. The list stays in progress.
+    pub fn delete_unlisted(
+        &mut self,
+        source: SourceId,
+        is_complete: impl Fn(&str) -> bool,
+        effects: &mut Vec<Effect>,
+    ) {
         let state = self.source_mut(source);
-        if !std::mem::replace(&mut state.listing, false) || state.seen == state.nodes {
+        if !state.listing || state.seen == state.nodes {
             return;
         }
         let parity = if state.parity { PARITY } else { 0 };
         let mut gone = self.nodes_of(source);
-        gone.retain(|&index| self.store.node(index).flags & PARITY != parity);
+        gone.retain(|&index| {
+            self.store.node(index).flags & PARITY != parity && is_complete(self.store.namespace(index))
+        });
         self.remove(&gone, true, effects);
         self.end_change();
     }

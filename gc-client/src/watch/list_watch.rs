@@ -466,7 +466,12 @@ impl ListWatch {
         self.short_watches = 0;
     }
 
-    fn start_list(&mut self) {
+    /// Whether requests have failed so often that the cause is unlikely to pass by itself.
+    pub(super) fn keeps_failing(&self) -> bool {
+        FAILURES_BEFORE_LIST <= self.failures
+    }
+
+    pub(super) fn start_list(&mut self) {
         self.phase = Phase::List(Listing::default());
     }
 

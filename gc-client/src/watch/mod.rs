@@ -1,5 +1,6 @@
 //! Lists a resource and watches it until the caller stops it.
 
+mod by_namespace;
 pub mod list_watch;
 mod random;
 pub(crate) mod timeout_reader;
@@ -153,7 +154,10 @@ impl Reflector {
                 Err(_) if is_stopped(stop) || self.client.is_shut_down() => return,
                 Err(error) => {
                     log::debug!("{error}");
-                    if self.list_watch.failed(&error, began.elapsed(), sink).is_break() {
+                    permit = None;
+                    if self.list_watch.failed(&error, began.elapsed(), sink).is_break()
+                        || self.list_by_namespace(&error, stop, sink).is_break()
+                    {
                         return;
                     }
                 }

@@ -1,5 +1,7 @@
 //! The events of a watch.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::Error;
@@ -20,6 +22,9 @@ pub enum WatchEvent<O> {
     /// The list is complete as of this resourceVersion, which is never empty. If it is older than one before, the
     /// server was restored from a backup, and earlier deletions may be undone (S7).
     ListDone(String),
+    /// The resource cannot be listed as a whole, so the list is complete only for these namespaces (S11). No watch
+    /// follows.
+    NamespacesListed(BTreeSet<String>),
     /// Objects were created or changed.
     Applied(O),
     /// Objects were deleted. The metadata is the last that was stored, with the resourceVersion of the deletion: the
@@ -63,6 +68,7 @@ impl<O> WatchEvent<O> {
             WatchEvent::ListStarted => WatchEvent::ListStarted,
             WatchEvent::Listed(objects) => WatchEvent::Listed(convert(objects)),
             WatchEvent::ListDone(version) => WatchEvent::ListDone(version),
+            WatchEvent::NamespacesListed(namespaces) => WatchEvent::NamespacesListed(namespaces),
             WatchEvent::Applied(objects) => WatchEvent::Applied(convert(objects)),
             WatchEvent::Deleted(objects) => WatchEvent::Deleted(convert(objects)),
             WatchEvent::Bookmark(version) => WatchEvent::Bookmark(version),

@@ -143,6 +143,9 @@ impl GraphBuilder {
                 state.watches.close(id.source, false, received_at);
             }
             WatchEvent::ListDone(version) => self.list_done(state, id, version, out),
+            WatchEvent::NamespacesListed(listed) => {
+                state.end_list_by_namespace(id.source, listed, &mut out.effects);
+            }
             WatchEvent::VersionDecreased(version) => self.version_decreased(state, id, version, out),
             WatchEvent::Resumed => {
                 let were_all_lost = self.monitors.are_all_lost();

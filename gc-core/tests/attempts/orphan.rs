@@ -1,6 +1,6 @@
 //! Attempts to orphan dependents, as transcripts.
 
-use super::world::{World, check};
+use super::world::{World, check, check_from_graph};
 use expect_test::expect;
 use gc_core::Outcome;
 
@@ -355,5 +355,34 @@ fn s7_owner_read_before_restore_keeps_its_finalizer() {
         orphan o
         > read ns/o -> o v1
         > = will be tried again: the server was restored from a backup: earlier reads no longer count
+    "#]]);
+}
+
+#[test]
+fn o1_late_watches_hide_no_lost_owner() {
+    check_from_graph(expect![[r#"
+        // No watch has shown that the other owner is gone.
+        graph cm/lost @ns uid=l
+        both cm/child @ns uid=c owners=[cm/lost#l cm/owner#o]
+        both cm/owner @ns uid=o finalizers=[orphan] deleting
+        orphan o
+        > read ns/child -> c v1; read ns/lost -> 404
+        > - c: will be tried again in 2000 ms: a read did not find owner ConfigMap.v1 ns/lost (l); another read must confirm this
+        > = will be tried again in 2000 ms: a read did not find owner ConfigMap.v1 ns/lost (l); another read must confirm this
+        later 2
+        orphan o
+        > read ns/child -> c v1; read ns/lost -> 404
+        > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"l"},{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"c"}} -> c v1'
+        > - c: stays; 2 owner references removed; read ns/owner -> o v1
+        > patch ns/owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
+        ---
+        // No watch has shown the dependent.
+        live cm/child @ns uid=c owners=[cm/lost#l cm/owner#o]
+        both cm/owner @ns uid=o finalizers=[orphan] deleting
+        orphan o
+        > read ns/owner -> o v1; search -> ConfigMap.v1 ns/child (c); read ns/child -> c v1; read ns/lost -> 404
+        > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"l"},{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"c"}} -> c v1'
+        > - c: stays; 2 owner references removed; patch ns/owner o v1 remove finalizers/0 -> o v1'
+        > = finalizer orphan removed
     "#]]);
 }

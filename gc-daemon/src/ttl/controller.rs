@@ -222,6 +222,7 @@ impl TtlController {
             }
             // Each job is read before it is deleted, so it does not matter whether the watch is behind.
             WatchEvent::Bookmark(_)
+            | WatchEvent::NamespacesListed(_)
             | WatchEvent::VersionDecreased(_)
             | WatchEvent::Ended
             | WatchEvent::Probing

@@ -3,6 +3,7 @@
 use expect_test::expect;
 
 use super::check;
+use crate::{Graph, Observation, SourceId};
 
 /// prometheus-operator#6298: the owner becomes absent under its last known coordinate. A dependent that is missing in
 /// the same list is not queued.
@@ -39,4 +40,34 @@ fn s2_unserved_resource_proves_no_absence() {
         Widget.example.com/v1 ns/owner (owner) virtual
         ConfigMap.v1 ns/up (up) rv=1 being-deleted deleting-dependents
     "#]]);
+}
+
+#[test]
+fn s11_partial_list_deletes_only_in_listed_namespaces() {
+    let (mut graph, source, effects) = (Graph::new(), SourceId(0), &mut Vec::new());
+    let object = |namespace, uid| Observation {
+        source,
+        namespace,
+        uid,
+        name: uid,
+        api_version: "v1",
+        kind: "ConfigMap",
+        resource_version: "1",
+        being_deleted: false,
+        has_foreground_finalizer: false,
+        has_orphan_finalizer: false,
+        owner_references: &[],
+        is_malformed: false,
+    };
+    for seen in [object("listed", "kept"), object("listed", "gone"), object("failed", "unknown")] {
+        graph.observe(&seen, effects);
+    }
+    let left = |graph: &Graph| ["kept", "gone", "unknown"].map(|uid| graph.get(&uid.into()).is_some());
+    graph.begin_list(source);
+    graph.observe(&object("listed", "kept"), effects);
+    graph.delete_unlisted(source, |namespace| namespace == "listed", effects);
+    assert_eq!(left(&graph), [true, false, true]);
+    graph.begin_list(source);
+    graph.end_list(source, effects);
+    assert_eq!(left(&graph), [false; 3]);
 }

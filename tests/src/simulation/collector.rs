@@ -300,6 +300,7 @@ fn describe(event: &WatchEvent<MetaBatch>) -> String {
             join_descriptions(objects, |meta| format!("{} {} is gone", meta.name, short_uid(meta.uid)))
         }
         WatchEvent::ListDone(version) => format!("the list is complete at v{version}"),
+        WatchEvent::NamespacesListed(namespaces) => format!("the list is complete for {namespaces:?}"),
         WatchEvent::Bookmark(version) => format!("nothing else up to v{version}"),
         WatchEvent::VersionDecreased(version) => format!("the server went back to v{version}"),
         WatchEvent::Ended => "the watch has ended".into(),

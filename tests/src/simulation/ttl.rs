@@ -83,6 +83,7 @@ impl TtlController {
             | WatchEvent::Probing
             | WatchEvent::Watching
             | WatchEvent::Resumed
+            | WatchEvent::NamespacesListed(_)
             | WatchEvent::Failed(_)
             | WatchEvent::Died => {}
         }

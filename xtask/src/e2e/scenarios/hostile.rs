@@ -91,3 +91,27 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     }
     Ok(())
 }
+
+/// S11: the API server stores this object, but cannot decode it again, because it is nested too deeply.
+pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
+    let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
+    // Nobody can delete the object, so the definition stays, too.
+    world.api().define(&gadgets, &kinds::simple_definition(&gadgets))?;
+    let hostile = world.second_namespace()?;
+    let neighbor = world.object(&gadgets, "neighbor").in_namespace(&hostile).create()?;
+    let kept = world.config_map("kept").in_namespace(&hostile).owner(&neighbor).create()?;
+    world.start_collector()?;
+    let spec = r#"{"a":"#.repeat(9_998) + "1" + &"}".repeat(9_998);
+    let deep = json!({ "apiVersion": gadgets.api_version(), "kind": "Gadget", "metadata": { "name": "z" }, "spec": "SPEC" });
+    let (deep, json) = (deep.to_string().replace(r#""SPEC""#, &spec), "application/json");
+    world.api().send(Method::POST, &gadgets.path(&hostile, ""), json, json, deep.as_bytes())?;
+    world.wait_for_page("/status", "gadgets.gc-e2e-deep.example since ")?;
+
+    let owner = world.config_map("owner").create()?;
+    let child = world.object(&gadgets, "child").owner(&owner).create()?;
+    let grandchild = world.config_map("grandchild").owner(&child).create()?;
+    world.delete(&owner, Policy::Background)?;
+    world.all_gone(&[&child])?;
+    world.all_gone(&[&grandchild])?;
+    world.all_stay(&[&kept])
+}

@@ -95,8 +95,10 @@ pub const ALL: &[Scenario] = &[
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)
     },
-    // This is the last one, because it leaves 5,000 objects behind. kube-controller-manager trusts each continue token.
+    // This one is late, because it leaves 5,000 objects behind. kube-controller-manager trusts each continue token.
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
+    // This is the last one, because its kind stays broken. kube-controller-manager no longer collects this kind.
+    own("undecodable_object", hostile::undecodable_object).not_for_reference(),
 ];
 
 const fn shared(name: &'static str, run: Run) -> Scenario {

@@ -1,0 +1,80 @@
+//! Lists a resource one namespace at a time, while the API server cannot read one of its objects (S11).
+//!
+//! A tenant can store such an object, for example a custom resource that is nested too deeply. All watches of the
+//! resource then fail, and all lists that would contain the object.
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use crossbeam_channel::{Receiver, RecvTimeoutError};
+
+use super::Reflector;
+use super::list_watch::Sink;
+use crate::{ApiResource, Error, WatchEvent};
+
+/// The time between two lists. They are read from etcd, and a cluster can have thousands of namespaces.
+const LIST_INTERVAL: Duration = Duration::from_millis(50);
+/// No tenant can write to this namespace. If its list fails, the whole resource is broken.
+const TRUSTED_NAMESPACE: &str = "kube-system";
+
+impl Reflector {
+    /// Lists each namespace, if one object may be the cause of this error.
+    pub(super) fn list_by_namespace(
+        &mut self,
+        error: &Error,
+        stop: &Receiver<()>,
+        sink: Sink<'_>,
+    ) -> ControlFlow<()> {
+        let may_help =
+            self.resource.namespaced && self.list_watch.keeps_failing() && may_be_unreadable_object(error);
+        let Some(Ok(namespaces)) = may_help.then(|| self.namespaces()) else {
+            return ControlFlow::Continue(());
+        };
+        // A watch or a list that continued afterwards would show older objects.
+        self.list_watch.start_list();
+        sink(WatchEvent::ListStarted)?;
+        let (mut listed, fields) = (BTreeSet::new(), self.options.fields.as_ref());
+        for namespace in namespaces {
+            let mut flow = ControlFlow::Continue(());
+            let result = self.client.list_fields(&self.resource, &namespace, fields, &mut |meta| {
+                flow = sink(WatchEvent::Listed(meta));
+                flow
+            });
+            flow?;
+            match result {
+                Ok(()) => _ = listed.insert(namespace),
+                Err(Error::Status(status)) => {
+                    log::warn!("{} in the namespace {namespace} cannot be listed: {status}", self.resource);
+                }
+                // The server may be restored from a backup meanwhile, so the earlier lists no longer count (S7).
+                Err(error) => return sink(WatchEvent::Failed(error)),
+            }
+            if stop.recv_timeout(LIST_INTERVAL) != Err(RecvTimeoutError::Timeout) {
+                return ControlFlow::Break(());
+            }
+        }
+        sink(WatchEvent::NamespacesListed(listed))
+    }
+
+    /// The names of all namespaces, or an error if the resource is broken in all of them.
+    fn namespaces(&self) -> Result<BTreeSet<String>, Error> {
+        self.client.list(&self.resource, TRUSTED_NAMESPACE, &mut |_| {})?;
+        let resource =
+            ApiResource { version: "v1".into(), resource: "namespaces".into(), ..ApiResource::default() };
+        let mut names = BTreeSet::new();
+        self.client.list(&resource, "", &mut |meta| _ = names.insert(meta.name.to_owned()))?;
+        Ok(names)
+    }
+}
+
+/// A list gets 500. A watch gets 429, because the server's watch cache cannot list the resource either.
+fn may_be_unreadable_object(error: &Error) -> bool {
+    let Error::Status(status) = error else { return false };
+    let says = |words| status.message.contains(words);
+    // More lists would only add load to an etcd that is in trouble.
+    let is_about_etcd = says("etcdserver:") || says("rpc error:");
+    status.is_status
+        && !is_about_etcd
+        && (status.code == 500 || (status.code == 429 && says("failed to list")))
+}
