@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use gc_core::api::Status;
+use gc_core::api::{NAME_BYTES_MAX, Status};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -53,7 +53,11 @@ pub fn parse_status(code: u16, retry_after: Option<Duration>, body: &[u8]) -> St
 /// have control characters become empty, since a shortened name would be another one.
 pub(crate) fn fit_to_show(mut status: Status) -> Status {
     status.message = shorten(&status.message);
-    for name in [&mut status.reason, &mut status.name, &mut status.kind, &mut status.group, &mut status.uid] {
+    // The object's name is only compared (D16). An owner reference can have control characters.
+    if NAME_BYTES_MAX < status.name.len() {
+        status.name.clear();
+    }
+    for name in [&mut status.reason, &mut status.kind, &mut status.group, &mut status.uid] {
         if name.len() > MESSAGE_BYTES_MAX || name.chars().any(char::is_control) {
             name.clear();
         }
@@ -124,6 +128,7 @@ mod tests {
             )
         };
         assert!(parse_status(404, None, body("NotFound", "a").as_bytes()).proves_absent(&pods(), "a"));
+        assert!(parse_status(404, None, body("NotFound", r"a\n").as_bytes()).proves_absent(&pods(), "a\n"));
         assert!(!parse_status(404, None, body("NotFound", "b").as_bytes()).proves_absent(&pods(), "a"));
         assert!(!parse_status(404, None, body("Gone", "a").as_bytes()).proves_absent(&pods(), "a"));
         assert!(!parse_status(503, None, body("NotFound", "a").as_bytes()).proves_absent(&pods(), "a"));
@@ -161,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn r7_unprintable_reason_and_name_are_dropped() {
+    fn r7_unprintable_reason_is_dropped() {
         let body = br#"{"kind":"Status","apiVersion":"v1","reason":"Not\nFound","details":{"name":"a\u0000","kind":"pods"},"code":404}"#;
         let status = parse_status(404, None, body);
         assert_eq!(status.to_string(), "the server answered 404");

@@ -402,14 +402,18 @@ impl DeleteAttempt {
     /// What is known about the owner in a reference without another request.
     fn known(state: &State, item: &Item, decision: &Decision, reference: &OwnerReference) -> Known {
         let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
-        let is_orphaned = || {
-            references.len() <= CHECKED_OWNERS_MAX
-                && references.iter().any(|it| state.is_orphaned(it, namespace))
-        };
+        let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
+        let is_orphaned = |it: &OwnerReference| state.is_orphaned(it, namespace);
+        // Orphaning removes all references with the owner's UID. A wrong one must not end the check of the others.
+        if checked.iter().any(|it| it.uid == reference.uid && is_orphaned(it)) {
+            return Known::Class(Class::Orphaned);
+        }
         match state.classify(reference, namespace, decision.source == Source::Graph) {
             // The watch of this owner may be behind. If the owner is gone, an orphaned item must lose this reference, too.
             // One owner that was read is enough to keep the item.
-            Known::Class(Class::Solid) if is_orphaned() && !decision.classes.contains(&Class::Solid) => {
+            Known::Class(Class::Solid)
+                if checked.iter().any(is_orphaned) && !decision.classes.contains(&Class::Solid) =>
+            {
                 state.classify_without_graph(reference, namespace)
             }
             known => known,

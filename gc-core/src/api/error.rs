@@ -55,7 +55,7 @@ pub struct Status {
     pub reason: String,
     /// The server's message, shortened to at most 1,024 bytes.
     pub message: String,
-    /// `details.name`. Empty if it is missing.
+    /// `details.name`. Empty if it is missing. It can contain control characters, so escape it before you print it.
     pub name: String,
     /// `details.kind`, which in practice contains the plural name of the resource. Empty if it is missing.
     pub kind: String,

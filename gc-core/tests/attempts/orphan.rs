@@ -386,3 +386,16 @@ fn o1_late_watches_hide_no_lost_owner() {
         > = finalizer orphan removed
     "#]]);
 }
+
+#[test]
+fn o1_unresolvable_duplicate_hides_no_lost_owner() {
+    check_from_graph(expect![[r#"
+        both node/child uid=c owners=[cm/owner#o node/lost#l node/owner#o]
+        both node/owner uid=o finalizers=[orphan] deleting
+        orphan o
+        > read nodes child -> c v1; read nodes lost -> 404
+        > patch nodes child c v1 remove ownerReferences/2 remove ownerReferences/1 remove ownerReferences/0 -> c v1'
+        > - c: stays; 3 owner references removed; read nodes owner -> o v1
+        > patch nodes owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
+    "#]]);
+}

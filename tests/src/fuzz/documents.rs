@@ -24,7 +24,7 @@ fn check_status(body: &[u8]) -> Result<String, String> {
     let line = status.to_string();
     ensure_one_line(&line)?;
     ensure(line.len() <= 4 << 10, || format!("a line of {} bytes", line.len()))?;
-    let kept = [&status.reason, &status.message, &status.name, &status.kind, &status.group, &status.uid];
+    let kept = [&status.reason, &status.message, &status.kind, &status.group, &status.uid];
     ensure(kept.iter().all(|text| text.len() <= 4 << 10), || "a field of more than 4 KiB is kept".into())?;
     // Parses the input again with serde_json, to compare the results.
     let value: Value = serde_json::from_slice(body).unwrap_or_default();
