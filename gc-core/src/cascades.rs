@@ -195,6 +195,8 @@ struct Allowance {
 struct Release {
     objects: usize,
     left: usize,
+    /// False if it follows from the release of an owner further up.
+    is_in_lease: bool,
     /// Dependents that may be deleted, but were not subtracted yet. Their deletion can fail and be repeated.
     in_flight: HashSet<Uid>,
 }
@@ -257,7 +259,7 @@ impl State {
         if let Some(objects) = released
             && self.graph.get(item).is_some_and(Node::has_dependents)
         {
-            self.cascades.release(owner_key(item, namespace), objects);
+            self.cascades.release(owner_key(item, namespace), objects, false);
         }
         None
     }
@@ -451,7 +453,7 @@ impl State {
             let roots: Vec<Root> =
                 held.filter(|it| it.refused != Some(objects)).map(HeldCascade::root).collect();
             roots.iter().for_each(|root| self.recount(root, Some(objects), effects));
-            self.cascades.release(key, objects);
+            self.cascades.release(key, objects, true);
         }
         if let Some(root) = self.cascades.oldest_held(|held| held.counted_at + RECOUNT_INTERVAL <= now) {
             self.recount(&root, None, effects);
@@ -606,12 +608,15 @@ impl Cascades {
         self.oldest_held(|held| held.cascade.namespace == largest)
     }
 
-    fn release(&mut self, key: String, objects: usize) {
+    fn release(&mut self, key: String, objects: usize, is_in_lease: bool) {
         if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&key) {
-            self.released.clear();
+            // A release in the Lease would return unused, so the others are dropped first.
+            let has_others = self.released.values().any(|it| !it.is_in_lease);
+            self.released.retain(|_, it| has_others && it.is_in_lease);
         }
         if self.released.get(&key).is_none_or(|known| known.objects != objects) {
-            self.released.insert(key, Release { objects, left: objects, in_flight: HashSet::new() });
+            self.released
+                .insert(key, Release { objects, left: objects, is_in_lease, in_flight: HashSet::new() });
         }
     }
 

@@ -73,14 +73,18 @@ impl State {
         Known::NeedsRead(target)
     }
 
-    /// Classifies the reference to an owner that the graph shows to exist, but only by reads.
+    /// Classifies an observed owner from reads only, because the graph may be stale.
     pub(crate) fn classify_without_graph(&self, reference: &OwnerReference, item_namespace: &str) -> Known {
         let Some(owner) = self.owner_coordinate(reference, item_namespace) else {
             return Known::KindNotServed;
         };
         match self.owners.absent_since(&owner).filter(|since| self.clock.is_recent(*since)) {
             Some(proved_at) => Known::Absent(proved_at),
-            None => self.target(&owner).map_or(Known::Unresolvable, Known::NeedsRead),
+            None => {
+                // The version in the reference may need a conversion webhook that fails (S10).
+                let watched = self.graph.get(&owner.uid).and_then(|node| self.target(&node.coordinate()));
+                watched.or_else(|| self.target(&owner)).map_or(Known::Unresolvable, Known::NeedsRead)
+            }
         }
     }
 

@@ -162,9 +162,11 @@ impl DeleteAttempt {
         let Stage::ReadOwner(item, decision) = &self.stage else { return Vec::new() };
         let references =
             decision.live.owner_references.iter().skip(decision.classes.len()).take(OWNERS_AHEAD_MAX);
-        let reads = references.filter_map(|reference| match Self::known(state, item, decision, reference) {
-            Known::NeedsRead(target) => Some(target),
-            _ => None,
+        let reads = references.filter_map(|reference| {
+            match Self::classify_reference(state, item, decision, reference) {
+                Known::NeedsRead(target) => Some(target),
+                _ => None,
+            }
         });
         reads.take(max).collect()
     }
@@ -375,7 +377,7 @@ impl DeleteAttempt {
     /// D5: classifies the remaining references. The server is asked if the state does not know the owner.
     fn classify(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         while let Some(reference) = decision.live.owner_references.get(decision.classes.len()) {
-            match Self::known(state, &item, &decision, reference) {
+            match Self::classify_reference(state, &item, &decision, reference) {
                 Known::Class(class) => decision.add(class, FactSource::Watch, state.now()),
                 Known::Absent(proved_at) => {
                     self.evidence.include(proved_at);
@@ -400,11 +402,17 @@ impl DeleteAttempt {
     }
 
     /// What is known about the owner in a reference without another request.
-    fn known(state: &State, item: &Item, decision: &Decision, reference: &OwnerReference) -> Known {
+    fn classify_reference(
+        state: &State,
+        item: &Item,
+        decision: &Decision,
+        reference: &OwnerReference,
+    ) -> Known {
         let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
         let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
         let is_orphaned = |it: &OwnerReference| state.is_orphaned(it, namespace);
-        // Orphaning removes all references with the owner's UID. A wrong one must not end the check of the others.
+        // Orphaning removes all references with the owner's UID, also those with a wrong name or kind. Such a reference
+        // must not stop the check of other owners.
         if checked.iter().any(|it| it.uid == reference.uid && is_orphaned(it)) {
             return Known::Class(Class::Orphaned);
         }

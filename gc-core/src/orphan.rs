@@ -92,7 +92,7 @@ impl FoundDependents {
     pub fn add(&mut self, dependent: Coordinate, is_malformed: bool) {
         // Otherwise one object that cannot be released could fill the result.
         let is_skipped = !is_possible_name(&dependent.name) || self.dependents.last() == Some(&dependent);
-        if is_malformed {
+        if is_malformed && is_possible_name(&dependent.name) {
             self.malformed = Some(dependent);
         } else if !is_skipped && self.dependents.len() < FoundDependents::MAX {
             self.dependents.push(dependent);
@@ -453,13 +453,13 @@ impl ReleaseAttempt {
     pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
-        let has_failed = matches!(reply, Some(Reply::Failed(_)));
         // A tenant can name owners that can never be read, such as a TokenReview or a ComponentStatus. They must not keep
-        // this owner. If a watched resource fails, the owner waits for its list anyway (O3).
-        if (has_failed || matches!(reply, Some(Reply::TooManyRequests { .. })))
-            && let Some(attempt) = &self.other_owners
-            && attempt.next_owner_reads(state, 1).iter().any(|owner| !owner.resource.can_watch)
-        {
+        // this owner. After a failure, a 404 without proof or many conflicts, the owner waits, so no dependent is lost.
+        let reads = self.other_owners.as_ref().map(|it| it.next_owner_reads(state, 1)).unwrap_or_default();
+        let is_unwatched = reads.iter().any(|owner| !owner.resource.can_watch);
+        let may_succeed_later = !is_unwatched
+            && matches!(reply, Some(Reply::Failed(_) | Reply::NotFound { .. } | Reply::Object(_)));
+        if is_unwatched && matches!(reply, Some(Reply::Failed(_) | Reply::TooManyRequests { .. })) {
             (self.other_owners, reply) = (None, None);
         }
         if let Some(attempt) = &mut self.other_owners {
@@ -477,9 +477,13 @@ impl ReleaseAttempt {
                     return Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)));
                 }
                 step @ (Step::Call(_) | Step::Done(Outcome::RetryAfter(..))) => return step,
-                step @ Step::Done(Outcome::Retry(_)) if has_failed => return step,
+                step @ Step::Done(Outcome::Retry(_)) if may_succeed_later => return step,
                 Step::Done(_) => self.other_owners = None,
             }
+        }
+        if self.patch.is_none() && state.is_impossible(&self.dependent) {
+            // A Role can have a name that is too long for a request. It stays, because it cannot be deleted either.
+            return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
         }
         if state.graph().get(self.uid()).is_some_and(Node::is_malformed) {
             // A malformed dependent is never written to (S9). If the owner were deleted first, the dependent would be
@@ -488,10 +492,6 @@ impl ReleaseAttempt {
         }
         if reply.is_none() && self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
             // The patch for another owner has removed it.
-            return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
-        }
-        if self.patch.is_none() && state.is_impossible(&self.dependent) {
-            // A Role can have a name that is too long for a request. It stays, because it cannot be deleted either.
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
         }
         let Some(patch) = &mut self.patch else {

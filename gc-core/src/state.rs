@@ -241,7 +241,9 @@ impl State {
     /// The list is complete. Objects that it did not show are gone.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.watches.end_list(source);
-        self.delete_unlisted(effects, |graph, effects| graph.end_list(source, effects));
+        self.delete_unlisted(self.clock.received_at(), effects, |graph, effects| {
+            graph.end_list(source, effects);
+        });
     }
 
     /// The list is complete only for these namespaces (S11). The source does not count as caught up.
@@ -251,18 +253,20 @@ impl State {
         listed: &BTreeSet<String>,
         effects: &mut Vec<Effect>,
     ) {
-        self.watches.abandon_list(source);
-        self.delete_unlisted(effects, |graph, effects| {
+        // The lists can take minutes, and the server can be restored meanwhile (S7).
+        let Some(began_at) = self.watches.abandon_list(source) else { return };
+        self.delete_unlisted(began_at, effects, |graph, effects| {
             graph.delete_unlisted(source, |it| listed.contains(it), effects);
         });
     }
 
     fn delete_unlisted(
         &mut self,
+        since: Duration,
         effects: &mut Vec<Effect>,
         delete: impl FnOnce(&mut Graph, &mut Vec<Effect>),
     ) {
-        let (since, first) = (self.clock.received_at(), effects.len());
+        let first = effects.len();
         self.graph.set_proof_time(to_proof_time(since));
         delete(&mut self.graph, effects);
         self.group_missing_owners(effects.get(first..).unwrap_or_default());

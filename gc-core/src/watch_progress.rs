@@ -160,9 +160,9 @@ impl WatchProgress {
         self.watches.values().any(|watch| watch.list_began_at.is_some())
     }
 
-    /// The list has ended, but lacks some objects.
-    pub(crate) fn abandon_list(&mut self, source: SourceId) {
-        self.watches.entry(source).and_modify(|watch| watch.list_began_at = None);
+    /// The list has ended, but lacks some objects. Returns when it began.
+    pub(crate) fn abandon_list(&mut self, source: SourceId) -> Option<Duration> {
+        self.watches.get_mut(&source)?.list_began_at.take()
     }
 
     /// The list is complete.

@@ -240,7 +240,7 @@ impl Graph {
                 if !is_possible(dependent) && roots.binary_search(&at).is_ok() {
                     continue;
                 }
-                // Otherwise an object with n owners in the cascade would cost n² references.
+                // Skip visited objects. Otherwise an object with n owners in the cascade would cost n² references.
                 let is_visited = visited.contains(&dependent);
                 references += usize::from(is_visited);
                 let is_kept = !is_visited

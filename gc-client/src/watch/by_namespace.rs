@@ -31,40 +31,45 @@ impl Reflector {
         let Some(Ok(namespaces)) = may_help.then(|| self.namespaces()) else {
             return ControlFlow::Continue(());
         };
-        // A watch or a list that continued afterwards would show older objects.
+        // Relist afterwards: a resumed watch would replay older versions.
         self.list_watch.start_list();
         sink(WatchEvent::ListStarted)?;
         let (mut listed, fields) = (BTreeSet::new(), self.options.fields.as_ref());
-        for namespace in namespaces {
+        // A namespace that was deleted since the last time is listed once more, to show that its objects are gone.
+        for namespace in namespaces.union(&self.previous_namespaces) {
             let mut flow = ControlFlow::Continue(());
-            let result = self.client.list_fields(&self.resource, &namespace, fields, &mut |meta| {
+            let result = self.client.list_fields(&self.resource, namespace, fields, &mut |meta| {
                 flow = sink(WatchEvent::Listed(meta));
                 flow
             });
             flow?;
             match result {
-                Ok(()) => _ = listed.insert(namespace),
-                Err(Error::Status(status)) => {
-                    log::warn!("{} in the namespace {namespace} cannot be listed: {status}", self.resource);
+                Ok(()) => _ = listed.insert(namespace.clone()),
+                Err(error) if may_be_unreadable_object(&error) || self.list_trusted_namespace().is_ok() => {
+                    log::warn!("{} in the namespace {namespace} cannot be listed: {error}", self.resource);
                 }
-                // The server may be restored from a backup meanwhile, so the earlier lists no longer count (S7).
                 Err(error) => return sink(WatchEvent::Failed(error)),
             }
             if stop.recv_timeout(LIST_INTERVAL) != Err(RecvTimeoutError::Timeout) {
                 return ControlFlow::Break(());
             }
         }
+        self.previous_namespaces = namespaces;
         sink(WatchEvent::NamespacesListed(listed))
     }
 
     /// The names of all namespaces, or an error if the resource is broken in all of them.
     fn namespaces(&self) -> Result<BTreeSet<String>, Error> {
-        self.client.list(&self.resource, TRUSTED_NAMESPACE, &mut |_| {})?;
+        self.list_trusted_namespace()?;
         let resource =
             ApiResource { version: "v1".into(), resource: "namespaces".into(), ..ApiResource::default() };
         let mut names = BTreeSet::new();
         self.client.list(&resource, "", &mut |meta| _ = names.insert(meta.name.to_owned()))?;
         Ok(names)
+    }
+
+    fn list_trusted_namespace(&self) -> Result<(), Error> {
+        self.client.list(&self.resource, TRUSTED_NAMESPACE, &mut |_| {})
     }
 }
 

@@ -6,6 +6,7 @@ mod random;
 pub(crate) mod timeout_reader;
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::ops::{ControlFlow, RangeInclusive};
 use std::time::{Duration, Instant};
@@ -112,13 +113,22 @@ pub struct Reflector {
     list_watch: ListWatch,
     /// How many outages of the server had ended when the last request was sent.
     ended_outages: u64,
+    /// The namespaces that existed at the last list by namespace (S11).
+    previous_namespaces: BTreeSet<String>,
 }
 
 impl Reflector {
     /// Prepares a reflector. It sends nothing before [`run`](Reflector::run).
     pub fn new(client: Client, resource: ApiResource, options: ReflectorOptions) -> Reflector {
         let list_watch = ListWatch::new(&resource, &options);
-        Reflector { client, resource, options, list_watch, ended_outages: 0 }
+        Reflector {
+            client,
+            resource,
+            options,
+            list_watch,
+            ended_outages: 0,
+            previous_namespaces: BTreeSet::new(),
+        }
     }
 
     /// Lists and watches until the sender of `stop` is dropped, the sink returns `Break`, or the client is

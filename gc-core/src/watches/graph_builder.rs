@@ -144,6 +144,7 @@ impl GraphBuilder {
             }
             WatchEvent::ListDone(version) => self.list_done(state, id, version, out),
             WatchEvent::NamespacesListed(listed) => {
+                monitor.answered();
                 state.end_list_by_namespace(id.source, listed, &mut out.effects);
             }
             WatchEvent::VersionDecreased(version) => self.version_decreased(state, id, version, out),

@@ -116,6 +116,11 @@ impl Monitor {
         }
     }
 
+    /// Records that a server answers, although the resource is still broken.
+    pub(crate) fn answered(&mut self) {
+        self.lost = 0;
+    }
+
     /// Records that the watch continues after a failure.
     pub(crate) fn resumed(&mut self) {
         self.lost = 0;

@@ -27,7 +27,7 @@ const WHILE_MISSING: Duration = Duration::from_secs(1);
 /// Why discovery must run earlier than planned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiscoveryTrigger {
-    /// A CustomResourceDefinition or an APIService has changed, or the version in which a resource is watched.
+    /// A CustomResourceDefinition or an APIService has changed, or a resource must be watched in another version.
     Changed,
     /// A resource was missing that is expected or was there before.
     Missing,

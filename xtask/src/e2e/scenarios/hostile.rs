@@ -55,9 +55,13 @@ pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
         };
         dependents.push(world.config_map(&uid).owner(&owner).owner(&other).create()?);
     }
+    let roles = kinds::namespaced("rbac.authorization.k8s.io", "v1", "roles", "Role");
+    let long_name = json!({ "name": "n".repeat(7_001), "ownerReferences": [owner.reference(false)] });
+    world.api().create_bare(&roles, &name, &long_name)?;
     world.start_collector()?;
     world.delete(&owner, Policy::Orphan)?;
     world.all_gone(&[&owner])?;
+    world.api().delete(&roles.path(&name, &"n".repeat(7_001)), Policy::Background)?;
     world.all_stay(&dependents.iter().collect::<Vec<_>>())?;
     dependents.iter().try_for_each(|it| world.delete(it, Policy::Background))
 }
