@@ -52,16 +52,16 @@ pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
     (reading(relisted(held(bound(1, 2, 2)))), counts(18, 115_252, 366_372, 735)),
     (bound(2, 1, 2), counts(7, 38_230, 99_685, 286)),
     (reading(bound(2, 1, 2)), counts(7, 38_735, 101_662, 259)),
-    (bound(2, 2, 1), counts(40, 50_809, 122_502, 444)),
-    (reading(bound(2, 2, 1)), counts(40, 51_758, 125_097, 416)),
+    (bound(2, 2, 1), counts(40, 51_081, 123_038, 444)),
+    (reading(bound(2, 2, 1)), counts(40, 51_946, 125_445, 416)),
     (custom(bound(2, 1, 2)), counts(7, 100_988, 266_432, 321)),
     (reading(custom(bound(2, 1, 2))), counts(7, 96_663, 256_697, 286)),
-    (relisted(bound(2, 2, 1)), counts(40, 65_153, 192_207, 868)),
-    (reading(relisted(bound(2, 2, 1))), counts(40, 65_136, 191_868, 819)),
+    (relisted(bound(2, 2, 1)), counts(40, 65_537, 193_143, 868)),
+    (reading(relisted(bound(2, 2, 1))), counts(40, 65_380, 192_424, 819)),
     (relisted(custom(bound(2, 1, 2))), counts(7, 124_724, 406_081, 673)),
     (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 117_723, 387_620, 600)),
-    (bound(3, 2, 1), counts(58, 191_798, 545_292, 872)),
-    (reading(bound(3, 2, 1)), counts(58, 194_215, 551_951, 815)),
+    (bound(3, 2, 1), counts(58, 191_754, 544_944, 872)),
+    (reading(bound(3, 2, 1)), counts(58, 194_501, 552_643, 815)),
 ];
 
 /// The additional bounds of `cargo xtask simulate --small-worlds all`.
