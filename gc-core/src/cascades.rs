@@ -138,7 +138,7 @@ pub(crate) struct Cascades {
     admitted: HashMap<Root, Allowance>,
     #[serde(with = "crate::recording::pairs")]
     held: HashMap<Root, Held>,
-    /// By [`HeldCascade::key`].
+    /// The releases that are in effect, by [`HeldCascade::key`].
     released: HashMap<String, Release>,
     /// The namespaces with restored objects that were not counted yet.
     restored: HashMap<String, Restored>,
@@ -195,7 +195,7 @@ struct Allowance {
 struct Release {
     objects: usize,
     left: usize,
-    /// False if it follows from the release of an owner further up.
+    /// False if the cascade is released only as a part of a larger one.
     is_in_lease: bool,
     /// Dependents that may be deleted, but were not subtracted yet. Their deletion can fail and be repeated.
     in_flight: HashSet<Uid>,
@@ -610,7 +610,7 @@ impl Cascades {
 
     fn release(&mut self, key: String, objects: usize, is_in_lease: bool) {
         if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&key) {
-            // A release in the Lease would return unused, so the others are dropped first.
+            // Keep the releases from the Lease: reading one again would reset its count.
             let has_others = self.released.values().any(|it| !it.is_in_lease);
             self.released.retain(|_, it| has_others && it.is_in_lease);
         }

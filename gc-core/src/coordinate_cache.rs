@@ -11,7 +11,7 @@ use crate::tables::shrink;
 /// The maximum number of coordinates with the same UID. A lookup goes through all of them, and a tenant can name one UID
 /// with thousands of names.
 const COORDINATES_OF_UID_MAX: usize = 100;
-/// Most kinds allow no longer names than this, but Roles and a few others do.
+/// The longest name of most kinds. Roles and a few other kinds allow longer ones.
 const USUAL_NAME_BYTES_MAX: usize = 253;
 /// The memory for all longer names together (F3).
 const LONG_NAMES_BYTES_MAX: usize = 1 << 20;

@@ -73,7 +73,8 @@ impl Reflector {
     }
 }
 
-/// A list gets 500. A watch gets 429, because the server's watch cache cannot list the resource either.
+/// Whether one unreadable object can cause this error. Lists then fail with 500, and watches with 429, because
+/// the server's watch cache cannot list the resource either.
 fn may_be_unreadable_object(error: &Error) -> bool {
     let Error::Status(status) = error else { return false };
     let says = |words| status.message.contains(words);

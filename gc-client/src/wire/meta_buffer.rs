@@ -262,7 +262,7 @@ impl MetaBuffer {
 
     /// A copy in which all text is valid UTF-8 (S9). Invalid bytes in the object's own name and UID are escaped, so
     /// that it cannot be confused with another object. Invalid strings in finalizers and owner references become empty,
-    /// so that a damaged UID never names another owner.
+    /// so that a damaged UID never names another owner. If the object's name is too long, it is shortened.
     fn with_valid_text(&self) -> MetaBuffer {
         let mut copy = MetaBuffer {
             is_uid_known: self.is_uid_known,
