@@ -53,7 +53,7 @@
 //! `bounds.rs` has the numbers of worlds, states and steps, and all of these fail if a number has changed:
 //!
 //! - `cargo test` tries 23,798 states.
-//! - `cargo xtask simulate --small-worlds` tries 1,410,546 more, in less than a minute.
+//! - `cargo xtask simulate --small-worlds` tries 1,411,876 more, in less than a minute.
 //! - `cargo xtask simulate --small-worlds all` tries 51,953,060 more and takes about ten minutes.
 //!
 //! The real graph, the real attempts and the simulated API server compute what each component does in a given state.
