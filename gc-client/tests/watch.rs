@@ -578,3 +578,27 @@ fn s5_reflectors_retry_when_an_outage_ends() {
     });
     assert!(start.elapsed() < Duration::from_secs(10), "{:?}", start.elapsed());
 }
+
+/// The responses until a reflector has found that it must list these namespaces one by one.
+fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
+    // The tenant has chosen a text that looks like an error of etcd.
+    let body = r#"{"kind":"Status","apiVersion":"v1","code":500,"message":"cannot decode rpc error: x"}"#;
+    let failures = (0..failed_lists).map(|_| json(500, "", body));
+    failures.chain([list(&[], "1", ""), list(namespaces, "1", "")]).collect()
+}
+
+#[test]
+fn s11_slow_or_deleted_namespace_blocks_no_other() {
+    let mut script = unreadable_object(3, &["deleted", "slow", "victim"]);
+    script.extend([list(&["a"], "1", ""), status(504, "Timeout"), list(&[], "1", ""), list(&["b"], "1", "")]);
+    script.extend(unreadable_object(1, &["victim"]));
+    script.extend([list(&[], "2", ""), list(&[], "2", ""), list(&["b"], "2", "")]);
+    expect![[""]].assert_eq(&reflect(script));
+}
+
+#[test]
+fn s11_broken_storage_ends_the_lists_by_namespace() {
+    let mut script = unreadable_object(3, &["a", "b"]);
+    script.extend([status(500, "InternalError"), status(500, "InternalError")]);
+    expect![[""]].assert_eq(&reflect(script));
+}

@@ -45,7 +45,8 @@ impl Reflector {
             flow?;
             match result {
                 Ok(()) => _ = listed.insert(namespace.clone()),
-                Err(error) if may_be_unreadable_object(&error) || self.list_trusted_namespace().is_ok() => {
+                // If that list fails too, etcd may be in trouble, and more lists would only add load.
+                Err(error) if self.list_trusted_namespace().is_ok() => {
                     log::warn!("{} in the namespace {namespace} cannot be listed: {error}", self.resource);
                 }
                 Err(error) => return sink(WatchEvent::Failed(error)),
@@ -75,12 +76,10 @@ impl Reflector {
 
 /// Whether one unreadable object can cause this error. Lists then fail with 500, and watches with 429, because
 /// the server's watch cache cannot list the resource either.
+///
+/// The message can quote the object, so no words in it may rule this out.
 fn may_be_unreadable_object(error: &Error) -> bool {
     let Error::Status(status) = error else { return false };
-    let says = |words| status.message.contains(words);
-    // More lists would only add load to an etcd that is in trouble.
-    let is_about_etcd = says("etcdserver:") || says("rpc error:");
     status.is_status
-        && !is_about_etcd
-        && (status.code == 500 || (status.code == 429 && says("failed to list")))
+        && (status.code == 500 || (status.code == 429 && status.message.contains("failed to list")))
 }
