@@ -1,4 +1,4 @@
-//! What to write instead of a command line that cannot be parsed.
+//! Tips for command lines that cannot be parsed.
 
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -23,7 +23,7 @@ pub(crate) fn with_advice(mut error: clap::Error, program: &str) -> clap::Error 
         object if object.contains('/') => "to find out why an object is not deleted, use why TYPE/NAME",
         _ => "",
     };
-    // This one recommends `-- -x` for an unknown flag `-x`, but no object has such a name.
+    // clap suggests `-- -x` to pass an unknown flag `-x` as a value, but no object has such a name.
     error.remove(ContextKind::Suggested);
     if !advice.is_empty() {
         error.remove(ContextKind::SuggestedSubcommand);

@@ -27,7 +27,7 @@ pub(crate) enum Edit<'a> {
     RemoveFinalizer(&'a str),
 }
 
-/// A change, with what follows from it in words.
+/// A planned change, and a description of its consequences.
 struct Plan {
     title: String,
     rows: Vec<(Label, String)>,
@@ -35,7 +35,8 @@ struct Plan {
     metadata: Value,
 }
 
-/// Shows a change, tries it as a dry run, asks, and makes it. Nobody is asked without `input`, which is a terminal.
+/// Prints the plan, validates it with a dry run, asks for confirmation, and applies it. `input` is the terminal;
+/// without a terminal, the change needs `--yes`.
 pub(crate) fn change(
     cluster: &mut Cluster,
     (object, edit, confirmation): (&[String], &Edit<'_>, &Confirmation),
@@ -50,7 +51,7 @@ pub(crate) fn change(
         write_rows(&plan.rows, out)?;
     }
     send(cluster, &target, &plan, "&dryRun=All")?;
-    // Without the resourceVersion, which changes with every update of the status.
+    // The digest excludes the resourceVersion, which changes with every status update.
     let fields = ["uid", "finalizers", "ownerReferences"].map(|field| &plan.metadata[field]);
     let digest = digest(&json!([plan.title, fields]).to_string());
     if confirmation.expect.as_ref().is_some_and(|expected| *expected != digest) {
@@ -62,7 +63,8 @@ pub(crate) fn change(
         if !confirmation.yes && !ask(input.filter(|_| format == Format::Text), out)? {
             return Err(Failure::Refused("nothing was changed".into()));
         }
-        // The answer can take a while, and an owner can go in the meantime. The preconditions do not detect this.
+        // Plan again: an owner may have been deleted while the prompt was open, and the preconditions do not cover
+        // owners.
         if self::plan(cluster, &target, edit)?.metadata != plan.metadata {
             return Err(changed(&target));
         }
@@ -91,7 +93,7 @@ fn ask(input: Option<&mut dyn BufRead>, out: &mut dyn Write) -> Result<bool, Fai
     write!(out, "\nDo you want to change it? [y/N] ")?;
     out.flush()?;
     let mut answer = String::new();
-    // No answer means no.
+    // A read error counts as "no".
     let _ = input.read_line(&mut answer);
     Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
 }
@@ -117,7 +119,8 @@ fn changed(target: &Target) -> Failure {
     Failure::Refused(format!("{target} has changed in the meantime; run the command again"))
 }
 
-/// Fails if the change cannot be made, or if the garbage collector would then do something that nobody wants.
+/// Reads the object and plans the edit. Fails if the edit is invalid or unsafe, for example if it would make the
+/// garbage collector delete the object.
 fn plan(cluster: &mut Cluster, target: &Target, edit: &Edit<'_>) -> Result<Plan, Failure> {
     let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
     if !matches!(edit, Edit::RemoveFinalizer(_)) {

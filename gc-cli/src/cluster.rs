@@ -1,4 +1,4 @@
-//! Reads the cluster with the rights of the caller, and remembers what could not be read.
+//! Reads the cluster with the user's permissions, and records which resources could not be read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,12 +21,12 @@ use crate::failure::Failure;
 use crate::progress::{Progress, Scan};
 use crate::text;
 
-/// Why a resource is not listed if its list answers 404, perhaps because the API server has just started. The namespace
-/// controller of kube-controller-manager ignores such a resource, so it holds no namespace.
+/// The reason recorded for a list that returns 404, perhaps because the API server has just started. The namespace
+/// controller of kube-controller-manager ignores such a resource, so it does not block the deletion of a namespace.
 pub(crate) const NOT_FOUND: &str = "their list was not found (404)";
-/// The number of requests that are sent at the same time.
+/// The maximum number of concurrent requests.
 const THREADS: usize = 8;
-/// How many missing owners are read for each namespace. Only a hostile tenant has more.
+/// The maximum number of missing owners to read per namespace. Only a hostile tenant has more.
 const OWNER_READS_MAX: usize = 1_000;
 
 /// An API server, and everything that was read from it.
@@ -43,9 +43,9 @@ pub(crate) struct Cluster {
     pub(crate) has_color: bool,
     /// The gc-daemon of `--daemon`.
     pub(crate) daemon: Option<Daemon>,
-    /// Its answer about a terminating object. The resources that it has searched are not listed.
+    /// gc-daemon's report on what blocks the terminating object. Resources that the report covers need no list.
     pub(crate) remaining: Remaining,
-    /// Shows how far the lists are.
+    /// The progress indicator for lists.
     pub(crate) progress: Option<Progress>,
     /// When the command began.
     started: Instant,
@@ -57,7 +57,7 @@ pub(crate) struct Cluster {
     pub(crate) broken: BTreeMap<String, String>,
     /// Namespaces in which some missing owners were not read.
     unread: BTreeSet<String>,
-    /// How many seconds the API server's clock is ahead of the one here, which can be wrong.
+    /// Clock skew: how many seconds the API server's clock is ahead of the local clock.
     clock_difference_s: i64,
 }
 
@@ -69,7 +69,7 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// The namespace in which most objects that hold this one are. Names are shorter without it.
+    /// The namespace of most objects that can block the target's deletion. The output omits it from their names.
     pub(crate) fn contents_namespace(&self) -> &str {
         let is_namespace = self.resource.kind == "Namespace" && self.resource.group.is_empty();
         if is_namespace { &self.name } else { &self.namespace }
@@ -93,7 +93,7 @@ impl Cluster {
         let client = Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(usage)?;
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
         let discovery = discover(&client)?;
-        // Every response has the server's time, and this one is small.
+        // Measure the clock skew with the `Date` header of a cheap request.
         let response = client.send(&Request::get("/version", "application/json"));
         let server_time_ms = response.ok().and_then(|response| response.server_time_ms());
         Ok(Cluster {
@@ -117,7 +117,7 @@ impl Cluster {
         })
     }
 
-    /// Finds the object in `TYPE/NAME` or `TYPE NAME`, or the object with a UID.
+    /// Resolves `TYPE/NAME`, `TYPE NAME` or a UID to exactly one target.
     pub(crate) fn target(&mut self, words: &[String]) -> Result<Target, Failure> {
         if let Some(uid) = uid_in(words) {
             return self.target_with_uid(uid);
@@ -129,7 +129,7 @@ impl Cluster {
         }
     }
 
-    /// Without gc-daemon, an object can only be found by its UID in the lists of all objects.
+    /// Looks up a UID in gc-daemon. The fallback lists all objects, because the API server has no lookup by UID.
     fn target_with_uid(&mut self, uid: &str) -> Result<Target, Failure> {
         if let Some(daemon) = &self.daemon {
             let records: Vec<Record> = daemon.get(&format!("/debug/journal?uid={uid}"))?;
@@ -156,7 +156,7 @@ impl Cluster {
         found.ok_or_else(|| Failure::UnknownUid(uid.to_owned()))
     }
 
-    /// Finds the objects in `TYPE/NAME...` or `TYPE NAME...`.
+    /// Resolves `TYPE/NAME...` or `TYPE NAME...` to targets.
     pub(crate) fn targets(&self, words: &[String]) -> Result<Vec<Target>, Failure> {
         let pairs: Option<Vec<(&str, &str)>> = match words {
             [kind, names @ ..] if !kind.contains('/') => {
@@ -223,13 +223,13 @@ impl Cluster {
             .find(|it| it.preferred && it.group == group && it.resource == resource)
     }
 
-    /// Reads a complete object. It is `null` if that is not possible.
+    /// Reads a full object. Returns `null` on any error.
     pub(crate) fn read_built_in(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Value {
         let resource = self.built_in(group, resource);
         resource.and_then(|it| self.client.read_object(it, namespace, name).ok()).unwrap_or_default()
     }
 
-    /// Reads a short list of complete objects.
+    /// Lists full objects without pagination, so the list must be short.
     pub(crate) fn list_objects(&self, path: &str) -> Result<Vec<Value>, Error> {
         let response = self.client.send_ok(&Request::get(path, "application/json"))?;
         let list: Value = serde_json::from_slice(&response.body)
@@ -242,12 +242,12 @@ impl Cluster {
         local_time_s() + self.clock_difference_s
     }
 
-    /// The names of the first objects, and the number of the others; with `-o wide`, the names of all.
+    /// Formats the names as "a, b, c and 5 more". With `-o wide`, no name is omitted.
     pub(crate) fn names(&self, objects: &[Uid], shown_namespace: &str) -> String {
         self.names_among(objects, 0, shown_namespace)
     }
 
-    /// Like [`Cluster::names`], if `objects` are examples of `count` objects.
+    /// Like [`Cluster::names`], for a sample of `objects` out of `count` in total.
     pub(crate) fn names_among(&self, objects: &[Uid], count: usize, shown_namespace: &str) -> String {
         let nodes = objects.iter().filter_map(|uid| self.inventory.graph().get(uid));
         let mut names: Vec<String> = nodes.map(|node| text::node_name(node, shown_namespace)).collect();
@@ -272,8 +272,8 @@ impl Cluster {
         Ok((meta, object))
     }
 
-    /// Lists everything that can hold an object. The lists can show objects that are held by others, so this takes up to
-    /// five rounds: a namespace, a definition, custom resources and their dependents.
+    /// Lists all objects that can block the target's deletion. A blocker can itself be blocked (namespace, CRD, custom
+    /// resource, dependent), so this takes up to five rounds.
     pub(crate) fn list_holders(&mut self, target: &Uid) {
         for _ in 0..5 {
             let scopes = self.inventory.scopes(target);
@@ -281,7 +281,7 @@ impl Cluster {
             if new.is_empty() || self.listed.contains(&Scope::Cluster) {
                 return;
             }
-            // One list of everything is faster than those of many namespaces.
+            // One cluster-wide list is faster than many lists by namespace.
             self.list(if new.len() < 10 { new } else { vec![Scope::Cluster] });
         }
     }
@@ -297,7 +297,7 @@ impl Cluster {
         if self.inventory.graph().nodes().next().is_none() { self.check_namespace() } else { Ok(()) }
     }
 
-    /// Fails if the namespace of `--namespace` does not exist. This is for searches that have found nothing.
+    /// Fails if the namespace of `--namespace` does not exist. Called after an empty search result, to catch typos.
     pub(crate) fn check_namespace(&self) -> Result<(), Failure> {
         if self.is_namespace_given
             && let Some(namespaces) = self.built_in("", "namespaces")
@@ -326,7 +326,7 @@ impl Cluster {
         ))
     }
 
-    /// The name of this namespace if it is being deleted, which takes everything in it along.
+    /// Returns `namespace/NAME` if the namespace is terminating.
     pub(crate) fn terminating_namespace(&mut self, namespace: &str) -> Option<String> {
         let namespaces = self.built_in("", "namespaces").filter(|_| !namespace.is_empty())?.clone();
         let read = self.client.read(&namespaces, "", namespace);
@@ -339,7 +339,7 @@ impl Cluster {
         if self.is_namespace_given { &self.namespace } else { "" }
     }
 
-    /// Forgets all objects, to look at the cluster again.
+    /// Clears the inventory and the list failures, so that the cluster is read again.
     pub(crate) fn forget(&mut self) {
         self.inventory = Inventory::default();
         self.listed.clear();
@@ -347,7 +347,7 @@ impl Cluster {
         self.broken.clear();
     }
 
-    /// Lists everything that can be related to an object by owner references, or that is in it.
+    /// Lists all objects that can be related to this object by owner references, or be contained in it.
     pub(crate) fn list_family(&mut self, uid: &Uid) {
         let scopes = self.inventory.graph().get(uid).map(|node| self.inventory.family_scopes(node));
         self.list(scopes.into_iter().flatten().filter(|it| !self.listed.contains(it)).collect());
@@ -393,7 +393,7 @@ impl Cluster {
         self.listed.extend(scopes);
     }
 
-    /// Reads the owners that no list has shown, and records in the inventory which of them exist.
+    /// Reads the owners that were in no list, and records in the inventory which of them exist.
     pub(crate) fn read_missing_owners(&mut self) {
         self.broken.extend(self.discovery.failed.iter().cloned());
         let mut owners: BTreeMap<&str, BTreeSet<Coordinate>> = BTreeMap::new();
@@ -428,7 +428,7 @@ impl Cluster {
         }
     }
 
-    /// Reads complete objects, as far as that is possible.
+    /// Reads full objects in parallel, and skips objects that cannot be read.
     pub(crate) fn read_all(&self, objects: Vec<Uid>) -> BTreeMap<Uid, Value> {
         let found = Mutex::new(BTreeMap::new());
         in_parallel(objects, |uid| {
@@ -441,7 +441,7 @@ impl Cluster {
         found.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds an object that was read.
+    /// Adds an object to the inventory.
     pub(crate) fn observe(&mut self, resource: &ApiResource, meta: &ObjectMeta) {
         if let Some(source) = self.inventory.add_resource(resource) {
             meta.lend(&[], |meta| self.inventory.observe(source, meta));
@@ -453,7 +453,7 @@ impl Cluster {
             Error::Status(status) if matches!(status.code, 401 | 403) => {
                 self.forbidden.insert(resource);
             }
-            // The resource has no lists.
+            // The resource does not support this verb.
             Error::Status(status) if status.code == 405 => {}
             Error::Status(status) if status.code == 404 => {
                 self.broken.insert(resource, NOT_FOUND.into());
@@ -467,7 +467,7 @@ impl Cluster {
         }
     }
 
-    /// Says what could not be listed, because the answer may be incomplete without it.
+    /// Warnings about resources and owners that were not read, because the result may be incomplete without them.
     pub(crate) fn footer(&self) -> Vec<String> {
         let forbidden = self.forbidden.iter().map(String::as_str).collect();
         let broken = self.broken.keys().map(String::as_str).collect();
@@ -494,7 +494,7 @@ pub(crate) fn uid_in(words: &[String]) -> Option<&str> {
     (word.len() == 36 && word.chars().enumerate().all(is_valid)).then_some(word)
 }
 
-/// Whether objects of this resource can matter. Events are numerous, have no finalizers, and own nothing.
+/// Whether objects of this resource can affect a deletion. Events are numerous, have no finalizers, and own nothing.
 fn is_relevant(resource: &ApiResource) -> bool {
     resource.preferred && resource.can_list && resource.can_delete && resource.resource != "events"
 }
@@ -509,7 +509,7 @@ fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
         }
     };
     thread::scope(|scope| {
-        // This thread works as well, in case no other one can be started.
+        // The calling thread also handles items, in case no thread can be spawned.
         for number in 1..THREADS {
             let builder = thread::Builder::new().name(format!("request-{number}"));
             if builder.spawn_scoped(scope, work).is_err() {
@@ -521,7 +521,7 @@ fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    // Each change is complete before anything can panic.
+    // Poisoning can be ignored: no panic leaves the data half updated.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -1,4 +1,4 @@
-//! Finds gc-daemon in the cluster, forwards its port with kubectl, and reads its pages.
+//! Finds gc-daemon in the cluster, forwards its port with kubectl, and queries its HTTP endpoints.
 
 use std::io::{self, BufRead, BufReader};
 use std::process::{Child, ChildStdout, Command, Stdio};
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 /// The default port of `--metrics-bind-address`.
 const PORT: u16 = 10_262;
 
-/// A client for the pages of gc-daemon.
+/// A client for the HTTP endpoints of gc-daemon.
 pub(crate) struct Daemon {
     url: String,
     client: Client,
@@ -45,7 +45,7 @@ impl Daemon {
     }
 }
 
-/// A running `kubectl port-forward`. Dropping it ends the process.
+/// A running `kubectl port-forward`. Dropping it kills the process.
 pub(crate) struct PortForward {
     pub(crate) pod: String,
     pub(crate) url: String,
@@ -89,7 +89,8 @@ impl PortForward {
         Ok(forward)
     }
 
-    /// Waits until kubectl ends. It prints a line for each connection, and would block on a full pipe.
+    /// Drains kubectl's output until it exits. kubectl prints a line for each connection, and would block on a full
+    /// pipe.
     pub(crate) fn wait(&mut self) {
         let _ = io::copy(&mut self.output, &mut io::sink());
     }
@@ -103,8 +104,8 @@ impl Drop for PortForward {
     }
 }
 
-/// The pod that holds the Lease, or else any that runs, because a dry run has no Lease. Only one namespace is searched,
-/// because any tenant could give a pod this label.
+/// Finds the gc-daemon pod that holds the Lease, or else any running gc-daemon pod, because a dry run takes no Lease.
+/// Only one namespace is searched, because any tenant could give a pod gc-daemon's label.
 fn find_leader(cluster: &Cluster, namespace: &str) -> Result<String, String> {
     let path = cluster.built_in("", "pods").ok_or("pods are not served")?.path(namespace, "");
     let pods = cluster.list_objects(&format!("{path}?labelSelector=app.kubernetes.io%2Fname%3Dgc-daemon"));
@@ -112,7 +113,7 @@ fn find_leader(cluster: &Cluster, namespace: &str) -> Result<String, String> {
     let lease = cluster.read_built_in("coordination.k8s.io", "leases", namespace, "gc-daemon");
     let holder = lease["spec"]["holderIdentity"].as_str().unwrap_or_default();
     let host = holder.split('_').next().unwrap_or_default();
-    // A pod in the network of its node has the host name of the node.
+    // A pod with `hostNetwork` has the host name of its node.
     let leads = |pod: &&Value| pod["metadata"]["name"] == host || pod["spec"]["nodeName"] == host;
     let leader = pods.iter().filter(|pod| pod["status"]["phase"] == "Running").max_by_key(leads);
     let name = leader.and_then(|pod| pod["metadata"]["name"].as_str());

@@ -1,4 +1,4 @@
-//! Reads what shows whether controllers run.
+//! Collects evidence of whether controllers are running: Leases, pods, node conditions and events.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -31,7 +31,7 @@ pub(crate) fn read_evidence<'a>(
         evidence.pods = search_pods(cluster, &pods).or_else(|| list_pods(cluster));
     }
     if needs_leases {
-        // Without the permission to list them, the user may still read some.
+        // A user who may not list Leases may still be allowed to get them by name.
         evidence.leases = match list_leases(cluster) {
             Some(listed) => listed,
             None => leases.into_iter().filter_map(|name| read_lease(cluster, name)).collect(),

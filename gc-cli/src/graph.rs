@@ -11,7 +11,7 @@ use crate::tree::Row;
 pub(crate) fn write(rows: &[Row], format: Format, out: &mut dyn Write) -> io::Result<()> {
     let is_dot = format == Format::Dot;
     writeln!(out, "{}", if is_dot { "digraph {\n  node [shape=box]" } else { "flowchart TD" })?;
-    // UIDs in owner references can be any text, so the nodes have numbers.
+    // UIDs in owner references can be any text, so node IDs are sequence numbers instead.
     let mut numbers = BTreeMap::new();
     for row in rows {
         let new = numbers.len();
@@ -28,7 +28,8 @@ pub(crate) fn write(rows: &[Row], format: Format, out: &mut dyn Write) -> io::Re
     if is_dot { writeln!(out, "}}") } else { Ok(()) }
 }
 
-/// Replaces each character that could be markup by its number, such as `&#34;` for Graphviz and `#34;` for Mermaid.
+/// Replaces each character that could be markup with a numeric character reference, such as `&#34;` for Graphviz and
+/// `#34;` for Mermaid.
 fn escape(text: &str, prefix: &str) -> String {
     let mut escaped = String::new();
     for it in printable(text).chars() {

@@ -1,4 +1,5 @@
-//! Finds the objects that hold a terminating object: in the graph of gc-daemon if possible (X1c), otherwise in lists.
+//! Finds the holders of a terminating object, which are the objects that block its deletion. Uses gc-daemon's graph if
+//! possible (X1c), and lists otherwise.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +32,8 @@ pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Resu
         cluster.remaining = remaining;
     }
     list(cluster, target);
-    // gc-daemon has not searched below objects that it does not watch, or that only use a claim.
+    // gc-daemon's report misses the holders of objects that it does not watch, or that are only involved as users of a
+    // claim. If such an object is terminating, fall back to lists.
     let is_unsearched = |node: Node<'_>| {
         node.is_being_deleted()
             && !from_daemon.contains(&node.uid())
@@ -66,8 +68,8 @@ pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
     found.objects.len()
 }
 
-/// How long ago a holder has gone. The API server keeps no history, so without gc-daemon this finds only objects that
-/// have gone since they were listed.
+/// Seconds since a holder was last deleted. The API server keeps no history, so without gc-daemon this detects only
+/// deletions since this command listed the holders.
 pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Option<u64> {
     let is_gone = |node: Node<'_>| {
         cluster.inventory.resource(node).is_some_and(|resource| {

@@ -15,22 +15,21 @@ use crate::failure::Failure;
 use crate::json;
 use crate::text::{name, write_table};
 
-/// A job that was due this long ago should be gone.
+/// A job is overdue if it still exists this long after its TTL expired.
 const OVERDUE_S: i64 = 60;
 
 /// A finished job.
 struct Job {
     object: Value,
     name: String,
-    /// The condition or phase that shows the end, such as `Complete`.
+    /// The terminal condition or phase, such as `Complete`.
     end: String,
     finished_s: Option<i64>,
     /// When the TTL expires, or why no TTL deletes the job.
     due_s: Result<i64, String>,
 }
 
-/// Prints the finished jobs of Kubernetes and Volcano, those that are due first at the top. Returns whether one of them
-/// should have been deleted.
+/// Prints finished Kubernetes and Volcano jobs, sorted by TTL expiry. Returns whether any job is overdue.
 pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
     let mut jobs = Vec::new();
     for profile in [Profile::batch_job(), Profile::volcano_job()] {
@@ -67,7 +66,7 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
     Ok(is_overdue)
 }
 
-/// Until when an object without owners stays.
+/// Completes the sentence "it stays until ..." for an object without owners.
 pub(crate) fn stays_until(resource: &ApiResource, object: &Value) -> String {
     let is_of =
         |profile: Profile| profile.group() == resource.group && profile.resource() == resource.resource;
@@ -79,7 +78,7 @@ pub(crate) fn stays_until(resource: &ApiResource, object: &Value) -> String {
 }
 
 impl Job {
-    /// `None` if it has not finished.
+    /// Returns `None` if the job has not finished.
     fn new(profile: &Profile, resource: &ApiResource, meta: &MetaRef<'_>, namespace: &str) -> Option<Job> {
         let finished = profile.finished(meta).ok()??;
         let due_s = match profile.verdict(meta) {

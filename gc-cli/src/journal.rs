@@ -58,7 +58,8 @@ pub(crate) fn why_it_was_deleted(
              newest ones since its start"
         )));
     };
-    // If gc-daemon restarts while an object is terminating, the journal also has a deletion by somebody else.
+    // Prefer gc-daemon's own delete request. If it restarts while the object is terminating, it records the deletion a
+    // second time, as somebody else's.
     let is_own = |record: &&Record| {
         record.uid == newest.uid && record.action == ActionName::Delete && record.answer == "accepted"
     };
@@ -79,11 +80,11 @@ fn query(target: &Target) -> String {
     query
 }
 
-/// Whether the object is gone because of this entry.
+/// Whether this entry records the deletion of the object.
 fn is_deletion(record: &Record) -> bool {
     match record.action {
         ActionName::ObservedDeletion => true,
-        // The file of the journal has only the answer.
+        // Entries from the journal file have no `gone` time, only the API server's answer.
         ActionName::Delete => !record.gone.is_empty() || record.answer == "accepted",
         ActionName::WouldDelete => !record.gone.is_empty(),
         ActionName::PatchOwnerReferences | ActionName::PatchFinalizers => false,

@@ -26,7 +26,7 @@ pub(crate) fn object(node: Node<'_>) -> Value {
     Value::Object(fields.map(|(key, text)| (key.to_owned(), text.into())).collect())
 }
 
-/// These objects, in the order of their names.
+/// A JSON array of the objects, sorted by kind, namespace and name.
 pub(crate) fn objects(inventory: &Inventory, uids: &[Uid]) -> Value {
     let mut nodes: Vec<Node<'_>> = uids.iter().filter_map(|uid| inventory.graph().get(uid)).collect();
     nodes.sort_by_cached_key(|node| {
@@ -36,7 +36,7 @@ pub(crate) fn objects(inventory: &Inventory, uids: &[Uid]) -> Value {
     nodes.into_iter().map(object).collect()
 }
 
-/// Writes the fields, and which resources could not be listed.
+/// Writes a command's result, and adds the resources that could not be listed as `notIncluded`.
 pub(crate) fn write(
     cluster: &Cluster,
     format: Format,
@@ -59,10 +59,11 @@ pub(crate) fn yaml(value: &Value) -> Result<String, Failure> {
 
 /// Writes the names of the objects that a command is about, as `kubectl get -o name` does.
 fn write_names(cluster: &Cluster, fields: &Value, out: &mut dyn Write) -> io::Result<()> {
-    /// The fields that can contain them. Only the first one that a command prints counts.
+    /// The output fields that can contain objects. Only the first field that is present is used.
     const FOUND: [&str; 7] = ["causes", "owners", "deleted", "objects", "problems", "jobs", "object"];
     let mut names = BTreeSet::new();
-    // A kubectl command without -n uses the namespace of the context, which can have objects with the same names.
+    // With `--namespace`, always print `-n`. Otherwise kubectl would look up the names in the context's namespace,
+    // which can have other objects with the same names.
     let is_given = !cluster.searched_namespace().is_empty();
     let shown_namespace = if is_given { "" } else { cluster.namespace.as_str() };
     if let Some(found) = FOUND.iter().find_map(|field| fields.get(field)) {
@@ -72,7 +73,7 @@ fn write_names(cluster: &Cluster, fields: &Value, out: &mut dyn Write) -> io::Re
 }
 
 fn collect_names(value: &Value, namespace: &str, names: &mut BTreeSet<String>) {
-    // The names of some kinds can contain spaces and quotes, which a script would take for more arguments.
+    // Some kinds allow spaces and quotes in names, which a script would split into several arguments.
     let is_safe = |it: char| it.is_ascii_alphanumeric() || "-._:/".contains(it);
     let word = |key: &str| Some(value.get(key)?.as_str()?.replace(|it| !is_safe(it), "\u{fffd}"));
     if let (Some(api_version), Some(kind), Some(name)) = (word("apiVersion"), word("kind"), word("name")) {
@@ -89,7 +90,7 @@ fn collect_names(value: &Value, namespace: &str, names: &mut BTreeSet<String>) {
     }
 }
 
-/// Whether a controller runs, and what shows it.
+/// The state of a controller, with the evidence.
 pub(crate) fn health(health: &Health) -> Value {
     let state = match health {
         Health::Working(_) => "Working",
@@ -101,7 +102,7 @@ pub(crate) fn health(health: &Health) -> Value {
     json!({"state": state, "evidence": health.evidence()})
 }
 
-/// A time as in the API, such as `2026-01-01T00:00:00Z`.
+/// Formats a Unix time in RFC 3339, such as `2026-01-01T00:00:00Z`.
 pub(crate) fn time(seconds: i64) -> String {
     jiff::Timestamp::from_second(seconds).map(|time| time.to_string()).unwrap_or_default()
 }

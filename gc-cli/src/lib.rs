@@ -43,12 +43,12 @@ use preview::Deletion;
 
 pub use progress::Progress;
 
-/// What the user's terminal is used for, besides the output.
+/// The interactive features of the user's terminal.
 #[derive(Default)]
 pub struct Terminal<'a> {
-    /// Answers questions. Without it, nobody is asked.
+    /// The input for confirmation prompts. If it is `None`, changes need `--yes`.
     pub input: Option<&'a mut dyn BufRead>,
-    /// Shows how far a long scan is.
+    /// The progress indicator for long scans.
     pub progress: Option<Progress>,
     /// Whether the output may have colors.
     pub has_color: bool,
@@ -70,7 +70,7 @@ pub fn run(
         Ok(args) => args,
         Err(error) => {
             let error = advice::with_advice(error, &program);
-            // There is nobody left to tell if this fails.
+            // A write error cannot be reported anywhere.
             let _ = if error.use_stderr() { write!(err, "{error}") } else { write!(out, "{error}") };
             return u8::from(error.use_stderr());
         }

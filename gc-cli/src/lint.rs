@@ -97,14 +97,14 @@ fn objects_in(file: &Path) -> Result<Vec<Value>, Failure> {
     Ok(items.collect())
 }
 
-/// Adds a manifest to the inventory, as if it was applied already. `None` without owner references. Two manifests can
-/// have the same name or none, so `number` identifies this one.
+/// Adds a manifest to the inventory as if it had been applied, or returns `None` if it has no owner references.
+/// `number` identifies the manifest, because names can be missing or duplicated.
 fn observe(cluster: &mut Cluster, object: &Value, number: usize) -> Option<Uid> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let metadata = &object["metadata"];
     let owners = metadata["ownerReferences"].as_array().filter(|owners| !owners.is_empty())?;
     let (api_version, kind) = (text(&object["apiVersion"]), text(&object["kind"]));
-    // The manifest may define a kind that the cluster does not have yet.
+    // The manifest may use a kind that the cluster does not serve yet.
     let resource = cluster.kinds.resolve(&api_version, &kind).map(|it| ApiResource::clone(it));
     let resource = resource.unwrap_or_else(|| ApiResource {
         group: group_of(&api_version).into(),
@@ -128,7 +128,7 @@ fn observe(cluster: &mut Cluster, object: &Value, number: usize) -> Option<Uid> 
         block_owner_deletion: owner["blockOwnerDeletion"].as_bool(),
     });
     let name = text(metadata.get("name").unwrap_or(&metadata["generateName"]));
-    // It has no UID yet, and no object of the cluster has one like this.
+    // A manifest has no UID yet. This placeholder cannot collide with a real UID.
     let uid = format!("manifest {number}");
     let meta =
         ObjectMeta { name, namespace, uid, owner_references: references.collect(), ..ObjectMeta::default() };
@@ -152,7 +152,7 @@ fn problems(cluster: &Cluster, node: Node<'_>) -> Vec<(OwnerReference, Problem)>
             owner::Problem::SecondController => ("GC107", "another owner is already the controller".into()),
             owner::Problem::Duplicate => ("GC108", "another reference has the same UID".into()),
             owner::Problem::EventAsOwner => ("GC109", "an event cannot own anything".into()),
-            // This is GC104.
+            // Already reported as GC104 by `reference_problem`.
             owner::Problem::NamespacedOwner => continue,
         };
         problems.extend(references.get(index).map(|it| (it.clone(), Problem { code, text })));
@@ -160,7 +160,7 @@ fn problems(cluster: &Cluster, node: Node<'_>) -> Vec<(OwnerReference, Problem)>
     problems
 }
 
-/// Why an owner reference leads to no object, if so.
+/// Returns why an owner reference does not resolve, or `None` if no problem is known.
 pub(crate) fn reference_problem(
     cluster: &Cluster,
     dependent: Node<'_>,
@@ -170,7 +170,7 @@ pub(crate) fn reference_problem(
     let problem = |code, text: &str| Some(Problem { code, text: text.to_owned() });
     let coordinate = reference.coordinate_in(dependent.namespace());
     if cluster.kinds.resolve(&reference.api_version, &reference.kind).is_none() {
-        // Nobody knows which kinds an API has while it is not available.
+        // The kinds of an unavailable API are unknown, so report no problem for them.
         let is_down = cluster.discovery.failed.iter().any(|(version, _)| *version == reference.api_version);
         return problem("GC103", "its kind is not served").filter(|_| !is_down);
     }

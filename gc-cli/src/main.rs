@@ -18,7 +18,8 @@ fn main() -> ExitCode {
     ExitCode::from(gc_cli::run(std::env::args_os(), terminal, &mut io::stdout().lock(), &mut io::stderr()))
 }
 
-/// The old console of Windows prints escape sequences as text. It sets neither `TERM` nor `WT_SESSION`.
+/// Honors `NO_COLOR` and `TERM=dumb`. The legacy Windows console, which sets neither `TERM` nor `WT_SESSION`, gets no
+/// color either, because it prints escape sequences literally.
 fn allows_color() -> bool {
     let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
     variable("NO_COLOR").is_none()

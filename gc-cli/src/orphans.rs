@@ -13,8 +13,8 @@ use crate::json;
 use crate::lint::{Problem, reference_problem};
 use crate::text::{name, write_table};
 
-/// Prints each owner that is missing, invalid or in foreground deletion, with the objects that name it. Returns whether
-/// there are any.
+/// Prints each owner that is missing, invalid or in foreground deletion, with its dependents. Returns whether there are
+/// any.
 pub(crate) fn orphans(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
     cluster.list_all()?;
     cluster.read_missing_owners();

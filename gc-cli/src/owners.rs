@@ -1,4 +1,4 @@
-//! Why an object that is not being deleted stays: the state of its owners.
+//! `kubectl gc why` for an object that is not terminating: reports the state of its owners.
 
 use std::io::Write;
 
@@ -17,10 +17,10 @@ use crate::json;
 use crate::text::{name, printable, write_table};
 use crate::why::words_for_health;
 
-/// A reference with the class and the state of the owner.
+/// An owner reference, with the owner's class and a description of its state.
 pub(crate) type Owner<'a> = (&'a OwnerReference, (Option<Class>, String));
 
-/// Prints the owners of an object and what follows from them. Returns whether the object should be deleted.
+/// Prints the owners of an object and the garbage collector's verdict. Returns whether the object should be deleted.
 pub(crate) fn why_it_stays(
     cluster: &mut Cluster,
     target: &Target,
@@ -86,8 +86,8 @@ pub(crate) fn has_living_owner(owners: &[Owner<'_>]) -> bool {
     owners.iter().any(|(_, (class, _))| *class == Some(Class::Solid))
 }
 
-/// The state of each owner, and what the garbage collector does with the object. The verdict is `None` if it waits until
-/// it can find out whether an owner exists.
+/// The state of each owner, and what the garbage collector does with the object. The verdict is `None` if any owner
+/// cannot be looked up.
 pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'a>>, Option<Verdict>) {
     let owners = meta.owner_references.iter().map(|it| (it, state_of(cluster, it, meta)));
     let owners: Vec<Owner<'a>> = owners.collect();
@@ -103,8 +103,8 @@ pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'
     (owners, verdict)
 }
 
-/// The class of an owner, as the garbage collector sees it, and its state in words. The class is `None` if the garbage
-/// collector waits, too.
+/// Reads an owner, classifies it as the garbage collector would, and describes its state. The class is `None` if the
+/// owner cannot be looked up.
 pub(crate) fn state_of(
     cluster: &Cluster,
     reference: &OwnerReference,
@@ -136,7 +136,7 @@ pub(crate) fn state_of(
     }
 }
 
-/// An owner in another namespace does not count: the garbage collector deletes the dependent.
+/// Describes an absent owner: it is either gone or in another namespace. The garbage collector treats both cases alike.
 fn state_in_other_namespace(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
     let mut state = "gone".to_owned();
     // Without the permission to list all namespaces, the answer stays correct, but has less detail.

@@ -1,4 +1,4 @@
-//! `kubectl gc preview delete`: what a deletion would take along.
+//! `kubectl gc preview delete`: which objects a deletion would cascade to.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -27,7 +27,7 @@ const DANGEROUS: [&str; 3] = ["PersistentVolumeClaim", "Namespace", "CustomResou
 const USUAL: [&str; 5] =
     [FOREGROUND_FINALIZER, ORPHAN_FINALIZER, DEFINITION_FINALIZER, CLAIM_FINALIZER, VOLUME_FINALIZER];
 
-/// A deletion that has not happened yet.
+/// The deletion to preview.
 pub(crate) struct Deletion<'a> {
     /// The objects, as `TYPE/NAME...` or `TYPE NAME...`.
     pub(crate) objects: &'a [String],
@@ -106,7 +106,7 @@ pub(crate) fn preview(
     Ok(is_stuck)
 }
 
-/// Identifies a preview: FNV-1a of the sorted UIDs. UIDs are random, so another plan never has the same digest.
+/// Identifies a preview: FNV-1a of the sorted UIDs. UIDs are random, so collisions are very unlikely.
 fn digest(preview: &Preview) -> String {
     let sorted = |uids: &[Uid]| uids.iter().map(Uid::to_string).collect::<BTreeSet<_>>();
     let [deleted, released, unknown] =
@@ -194,13 +194,13 @@ struct Held {
     objects: Vec<Uid>,
     controller: &'static str,
     health: Health,
-    /// Whether the deletion takes the controller along.
+    /// Whether the cascade also deletes the controller's pods.
     is_controller_deleted: bool,
-    /// Whether the controller does not run, or not any more.
+    /// Whether the controller would be missing or stopped after the deletion.
     is_stuck: bool,
 }
 
-/// Finds the controllers that have to clean up.
+/// Groups the deleted objects by finalizer, and checks the health of each finalizer's controller.
 fn held(cluster: &mut Cluster, preview: &Preview) -> Vec<Held> {
     let mut held: BTreeMap<String, Vec<Uid>> = BTreeMap::new();
     for uid in &preview.deleted {
@@ -261,7 +261,7 @@ fn write_held(held: &[Held], out: &mut dyn Write) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What remains of the evidence after the deletion: no deleted pods, and no Leases that these hold.
+/// The evidence as it would be after the deletion: without the deleted pods and the Leases that they hold.
 fn without_deleted(
     cluster: &Cluster,
     preview: &Preview,

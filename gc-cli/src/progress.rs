@@ -1,24 +1,24 @@
-//! A line on the terminal that says how far a long scan is.
+//! A one-line progress indicator for long scans.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-/// The time between two changes of the line.
+/// The minimum interval between redraws.
 const INTERVAL: Duration = Duration::from_millis(200);
-/// The width of the line, so that each text covers the one before.
+/// The line is padded to this width, so that it overwrites the previous text.
 const WIDTH: usize = 70;
 
 /// Shows the progress of long scans.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress {
-    /// Commands that are faster show nothing.
+    /// The delay before the indicator appears, so that fast commands show none.
     pub after: Duration,
     /// Writes to the terminal.
     pub write: fn(&str),
 }
 
-/// Lists that are in progress. The line disappears when this is dropped.
+/// The progress of a batch of lists. Dropping it clears the line.
 pub(crate) struct Scan {
     progress: Option<Progress>,
     lists: usize,
@@ -28,13 +28,13 @@ pub(crate) struct Scan {
 }
 
 struct Line {
-    /// When it is due again.
+    /// The earliest time of the next redraw.
     next: Instant,
     is_shown: bool,
 }
 
 impl Scan {
-    /// `started` is the beginning of the command.
+    /// `started` is the start time of the command.
     pub(crate) fn new(progress: Option<Progress>, started: Instant, lists: usize) -> Scan {
         let after = progress.map_or(Duration::ZERO, |it| it.after);
         let line = Mutex::new(Line { next: started + after, is_shown: false });
@@ -53,7 +53,7 @@ impl Scan {
 
     fn show(&self) {
         let Some(progress) = self.progress else { return };
-        // Another thread may be writing the line.
+        // Skip the redraw if another thread is drawing.
         let Ok(mut line) = self.line.try_lock() else { return };
         let now = Instant::now();
         if line.next <= now {

@@ -20,7 +20,7 @@ pub(crate) struct Section {
     pub(crate) outlook: Outlook,
 }
 
-/// What a row says: the heading for people, and the field of `-o json`, which has the same texts.
+/// The label of a row: its heading in text output, and its field name in `-o json`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Label(&'static str, &'static str);
 
@@ -38,7 +38,7 @@ impl Label {
     pub(crate) const EVENT: Label = Label("Event", "event");
 }
 
-/// Prints the rows below a title, which names the finalizer.
+/// Prints the rows as an indented table. The finalizer row is omitted, because the title already has the finalizer.
 pub(crate) fn write_rows(rows: &[(Label, String)], out: &mut dyn Write) -> Result<(), Failure> {
     let shown = rows.iter().filter(|(label, _)| *label != Label::FINALIZER);
     let rows: Vec<Vec<String>> = shown.map(|(label, text)| vec![label.0.to_owned(), text.clone()]).collect();

@@ -1,4 +1,4 @@
-//! Finds the controller of a finalizer by the Service behind its definition, its API service or its webhook (X1).
+//! Finds the controller of a finalizer through the Service behind a related CRD, APIService or admission webhook (X1).
 
 use gc_core::explain::Health;
 use gc_graph::group_of;
@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Whether the Service with the finalizer's domain has a ready endpoint. Without one, the controller does not count as
-/// stopped, because a webhook can run in a pod of its own.
+/// Checks whether the Service found for the finalizer's domain has a ready endpoint. If not, the controller counts as
+/// missing rather than stopped, because a webhook can run in a separate pod.
 pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Option<Health> {
     let (source, service) = find(cluster, finalizer.split('/').next()?, object)?;
     let (namespace, name) = (service["namespace"].as_str()?, service["name"].as_str()?);
@@ -24,7 +24,8 @@ pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Opti
     })
 }
 
-/// The object that names the Service, in words, and its reference to the Service.
+/// Finds a CRD, APIService or webhook of this domain that refers to a Service. Returns its description and the Service
+/// reference.
 fn find(cluster: &Cluster, domain: &str, object: &Value) -> Option<(String, Value)> {
     // Unrelated programs share these domains.
     if !domain.contains('.') || ["kubernetes.io", "k8s.io", "x-k8s.io"].contains(&domain) {

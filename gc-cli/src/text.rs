@@ -6,8 +6,8 @@ use gc_core::explain::Outlook;
 pub(crate) use gc_graph::printable;
 use gc_graph::{Node, group_of, quoted};
 
-/// The name of an object as kubectl prints it, for example `deployment.apps/web`. If the object is not in `namespace`, the
-/// flag for its namespace follows, so that the name can be pasted into a command.
+/// The name of an object as kubectl prints it, for example `deployment.apps/web`. If the object is not in
+/// `shown_namespace`, `-n NAMESPACE` is appended, so that the name can be pasted into a command.
 pub(crate) fn name(
     kind: &str,
     api_version: &str,
@@ -24,12 +24,12 @@ pub(crate) fn name(
     format!("{}{flag}{namespace}", quoted(&name))
 }
 
-/// The name of a node.
+/// Like `name`, for a node of the graph.
 pub(crate) fn node_name(node: Node<'_>, shown_namespace: &str) -> String {
     name(node.kind(), node.api_version(), node.namespace(), node.name(), shown_namespace)
 }
 
-/// The first names, and the number of the others.
+/// Joins the first `shown_max` names, as in "a, b and 5 more".
 pub(crate) fn shorten(mut names: Vec<&str>, shown_max: usize) -> String {
     let hidden = names.len().saturating_sub(shown_max);
     names.truncate(shown_max);
@@ -59,7 +59,7 @@ pub(crate) fn write_table(out: &mut dyn Write, indent: &str, rows: &[Vec<String>
     Ok(())
 }
 
-/// A line in bold, and in the color of its outlook. The words must say the same as the color.
+/// A line in bold, and in the color of its outlook. The text must be clear without the color.
 pub(crate) fn highlight(line: &str, outlook: Outlook, has_color: bool) -> String {
     let color = match outlook {
         Outlook::InProgress | Outlook::Waiting => 32,

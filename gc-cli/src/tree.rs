@@ -13,11 +13,10 @@ use crate::failure::Failure;
 use crate::text::{node_name, write_table};
 use crate::{graph, json};
 
-/// More equal dependents than this are printed as one line.
+/// Larger groups of similar siblings are collapsed into one line.
 const SIBLINGS_MAX: usize = 5;
 
-/// Prints the tree. Its lines begin at the top owners, and show all dependents of the object, but not those of other
-/// owners.
+/// Prints the object with all its ancestors and descendants. Other dependents of the ancestors are omitted.
 pub(crate) fn tree(
     cluster: &mut Cluster,
     words: &[String],
@@ -40,7 +39,7 @@ pub(crate) fn tree(
     let is_top = |it: &Node<'_>| it.owners().all(|owner| owner == *it);
     let mut tops: Vec<Node<'_>> =
         above.iter().filter_map(|uid| inventory.graph().get(uid)).filter(is_top).collect();
-    // Objects that own each other have no top.
+    // An ownership cycle has no root, so start at the target.
     if tops.is_empty() {
         tops.push(node);
     }
@@ -78,7 +77,7 @@ fn write_rows(cluster: &Cluster, rows: Vec<Row>, out: &mut dyn Write) -> Result<
     Ok(())
 }
 
-/// The status as kubectl prints it, as far as objects of any kind have one.
+/// The STATUS and AGE columns. The status uses only fields that many kinds share.
 fn status_and_age(object: &Value, now_s: i64) -> (String, String) {
     let conditions = object.pointer("/status/conditions").and_then(Value::as_array);
     let condition = |name: &str| conditions.into_iter().flatten().find(|it| it["type"] == name);
@@ -128,12 +127,12 @@ fn ancestors(node: Node<'_>) -> BTreeSet<Uid> {
 
 /// A line of the tree.
 pub(crate) struct Row {
-    /// The lines of the tree to the left.
+    /// The box-drawing characters before the name.
     prefix: String,
     /// The name of the object, and remarks.
     pub(crate) text: String,
     pub(crate) uid: Uid,
-    /// The object above it in the tree.
+    /// The parent in the tree.
     pub(crate) owner: Option<Uid>,
 }
 
@@ -149,13 +148,13 @@ struct Printer<'a> {
 
 /// A line that is still to be printed.
 struct Line<'a> {
-    /// The lines of the tree to the left.
+    /// The box-drawing characters before the name.
     prefix: String,
     /// The prefix of its dependents.
     below: String,
     node: Node<'a>,
     owner: Option<Uid>,
-    /// The number of other objects that this line stands for.
+    /// The number of siblings collapsed into this line.
     others: usize,
     /// Whether the object is the target or depends on it, so that all of its dependents are printed.
     is_below: bool,
@@ -196,7 +195,7 @@ impl<'a> Printer<'a> {
         text
     }
 
-    /// The lines of the dependents, the last one first.
+    /// The lines of the dependents, in reverse order for the caller's stack.
     fn dependents(&self, line: &Line<'a>) -> Vec<Line<'a>> {
         let is_below = line.is_below || line.node == self.target;
         let is_shown = |it: &Node<'_>| is_below || self.above.contains(&it.uid());
@@ -214,8 +213,7 @@ impl<'a> Printer<'a> {
     }
 }
 
-/// Many dependents of the same kind without dependents of their own become one: the first, and the number of the
-/// others.
+/// Collapses each run of more than `siblings_max` similar leaves into its first node and the number of omitted nodes.
 fn group_equal<'g>(nodes: &[Node<'g>], siblings_max: usize) -> Vec<(Node<'g>, usize)> {
     let is_equal = |a: &Node<'_>, b: &Node<'_>| {
         a.kind() == b.kind()

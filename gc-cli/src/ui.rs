@@ -15,7 +15,7 @@ use crate::daemon::PortForward;
 use crate::failure::Failure;
 use crate::text::printable;
 
-/// Runs until the user interrupts the program, or until the page fails.
+/// Runs until the user interrupts the program, or until the port forwarding or the dry run fails.
 pub(crate) fn ui(
     cluster: &Cluster,
     connection: &Connection,
@@ -78,7 +78,7 @@ fn open(url: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
         _ => "xdg-open",
     };
     if !args.no_browser {
-        // Without a browser, the user still has the address.
+        // Errors are ignored, because the URL has already been printed.
         let _ = Command::new(program)
             .arg(url)
             .stdin(Stdio::null())

@@ -1,4 +1,4 @@
-//! Finds the objects that use claims and volumes, which protects these from deletion.
+//! Finds the users of PersistentVolumeClaims and PersistentVolumes, whose deletion is blocked while they are in use.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -10,7 +10,8 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Finds the pods that use claims, and the claims of volumes, for those that wait for them. Returns whether there are any.
+/// For claims and volumes that wait for their protection finalizer, records the pods and claims that use them. Returns
+/// whether any user was found.
 pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     let mut claims: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
     let mut volumes = Vec::new();
@@ -54,7 +55,7 @@ fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -
     (!users.is_empty()).then_some(())
 }
 
-/// Whether a pod's volume is the claim with this name. The claim of an ephemeral volume has the names of both.
+/// Whether a pod's volume is the claim with this name. The claim of an ephemeral volume is named `POD-VOLUME`.
 fn is_claim_of(volume: &Value, pod: &str, claim: &str) -> bool {
     let is_ephemeral = volume["ephemeral"].is_object();
     let name = volume["name"].as_str().unwrap_or_default();

@@ -16,13 +16,13 @@ use crate::json;
 use crate::text::printable;
 use crate::why::title;
 
-/// The minimum pause between two checks. It grows, because each check of a namespace lists everything in it.
+/// The initial polling interval. It doubles up to `PAUSE_MAX`, because each check of a namespace lists all its objects.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-/// How often a line says that nothing has changed, and names the command that shows the reason.
+/// After this long without a change, the command prints a hint to run `why`.
 const SILENCE: Duration = Duration::from_secs(120);
 
-/// Prints what holds the object, whenever this changes.
+/// Polls until the object is gone, and prints what blocks its deletion whenever that changes.
 pub(crate) fn wait(
     cluster: &mut Cluster,
     program: &str,
@@ -82,7 +82,7 @@ pub(crate) fn wait(
     }
 }
 
-/// What holds the object. `None` if it is gone.
+/// Describes what blocks the object's deletion. Returns `None` if the object is gone.
 fn state(cluster: &mut Cluster, target: &Target, uid: &Uid) -> Result<Option<String>, Failure> {
     cluster.forget();
     let meta = match cluster.read(&target.resource, &target.namespace, &target.name) {

@@ -1,4 +1,4 @@
-//! `kubectl gc why`: what holds an object that is being deleted, or why nobody deletes it.
+//! `kubectl gc why`: what blocks a terminating object, or why an object is not being deleted.
 
 use std::io::Write;
 
@@ -40,7 +40,7 @@ pub(crate) fn why(
     holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
-    // While an API is missing, it is the reason why the target itself waits.
+    // An unavailable API already explains why the target waits, so drop the causes that concern only the target.
     let is_explained = |found: &FoundCause| !sections.is_empty() && found.objects == [target.clone()];
     let found: Vec<FoundCause> = found.into_iter().filter(|found| !is_explained(found)).collect();
     sections.extend(explain(cluster, &found, shown_namespace));
@@ -65,7 +65,7 @@ pub(crate) fn why(
     Ok(true)
 }
 
-/// Prints what holds all objects that are being deleted, the oldest first. Returns whether there are any.
+/// Prints what blocks all terminating objects, the oldest cause first. Returns whether any object is terminating.
 pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
     cluster.list_all()?;
     let nodes = cluster.inventory.graph().nodes();
@@ -73,7 +73,7 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
     find_users(cluster, &targets);
     let causes = cluster.inventory.causes(&targets);
     let sections = explain(cluster, &causes, "");
-    // Sections about webhooks come after those of the causes, and have no date.
+    // Sections about webhooks come after the sections of the causes, and have no timestamp.
     let dates = causes.iter().map(|found| Some(first_deletion_s(cluster, found)));
     let dates = dates.chain(std::iter::repeat(None));
     let mut dated: Vec<(Option<i64>, Section)> = dates.zip(sections).collect();
@@ -98,10 +98,10 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
     Ok(!targets.is_empty())
 }
 
-/// When the first deletion of a cause's objects began. Of many objects, only some are read.
+/// The earliest deletion time among a sample of the cause's objects.
 fn first_deletion_s(cluster: &Cluster, found: &FoundCause) -> i64 {
     const READS_MAX: usize = 20;
-    // The objects themselves may not be deleted yet, unlike the one that they hold.
+    // Include the blocked object, because its blockers may have no deletionTimestamp yet.
     let objects = found.path.last().into_iter().chain(found.objects.iter().take(READS_MAX));
     let objects = objects.filter_map(|uid| read(cluster, uid));
     objects
@@ -110,7 +110,7 @@ fn first_deletion_s(cluster: &Cluster, found: &FoundCause) -> i64 {
         .unwrap_or_else(|| cluster.now_s())
 }
 
-/// A section for each cause, and then those about webhooks that refuse the removal of finalizers.
+/// A section for each cause, followed by sections about webhooks that refuse the removal of finalizers.
 fn explain(cluster: &mut Cluster, causes: &[FoundCause], namespace: &str) -> Vec<Section> {
     let evidence = read_evidence(cluster, causes.iter().filter_map(|found| finalizer_of(&found.cause)));
     let sections: Vec<Section> =
@@ -134,7 +134,7 @@ fn outlook_text(outlook: Outlook) -> &'static str {
 
 fn section(cluster: &Cluster, evidence: &ControllerEvidence, found: &FoundCause, namespace: &str) -> Section {
     let inventory = &cluster.inventory;
-    // Objects with the same cause usually have the same history.
+    // Objects with the same cause usually have the same history, so only the first object is read.
     let object = found.objects.first().and_then(|uid| read(cluster, uid)).unwrap_or_default();
     let history = ObjectHistory::new(&object);
     let mut rows = Vec::new();
@@ -160,7 +160,7 @@ fn section(cluster: &Cluster, evidence: &ControllerEvidence, found: &FoundCause,
     Section { cause, title, rows, objects: found.objects.clone(), outlook }
 }
 
-/// Adds what is known about a cause. Returns its name for scripts, and whether somebody has to act.
+/// Appends the rows that describe a cause. Returns the cause's name in JSON output, and its outlook.
 fn add_rows(
     cluster: &Cluster,
     evidence: &ControllerEvidence,
@@ -284,7 +284,7 @@ fn finalizer_of(cause: &Cause) -> Option<&str> {
 }
 
 /// Finds webhooks that refuse to change the objects, so that no controller can remove a finalizer. Webhooks apply to
-/// resources, so one object of each is enough.
+/// resources, so one dry run per resource is enough.
 fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) -> Vec<Section> {
     /// A webhook that does not respond can take ten seconds or more.
     const CHECKS_MAX: usize = 5;
@@ -303,8 +303,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
         else {
             continue;
         };
-        // The other errors are about the request or its user. The space excludes the resources of webhook configurations,
-        // which the user may not change.
+        // Other errors concern this request or the user's permissions. The space in "webhook " avoids matching a 403
+        // about a resource such as `validatingwebhookconfigurations`.
         let is_of_webhook = status.code != 400 && status.message.contains("webhook ");
         if is_of_webhook || status.code == 422 {
             let fix = if is_of_webhook {
@@ -327,7 +327,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
     sections
 }
 
-/// The APIs without which a namespace or a definition cannot go, because nobody can tell whether they have objects.
+/// A section for each unavailable API that blocks the deletion of this namespace or CRD, because its objects cannot be
+/// listed.
 fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) -> Vec<Section> {
     let is_namespace = resource.kind == "Namespace" && resource.group.is_empty();
     let broken = cluster.broken.iter().filter(|(_, reason)| *reason != NOT_FOUND);

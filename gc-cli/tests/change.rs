@@ -8,7 +8,7 @@ use gc_tests::sim::{Method, Request, Timestamp};
 
 use crate::world::{check_with, run_with, start};
 
-/// Runs commands whose questions are answered with yes. After the output of each follows the metadata of `cm/child`.
+/// Runs a script and confirms every prompt. Appends the owners and finalizers of `cm/child` to each command's output.
 #[track_caller]
 fn check(script: &Expect) {
     check_with(script, |(front, _), args| run_with(front, args, Some(&mut &b"y\n"[..])).0 + &child(front));
@@ -185,7 +185,7 @@ fn x6_nothing_changes_without_confirmation() {
     assert_eq!(child(&front), "owners [], finalizers null\n");
 }
 
-/// A user who deletes the owner before the answer.
+/// Terminal input that deletes the owner before it confirms the prompt.
 struct Slow<'a>(&'a Front);
 
 impl Read for Slow<'_> {

@@ -1,4 +1,4 @@
-//! `kubectl gc ui`, and `why` beside gc-daemon. The dry run inside `ui` is the gc-daemon of these tests.
+//! `kubectl gc ui`, and `why` with a running gc-daemon. The dry run inside `ui` is the gc-daemon of these tests.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
@@ -33,7 +33,7 @@ impl Plugin {
         command
     }
 
-    /// Starts `ui`, and returns its address when it has listed everything.
+    /// Starts `ui`, and returns its address once its initial lists are complete.
     fn start_ui(&mut self) -> String {
         let ui = self.ui.insert(self.command("ui").stdout(Stdio::piped()).spawn().unwrap());
         let line = BufReader::new(ui.stdout.as_mut().unwrap()).lines().nth(1).unwrap().unwrap();
@@ -141,7 +141,7 @@ fn x1c_daemon_gives_the_same_answers_without_lists() {
         // New watches count as caught up after a second.
         eventually("lists: 0.", || compare(object));
     }
-    // The answers of gc-daemon would be incomplete.
+    // gc-daemon's report would be incomplete in these cases, so `why` must fall back to lists.
     for object in ["ns/shop -o wide", "ns/shop -o name", "cm/many -n db"] {
         assert_ne!(compare(object), "lists: 0.");
     }

@@ -1,4 +1,4 @@
-//! How the tool judges controllers, without a cluster.
+//! Tests of the controller health checks that need no cluster.
 
 use expect_test::expect;
 use gc_core::api::{ApiResource, MetaRef};
@@ -17,7 +17,7 @@ fn evidence() -> ControllerEvidence {
     ControllerEvidence { now_s: seconds(NOW), ..ControllerEvidence::default() }
 }
 
-/// An object whose finalizer was added by `writer`, which has last changed it at this time of the day.
+/// An object whose finalizer was added by `writer`, whose last write was at the time of day `written`.
 fn object(finalizer: &str, writer: &str, written: &str) -> ObjectHistory {
     let finalizers = json!({format!("v:{finalizer:?}"): {}});
     ObjectHistory::new(&json!({

@@ -109,7 +109,7 @@ fn x2_wait_shows_each_change() {
     let (front, _) = start("cm/a @shop finalizers=[example.com/hold] deleting");
     let output = thread::scope(|scope| {
         let waits = thread::Builder::new().spawn_scoped(scope, || run(&front, "wait cm/a")).unwrap();
-        // The command has looked at the object once, and then looks again.
+        // Wait for the command's initial read and its first poll.
         while front.with(|server| server.requests().filter(|it| it.target.ends_with("/configmaps/a")).count())
             < 2
         {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::world::{check, run_reading, start};
 
-/// Runs `why` beside a daemon whose journal has this entry, or the entries of this array.
+/// Runs `why` against a fake gc-daemon whose journal has this entry, or the entries of this array.
 #[track_caller]
 fn why(args: &str, entry: &Value, expected: &Expect) {
     let daemon = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -24,7 +24,7 @@ fn why(args: &str, entry: &Value, expected: &Expect) {
         connection.write_all((head + &page).as_bytes()).unwrap();
         String::from_utf8_lossy(&request[..length]).lines().next().unwrap_or_default().to_owned()
     };
-    // For a UID, the first request finds out that no lists are needed.
+    // A UID takes an extra journal request, which shows that the object is gone and no lists are needed.
     let (query, requests) = if args.contains("pod/") { ("resource=", 1) } else { ("uid=", 2) };
     let served = thread::Builder::new()
         .name("daemon".into())
@@ -161,7 +161,7 @@ fn x1b_without_a_daemon_there_is_a_hint() {
     "#]]);
 }
 
-/// The file has each entry as it was when the API server answered, before a watch has shown the deletion.
+/// An entry is written to the journal file when the API server answers, before the `DELETED` event, so `gone` is empty.
 #[test]
 fn r5c_x1b_a_deletion_from_the_journal_file_is_explained() {
     let mut from_file = entry("delete", "expired", &[], "");

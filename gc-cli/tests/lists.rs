@@ -227,7 +227,8 @@ fn x3_a_list_that_is_not_found_is_named() {
     .assert_eq(&["stuck", "why ns/shop"].map(|command| run(&front, command).0).concat());
 }
 
-/// `cm/b` names another object with the UID of the widget, which the user may not read.
+/// The owner reference of `cm/b` has the UID of the widget, but another kind and name. The user may not read the
+/// widget.
 #[test]
 fn x2_orphans_with_a_forged_uid() {
     check(&expect![[r#"
@@ -260,7 +261,7 @@ fn x3_long_scans_show_their_progress() {
     };
     let shown = run(Duration::ZERO);
     assert!(shown.starts_with("\rListed 0 of ") || shown.starts_with("\rListed 1 of "), "{shown:?}");
-    // The last text removes the line.
+    // The last write clears the line.
     assert!(shown.ends_with(" \r"), "{shown:?}");
     assert_eq!(run(Duration::from_secs(3_600)), "");
 }

@@ -1,4 +1,4 @@
-//! `preview delete` says what the garbage collector then deletes: proved in random clusters of the simulation.
+//! Checks in random simulated clusters that `preview delete` predicts what the garbage collector deletes.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,7 +14,7 @@ use crate::world::run;
 /// The number of clusters, unless `PREVIEWS` is set: `cargo xtask simulate --previews` tries 10,000. `PREVIEWS_FROM` is the
 /// first seed.
 const FEW: u64 = 20;
-/// Some results depend on which of two requests is faster. The preview must equal the result of one of these orders.
+/// The number of request orders to try. Races can change the result, so the preview must match at least one order.
 const ORDERS: u64 = 30;
 
 #[test]
@@ -34,7 +34,7 @@ fn x2_preview_matches_the_actual_deletion() {
     assert!(wrong.is_empty(), "{wrong}");
 }
 
-/// Compares the preview of one deletion with the deletion.
+/// Compares the preview of a random deletion with its actual result, and describes any difference.
 fn difference(seed: u64) -> Option<String> {
     let deletion = Deletion::new(seed).unwrap()?;
     let mut server = ApiServer::new(seed);

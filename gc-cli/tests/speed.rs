@@ -6,7 +6,7 @@ use crate::world::{run, start};
 
 const OBJECTS_PER_KIND: u32 = 500;
 
-/// `cargo xtask bench-why` measures the time.
+/// This test only counts requests; `cargo xtask bench-why` measures the time.
 #[test]
 fn x1_why_lists_each_kind_once() {
     let objects: u32 = 1_000;

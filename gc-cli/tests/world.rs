@@ -1,4 +1,4 @@
-//! A cluster as text, and the output of a command there.
+//! Test harness: builds a simulated cluster from a text description, and runs commands against it.
 //!
 //! Each line is an object, as in `gc_tests::sim`, or one of these:
 //!
@@ -71,7 +71,7 @@ pub fn check_with(script: &Expect, run: impl Fn(&(Front, Timestamp), &str) -> St
     });
 }
 
-/// Writes JSON with one line for each object and list that has no others in it.
+/// Pretty-prints JSON, but keeps flat objects and arrays on one line.
 fn folded(value: &Value, indent: &str) -> String {
     let (brackets, parts): (_, Vec<(String, &Value)>) = match value {
         Value::Array(items) => (["[", "]"], items.iter().map(|item| (String::new(), item)).collect()),
@@ -118,7 +118,7 @@ pub fn run(front: &Front, args: &str) -> (String, String) {
     run_on(front, args, Terminal::default())
 }
 
-/// Runs a command whose questions get this answer.
+/// Runs a command whose confirmation prompts read from `input`.
 pub fn run_with(front: &Front, args: &str, input: Option<&mut dyn BufRead>) -> (String, String) {
     run_on(front, args, Terminal { input, ..Terminal::default() })
 }
@@ -272,14 +272,14 @@ fn set_status(server: &mut ApiServer, then: Timestamp, path: &str, status: Value
     send(server, then, Method::Put, &format!("{path}/status"), &value);
 }
 
-/// Lets the server refuse all patches of a resource.
+/// Makes the server reject all patches of a resource.
 fn refuse(server: &mut ApiServer, what: &str, code: u16, message: &str) {
     let reason = if code == 422 { "Invalid" } else { "InternalError" };
     let effect = Effect::Status { code, reason: reason.into(), message: message.into(), retry_after_s: None };
     server.faults.push(FaultRule::new(&format!("*/{what}/*"), effect).for_method(Method::Patch));
 }
 
-/// Creates a job that finished this long ago.
+/// Creates a job that finished `age` ago.
 fn finish(server: &mut ApiServer, then: Timestamp, (job, namespace): (&str, &str), age: &str, ttl: &str) {
     let path = format!("/apis/batch/v1/namespaces/{}/jobs", namespace.trim_start_matches('@'));
     let spec = json!({"ttlSecondsAfterFinished": ttl.parse::<i64>().ok()});
@@ -292,7 +292,7 @@ fn finish(server: &mut ApiServer, then: Timestamp, (job, namespace): (&str, &str
     send(server, then, Method::Put, &format!("{path}/status"), &value);
 }
 
-/// The last five verbs, which break a part of the cluster.
+/// Injects the fault for `stopped`, `down`, `broken`, `refused` or `forbidden`.
 fn break_part(server: &mut ApiServer, verb: &str, what: &str) {
     match verb {
         "stopped" => server.switches.namespace_controller = false,

@@ -4,7 +4,7 @@ use crate::http::{Client, Method, Request, Response, format_of};
 use crate::{ApiResource, Error, Fields, ObjectFields, ObjectMeta};
 use crate::{Field, wire};
 
-/// Metadata in protobuf, otherwise metadata in JSON, otherwise full objects in JSON.
+/// The `Accept` header for one object. In order of preference: protobuf metadata, JSON metadata, the full JSON object.
 pub(crate) const ACCEPT_METADATA: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,\
                                application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json";
 
@@ -18,12 +18,12 @@ pub(crate) const ACCEPT_JSON: &str = "application/json";
 pub const MERGE_PATCH: &str = "application/merge-patch+json";
 
 impl Client {
-    /// Reads one object's metadata. A 429 is returned at once, with the time to wait.
+    /// Reads one object's metadata. A 429 is returned at once, with its `Retry-After`.
     ///
     /// # Errors
     ///
     /// As [`Client::send_ok`]. [`Error::Decode`] if the response is not the requested object. [`Error::Invalid`] for a
-    /// name that client-go refuses, too: an empty one, `.`, `..`, and those with `/` or `%`.
+    /// name that client-go also rejects: one that is empty, is `.` or `..`, or contains `/` or `%`.
     pub fn read(&self, resource: &ApiResource, namespace: &str, name: &str) -> Result<ObjectMeta, Error> {
         let path = object_path(&Method::GET, resource, namespace, name)?;
         let request = Request::get(&path, ACCEPT_METADATA);
@@ -34,7 +34,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// As [`Client::read`]. Metadata alone, and protobuf, are [`Error::Decode`].
+    /// As [`Client::read`]. A metadata-only or protobuf response is an [`Error::Decode`].
     pub fn read_fields(
         &self,
         resource: &ApiResource,
@@ -101,8 +101,8 @@ fn undecodable(request: &Request<'_>, cause: String) -> Error {
     Error::Decode { request: request.label(), cause }
 }
 
-/// Fails if this is not the requested object. Any JSON document can be parsed as an object without a name and a UID,
-/// and the caller takes another UID as a proof that the object was deleted.
+/// Decodes the response, and fails unless it is the requested object. Any JSON object would parse with an empty UID,
+/// and callers treat a different UID as proof that the object was deleted.
 pub(crate) fn decode(
     request: &Request<'_>,
     response: &Response,

@@ -14,14 +14,14 @@ use crate::config::{ConfigError, Location, PemText};
 use crate::gate::Gate;
 use crate::secret::Secret;
 
-/// The maximum time for a plugin, which may have to ask a cloud provider.
+/// The timeout for an exec plugin, which may have to call a cloud provider.
 const PLUGIN_WITHIN: Duration = Duration::from_secs(60);
 
-/// How often to check whether a plugin has ended.
+/// How often to check whether a plugin has exited.
 const PLUGIN_POLL: Duration = Duration::from_millis(20);
 
-/// The maximum wait for the rest of the output after a plugin has ended. Only a process that it has started can keep
-/// the pipe open.
+/// The timeout for the remaining output after a plugin has exited. A child process of the plugin may keep the pipe
+/// open.
 const OUTPUT_AFTER_END: Duration = Duration::from_secs(2);
 
 /// The size limit for the output of a plugin. Tokens and certificates have a few kilobytes.
@@ -40,7 +40,7 @@ pub(crate) enum Auth {
         authorization: Secret,
         location: Location,
     },
-    /// Read again every minute and after a 401, since projected tokens are replaced while they are in use.
+    /// Read again every minute and after a 401, since projected tokens are rotated while they are in use.
     TokenFile {
         path: PathBuf,
         location: Location,
@@ -99,7 +99,7 @@ impl Auth {
         !matches!(self, Auth::None)
     }
 
-    /// The field with the credential, for errors.
+    /// Where the credential is configured, for error messages.
     pub(crate) fn location(&self) -> Location {
         match self {
             Auth::None => Location::default(),
@@ -181,7 +181,7 @@ impl ExecPlugin {
             .map_err(|error| self.error(self.cannot_start(&error)))?;
         let outcome = self.collect(&mut child, gate);
         if outcome.is_err() {
-            // Killing fails if it has already ended.
+            // `kill` can fail if the plugin has already exited.
             let _ = child.kill();
             let _ = child.wait();
         }
@@ -209,7 +209,7 @@ impl ExecPlugin {
     fn collect(&self, child: &mut Child, gate: &Gate) -> Result<Vec<u8>, Error> {
         let stdout = child.stdout.take().ok_or_else(|| self.error("its output cannot be read"))?;
         // Another thread reads the output, since a process that the plugin has started may never close the pipe. In
-        // that case the thread is left behind.
+        // that case the thread is leaked.
         let (sender, receiver) = crossbeam_channel::bounded(1);
         std::thread::Builder::new()
             .name("exec-plugin".to_owned())
@@ -217,7 +217,8 @@ impl ExecPlugin {
                 let mut output = Vec::new();
                 let mut limited = stdout.take(PLUGIN_OUTPUT_BYTES_MAX + 1);
                 let result = limited.read_to_end(&mut output);
-                // Sent before the pipe is closed. If that kills the plugin, the error is that it printed too much.
+                // Send before the pipe is closed. If SIGPIPE then kills the plugin, the reported error is its oversized
+                // output.
                 let _ = sender.send(result.map(|_| output));
             })
             .map_err(|error| self.error(format!("no thread to read its output: {error}")))?;

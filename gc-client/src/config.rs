@@ -16,8 +16,8 @@ use crate::tls::Material;
 /// The directory of a pod's service account.
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/// The size limit for configuration, token and certificate files. They have a few kilobytes, but a wrong path may name
-/// a device or a log.
+/// The size limit for configuration, token and certificate files. They have a few kilobytes, but a wrong path may point
+/// to a device or a log file.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
 /// An invalid configuration. `Display` shows the file, the field, the cause and the fix in one line, and no secrets.
@@ -59,7 +59,7 @@ impl Location {
     }
 }
 
-/// A certificate or key, either in the configuration itself or in a file that may be replaced at any time.
+/// A certificate or key, either in the configuration itself or in a file that may be rotated at any time.
 #[derive(Clone, Debug)]
 pub(crate) enum Pem {
     Inline(PemText),
@@ -89,9 +89,9 @@ impl Pem {
 /// The TLS part of the configuration.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TlsSettings {
-    /// Whether the URL begins with `http`.
+    /// Whether the server uses plain HTTP.
     pub(crate) is_plain: bool,
-    /// The trusted roots; `None` for those of the system.
+    /// The trusted CA certificates; `None` to use the system's trust store.
     pub(crate) roots: Option<Pem>,
     pub(crate) identity: Option<(Pem, Pem)>,
     pub(crate) server_name: Option<ServerName<'static>>,
@@ -130,14 +130,14 @@ pub struct Config {
 }
 
 impl Config {
-    /// Finds the configuration like programs with client-go. The first of these sources is used:
+    /// Finds the configuration as client-go programs do. The first available source is used:
     ///
     /// 1. the file `kubeconfig`;
     /// 2. the files in `$KUBECONFIG`, merged;
     /// 3. the pod's service account, if `$KUBERNETES_SERVICE_HOST` is set and the token is mounted;
     /// 4. `~/.kube/config`.
     ///
-    /// `context` selects another context than the current one.
+    /// `context` overrides the kubeconfig's `current-context`.
     ///
     /// # Errors
     ///
@@ -384,7 +384,7 @@ pub fn read_file(path: &Path, default_fix: &str) -> Result<Vec<u8>, String> {
 
 /// The cause of a file error in plain words, and how to fix it. `default_fix` is used if the cause suggests no fix.
 pub fn file_error(path: &Path, error: &io::Error, default_fix: &str) -> String {
-    // Only a shell expands `~` and `$NAME`, but not after `--flag=` or in a manifest.
+    // `~` and `$NAME` can arrive unexpanded, for example from a manifest or from `--flag=~/file`.
     let is_shell_syntax = |part: &str| part.starts_with('~') || part.starts_with('$');
     let is_unexpanded = path.iter().any(|part| part.to_str().is_some_and(is_shell_syntax));
     match error.kind() {
@@ -407,7 +407,7 @@ mod tests {
 
     use super::*;
 
-    /// A directory of files and an environment, both of the test's own.
+    /// A temporary directory and fake environment variables for one test.
     struct World {
         root: PathBuf,
         variables: HashMap<&'static str, String>,
@@ -437,7 +437,7 @@ mod tests {
             Config::load_from(&environment, kubeconfig, context)
         }
 
-        /// Server, namespace and credential of what is found, or the error.
+        /// Loads the configuration, and returns its server, namespace and credential, or the error.
         fn found(&self, kubeconfig: Option<&Path>, context: Option<&str>) -> String {
             let found = match self.load(kubeconfig, context) {
                 Ok(config) => {
@@ -456,7 +456,7 @@ mod tests {
         }
     }
 
-    /// A kubeconfig of one context, whose three entries have this name.
+    /// A kubeconfig with one context, cluster and user, all called `name`.
     fn kubeconfig(name: &str, host: &str, token: &str) -> String {
         format!(
             "current-context: {name}\ncontexts: [{{name: {name}, context: {{cluster: {name}, user: {name}, namespace: {name}}}}}]\n\

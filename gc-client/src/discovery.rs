@@ -9,11 +9,11 @@ use crate::{ApiResource, Client, Discovery, Error, Request, Response};
 use hashbrown::HashMap;
 use serde::Deserialize;
 
-/// Aggregated discovery, and the plain form for servers before Kubernetes 1.26.
+/// Aggregated discovery, with plain (unaggregated) discovery as the fallback for servers before Kubernetes 1.26.
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,\
                       application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json";
 
-/// The timeout for `/api`, which costs a server almost nothing. After it a new connection is tried.
+/// The timeout for `/api`, which is cheap to serve. After a timeout, the request is retried on a new connection.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
 
 /// The maximum number of requests for plain discovery, which needs one for each version of each group. Further versions
@@ -65,7 +65,8 @@ pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
     groups.extend(read_groups(get, "/apis")?);
     let (mut discovery, mut requests) = (Discovery::default(), 0);
     for mut group in groups {
-        // The names of groups and versions become paths of requests, and those of resources are known only after them.
+        // Validate twice: group and version names before they are used in request paths, and resource names once they
+        // are fetched.
         reject_invalid_names(&mut group);
         for version in &mut group.versions {
             if matches!(version.contents, Contents::Missing) {
@@ -79,11 +80,11 @@ pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
     Ok(discovery)
 }
 
-/// A group of either form of discovery.
+/// An API group, from aggregated or plain discovery.
 struct Group {
     /// Empty for the core group.
     name: String,
-    /// Empty if the server names none.
+    /// Empty if the server reports no preferred version.
     preferred_version: String,
     versions: Vec<Version>,
 }
@@ -96,7 +97,7 @@ struct Version {
 enum Contents {
     /// The resources, each with its singular and short names.
     Known(Vec<(ApiResource, Vec<String>)>),
-    /// Not read yet, with plain discovery.
+    /// Not fetched yet. Plain discovery needs a separate request for each version.
     Missing,
     Failed(String),
 }
@@ -278,7 +279,7 @@ fn group_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
 
-/// Any document of discovery. Its kind says which list it has. Go encodes an empty list as `null`.
+/// Any discovery document. `kind` determines which field is set. Go encodes an empty list as `null`.
 #[derive(Deserialize)]
 struct Document {
     kind: Option<String>,
@@ -299,7 +300,7 @@ struct GroupDiscovery {
     versions: Option<Vec<VersionDiscovery>>,
 }
 
-/// The core group has no name here.
+/// The metadata of a group. The core group has no name.
 #[derive(Default, Deserialize)]
 struct Named {
     #[serde(default)]

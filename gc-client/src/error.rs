@@ -7,10 +7,10 @@ use gc_core::api::{NAME_BYTES_MAX, Status};
 use serde::Deserialize;
 use serde_json::Value;
 
-/// Longer messages are cut, since they go to logs and events, and a proxy's error page may have megabytes.
+/// Longer messages are truncated, since they go to logs and events, and a proxy's error page may have megabytes.
 const MESSAGE_BYTES_MAX: usize = 1024;
 
-/// A longer body does not count as a Status, since parsing it may take a hundred times its size.
+/// A longer body is not parsed as a Status, since parsing can use a hundred times the body's size in memory.
 const STATUS_BYTES_MAX: usize = 256 << 10;
 
 /// Reads the body of an error response, or the object of an ERROR event of a watch.
@@ -27,7 +27,7 @@ const STATUS_BYTES_MAX: usize = 256 << 10;
 /// assert!(!parse_status(404, None, b"404 page not found").proves_absent(&pods, "a"));
 /// ```
 pub fn parse_status(code: u16, retry_after: Option<Duration>, body: &[u8]) -> Status {
-    // Parsing everything, and not only the fields of `StatusBody`, finds damage anywhere in the body.
+    // Parse into a `Value` first, to detect corruption even in fields that `StatusBody` skips.
     let value = if body.len() <= STATUS_BYTES_MAX { serde_json::from_slice(body).ok() } else { None };
     let parsed = value.and_then(|value: Value| StatusBody::deserialize(value).ok());
     let Some(body_status) = parsed.filter(|s| s.kind == "Status" && s.api_version == "v1") else {
@@ -49,11 +49,12 @@ pub fn parse_status(code: u16, retry_after: Option<Duration>, body: &[u8]) -> St
     })
 }
 
-/// Makes the server's text fit for a log: the message becomes one short line. Reasons and names that are too long or
-/// have control characters become empty, since a shortened name would be another one.
+/// Sanitizes a Status for logging: the message becomes one short line. Identifiers that are too long or have control
+/// characters are cleared, since a truncated identifier could match something else.
 pub(crate) fn fit_to_show(mut status: Status) -> Status {
     status.message = shorten(&status.message);
-    // The object's name is only compared (D16). An owner reference can have control characters.
+    // The name may keep control characters: it is only compared with the requested name (D16), and names in owner
+    // references can contain them.
     if NAME_BYTES_MAX < status.name.len() {
         status.name.clear();
     }

@@ -25,12 +25,12 @@ pub const FIELD_BYTES_MAX: usize = 64 << 10;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fields(Arc<[Vec<String>]>);
 
-/// The fields that are read for every object, and are not in [`MetaRef::fields`](crate::MetaRef::fields) again.
+/// Fields that are always decoded, and so cannot be requested for [`MetaRef::fields`](crate::MetaRef::fields).
 const READ_ALWAYS: &str = "apiVersion kind metadata metadata.name metadata.namespace metadata.uid metadata.resourceVersion \
     metadata.deletionTimestamp metadata.finalizers metadata.ownerReferences";
 
 impl Fields {
-    /// Checks the paths. Values are returned in the same order. One path may extend another.
+    /// Checks the paths. Values are returned in the same order. One path may be a prefix of another.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! Limits the requests and lists in flight and the rate of requests, and ends all waiting when the client shuts down.
+//! Concurrency and rate limits for requests and lists. Shutting down the client wakes all blocked threads.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -7,21 +7,21 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError, after,
 
 use crate::Error;
 
-/// The maximum number of lists at once. A server that receives thousands of them queues some hundreds and answers 429
-/// to the others, with a longer `Retry-After` each time.
+/// The limit for concurrent lists. A server that receives thousands of lists queues a few hundred and rejects the rest
+/// with 429 and a growing `Retry-After`.
 const LISTS_MAX: usize = 16;
 
-/// After this time, the next list takes the place of a slow one, so that slow and endless lists do not delay others
-/// (S3). The first list of a resource after a server's start may take seconds. 160 such lists start in each second, fewer
-/// than a server queues.
+/// After this timeout, the next list starts even if no slot is free, so that slow or endless lists do not block other
+/// lists (S3). The first list of a resource after a server restart may take seconds. The timeout admits 160 lists per
+/// second, fewer than a server can queue.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
 
 /// All limits of a client. Closing it wakes all waiting threads.
 pub(crate) struct Gate {
     requests: Limiter,
-    /// Limits how many watches list and open at the same time.
+    /// Limits concurrent lists. A reflector holds its permit until its watch is open.
     lists: Limiter,
-    /// Held by the list that starts next.
+    /// Serializes waiting lists, so that only one list per `LIST_WAIT_MAX` can exceed the limit.
     next_list: Mutex<()>,
     bucket: Option<Mutex<TokenBucket>>,
     /// Dropped to close the gate.
@@ -30,15 +30,15 @@ pub(crate) struct Gate {
     closed: Receiver<()>,
 }
 
-/// A channel with a message for each request or list in flight.
+/// A semaphore: a bounded channel with one message for each request or list in flight.
 type Limiter = (Sender<()>, Receiver<()>);
 
-/// Allows one request or list; returned on drop.
+/// A permit for one request or list, released on drop.
 pub(crate) struct Permit<'g>(&'g Limiter);
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        // The channel is empty if another list has taken the place of this one.
+        // The channel can be empty, because lists that start after the timeout add no message.
         _ = self.0.1.try_recv();
     }
 }
@@ -68,13 +68,13 @@ impl Gate {
         Ok(permit)
     }
 
-    /// Waits until a reader may list, and open its watch.
+    /// Blocks until a list may start.
     pub(crate) fn acquire_list(&self) -> Result<Permit<'_>, Error> {
         let _next = self.next_list.lock().unwrap_or_else(PoisonError::into_inner);
         self.wait(&self.lists, &after(LIST_WAIT_MAX))
     }
 
-    /// Waits until fewer are in flight, or until the timeout.
+    /// Blocks until a slot is free. After the timeout, the permit is granted anyway.
     fn wait<'g>(&self, limiter: &'g Limiter, timeout: &Receiver<Instant>) -> Result<Permit<'g>, Error> {
         self.pause(Duration::ZERO)?;
         select! {
@@ -101,7 +101,7 @@ impl Gate {
     }
 }
 
-/// A token bucket as in client-go: `burst` requests at once, then `qps` in each second. Requests reserve their token in
+/// A token bucket as in client-go: `burst` requests at once, then `qps` per second. Requests reserve their token in
 /// order, so none of them starves.
 struct TokenBucket {
     qps: f64,

@@ -20,17 +20,17 @@ use crate::{Error, Status, parse_status};
 /// of a thousand custom resources about ten. Lists are read as streams.
 const BODY_BYTES_MAX: u64 = 16 << 20;
 
-/// API servers end a request after 60 s by default.
+/// Slightly longer than the API server's default request timeout of 60 s.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(65);
 
-/// The maximum time for a body that is read as a whole. Otherwise a server that sends a byte now and then could occupy
-/// a worker for days.
+/// The timeout for reading a whole non-streamed body. Otherwise a server that sends a byte now and then could occupy a
+/// worker for days.
 const BODY_WITHIN: Duration = Duration::from_secs(60);
 
-/// How many times `send` repeats a GET after a 429 or 503 with a `Retry-After`.
+/// How many times `send` retries a GET after a 429 or 503 with a `Retry-After`.
 const RETRIES_MAX: u32 = 5;
 
-/// The maximum total wait between these attempts, so that a worker is not blocked for minutes.
+/// The maximum total wait across the retries of one request, so that a worker is not blocked for minutes.
 const RETRY_TOTAL_MAX: Duration = Duration::from_secs(30);
 
 /// The stack size of a thread that opens a stream, twenty times what a TLS handshake needs.
@@ -45,11 +45,11 @@ pub struct Options {
     /// The maximum number of requests in flight; at least 1. Lists and watches do not count, since there is one for
     /// each resource.
     pub max_in_flight: usize,
-    /// The maximum number of requests in each second, like `--kube-api-qps` of kube-controller-manager; 0 for no limit.
+    /// The maximum number of requests per second, like `--kube-api-qps` of kube-controller-manager; 0 for no limit.
     pub qps: f32,
     /// The number of requests that may exceed `qps` for a moment, like `--kube-api-burst`.
     pub burst: u32,
-    /// The maximum wait for the response to a request, and then for each next byte. Lists and watches have their own.
+    /// The timeout for the response headers, and for each read of the body. Lists and watches have separate timeouts.
     pub response_timeout: Duration,
     /// The `User-Agent` header, which the server's audit log contains. Up to the first `/`, it is the field manager of
     /// patches.
@@ -174,7 +174,7 @@ impl Client {
 
     /// Sends a request and reads the response. Any HTTP status is `Ok`.
     ///
-    /// A GET is repeated in these cases:
+    /// A GET is retried in these cases:
     ///
     /// - after a 429 or 503 with a `Retry-After`, at most five times and within 30 s;
     /// - once after a 401 or an untrusted certificate, if the files or the plugin provide new credentials;
@@ -189,9 +189,8 @@ impl Client {
         self.send_with(request, Retry::default(), &reads_only)
     }
 
-    /// Sends a request that may change something, once, even if the server certainly did not execute it. While the
-    /// client waits for a credential plugin or a `Retry-After`, the reason for a write can disappear, so the caller has
-    /// to decide again.
+    /// Sends a write and never retries it, even if the server certainly did not execute it. The reason for a write can
+    /// disappear while the client waits for a credential plugin or a `Retry-After`, so the caller has to decide again.
     pub(crate) fn send_write(
         &self,
         request: &Request<'_>,
@@ -207,7 +206,7 @@ impl Client {
         require_success(self.send_with(request, retry, &reads_only)?)
     }
 
-    /// `permission` is asked right before each request that is not a GET.
+    /// Sends a request, with retries for GETs. For any other method, `permission` is checked right before sending.
     fn send_with(
         &self,
         request: &Request<'_>,
@@ -244,10 +243,9 @@ impl Client {
 
     /// Opens a stream for a list or another long response.
     ///
-    /// `within` is the maximum wait for the response headers, and then for each next byte. The whole body has no time
-    /// limit. Streams do not count against `max_in_flight` and `qps`, since there is one for each resource, with its
-    /// own back-off. The request is repeated once after a 401, an untrusted certificate or a closed connection, as in
-    /// [`Client::send`].
+    /// `within` is the timeout for the response headers, and for each read. The body has no overall deadline. Streams
+    /// do not count against `max_in_flight` and `qps`, since there is one for each resource, with its own back-off. The
+    /// request is retried once after a 401, an untrusted certificate or a closed connection, as in [`Client::send`].
     ///
     /// # Errors
     ///
@@ -335,13 +333,13 @@ impl Client {
         }
     }
 
-    /// Ends all requests and streams. From now on every call returns [`Error::ShutDown`].
+    /// Aborts all requests and streams. From now on every call returns [`Error::ShutDown`].
     pub fn shut_down(&self) {
         self.inner.gate.close();
         self.inner.session.shut_down();
     }
 
-    /// Waits until a reader may list, and open its watch.
+    /// Blocks until the concurrency limit allows another list.
     pub(crate) fn list_permit(&self) -> Result<Permit<'_>, Error> {
         self.inner.gate.acquire_list()
     }
@@ -374,7 +372,7 @@ fn reads_only() -> Result<(), String> {
 /// A response whose body has not been read yet.
 type Head = http::Response<ureq::Body>;
 
-/// What one call has already tried.
+/// The retry state of one call.
 #[derive(Default)]
 struct Retry {
     refreshed: bool,
@@ -423,8 +421,8 @@ impl Inner {
         self.finish(self.start(current, request, agent, within)?, request)
     }
 
-    /// Sends the request and waits for the response headers. `within` is the maximum wait for them, and then for each
-    /// next byte.
+    /// Sends the request and waits for the response headers. `within` is the timeout for the headers, and for each read
+    /// of the body.
     fn start(
         &self,
         current: &Snapshot,
@@ -473,7 +471,7 @@ impl Inner {
     fn can_retry(&self, retry: &mut Retry, current: &Snapshot, failure: &Failure) -> Result<bool, Error> {
         match failure.kind {
             FailureKind::Stale => Ok(!std::mem::replace(&mut retry.reconnected, true)),
-            // If this fails, the user must see the error of the certificate.
+            // If the renewal fails, report the original certificate error instead.
             FailureKind::Untrusted => match self.renew(retry, current) {
                 Err(Error::ShutDown) => Err(Error::ShutDown),
                 renewed => Ok(renewed.unwrap_or(false)),
@@ -482,7 +480,7 @@ impl Inner {
         }
     }
 
-    /// Looks for new credentials and authorities, once in each call. Returns false if there are none.
+    /// Reloads the credentials and CA certificates, at most once per request. Returns whether they have changed.
     fn renew(&self, retry: &mut Retry, current: &Snapshot) -> Result<bool, Error> {
         if std::mem::replace(&mut retry.refreshed, true) {
             return Ok(false);
@@ -532,7 +530,7 @@ impl Inner {
         Failure { kind, error }
     }
 
-    /// Returns how long to wait before the request is repeated; `None` if it is not.
+    /// Returns the delay before a retry, or `None` if the response is final.
     fn after_answer(
         &self,
         retry: &mut Retry,
@@ -568,7 +566,7 @@ fn on_own_thread(
         let opener = std::thread::Builder::new().name(name).stack_size(OPENER_STACK_BYTES);
         match opener.spawn_scoped(scope, &start) {
             Ok(opener) => opener.join().map_err(panicked)?,
-            // If no thread can be started, the stack of this one grows.
+            // If no thread can be spawned, open the stream on the calling thread.
             Err(_) => start(),
         }
     })
@@ -585,8 +583,8 @@ fn host_and_port(base: &str) -> &str {
     behind_scheme.split('/').next().unwrap_or_default()
 }
 
-/// Parses `Retry-After` as a number of seconds. API servers do not use the form with a date. More seconds than a `u32`
-/// can hold are an error of the server.
+/// Parses `Retry-After` as a number of seconds. API servers do not use the form with a date. Values that overflow a
+/// `u32` are ignored.
 pub(crate) fn retry_after(header: &str) -> Option<Duration> {
     header.trim().parse::<u32>().ok().map(|s| Duration::from_secs(u64::from(s)))
 }
@@ -664,7 +662,7 @@ impl fmt::Debug for Stream {
     }
 }
 
-/// Sends a request. `within` is the maximum wait for the response headers, and then for each next byte.
+/// Sends a request. `within` is the timeout for the response headers, and for each read of the body.
 fn run<B: ureq::AsSendBody>(
     agent: &ureq::Agent,
     request: http::Request<B>,
@@ -674,7 +672,7 @@ fn run<B: ureq::AsSendBody>(
     agent.run(request.timeout_recv_response(Some(within)).timeout_per_read(Some(within)).build())
 }
 
-/// Whether this is a timeout. ureq wraps its own ones in an error of kind `Other`.
+/// Whether this is a timeout. ureq wraps its own timeouts in an error of kind `Other`.
 fn is_timeout(error: &io::Error) -> bool {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<ureq::Error>());
     error.kind() == io::ErrorKind::TimedOut || matches!(inner, Some(ureq::Error::Timeout(_)))

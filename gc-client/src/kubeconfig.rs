@@ -25,7 +25,7 @@ struct Kubeconfig {
     users: Option<Vec<Named<User>>>,
 }
 
-/// An entry of one of the three lists. Its value has the key `cluster`, `context` or `user`.
+/// An entry of `clusters`, `contexts` or `users`. Its value has the key `cluster`, `context` or `user`.
 #[derive(Deserialize)]
 struct Named<T> {
     name: String,
@@ -107,7 +107,7 @@ struct Entry<T> {
     name: String,
     value: T,
     file: PathBuf,
-    /// Its place in the file, such as `users[dev].user`.
+    /// The entry's field path, such as `users[dev].user`.
     place: String,
 }
 
@@ -125,8 +125,8 @@ impl<T> Entry<T> {
         self.file.parent().unwrap_or(Path::new("")).join(path)
     }
 
-    /// Returns the certificate or key in the field `NAME-data`, or else in the file that the field `NAME` names, as
-    /// client-go.
+    /// Returns the certificate or key in the field `NAME-data`, or else in the file given by the field `NAME`, as
+    /// client-go does.
     fn pem(
         &self,
         name: &str,
@@ -377,7 +377,7 @@ fn build(
     Ok(config)
 }
 
-/// Completes a server without a scheme. Like client-go, uses `https` if any TLS option is set.
+/// Adds a scheme if the server's address has none. Like client-go, uses `https` if any TLS option is set.
 fn with_scheme(server: &str, tls: &TlsSettings) -> String {
     if server.contains("://") {
         return server.to_owned();

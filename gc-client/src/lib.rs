@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
-// The encoder of the package `tests` calls this crate by its name.
+// `tests/src/encode.rs`, which is included below, refers to this crate as `gc_client`.
 #[cfg(test)]
 extern crate self as gc_client;
 

@@ -17,23 +17,23 @@ use crate::{ApiResource, Client, Error, Fields, MetaRef};
 
 /// The number of objects in each page. Pages are read from the stream, so only the server needs memory for them.
 const PAGE_SIZE: u32 = 5_000;
-/// The number if fields are requested. The server then sends full objects of several kilobytes.
+/// The page size if fields are requested. The server then sends full objects of several kilobytes each.
 const FULL_PAGE_SIZE: u32 = 500;
 /// A longer continue token does not fit into a request.
 const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
 /// No cluster has more pages than this. A server that returns more is broken.
 const PAGES_MAX: u32 = 10_000;
-/// The maximum wait for the response, and then for each next byte.
+/// The timeout for the response headers, and for each read of the body.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
-/// The maximum time for one page.
+/// The timeout for reading a whole page.
 const PAGE_TIME_MAX: Duration = Duration::from_secs(60);
 
 type Sink<'a> = &'a mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>;
 
-/// Whether this token leads to the next page. Otherwise the list must start again, without pages.
+/// Whether this continue token is safe to use. If not, the list must restart without pagination.
 ///
-/// kube-apiserver's token is JSON with the last name of the page, and some resources allow any name. JSON replaces bytes
-/// that are not valid UTF-8, so the next page would skip or repeat objects.
+/// kube-apiserver's token is JSON with the name of the page's last object, and some resources allow any name. JSON
+/// replaces bytes that are not valid UTF-8, so the next page would skip or repeat objects.
 pub(crate) fn can_continue(token: &str) -> bool {
     let has_replaced_bytes = |json: Vec<u8>| {
         str::from_utf8(&json)
@@ -77,7 +77,8 @@ impl Client {
         sink: Sink<'_>,
     ) -> Result<(), Error> {
         let path = resource.path(namespace, "");
-        // The response belongs to another request, or an aggregated API ignores the namespace.
+        // An object from another namespace fails the list: either the response belongs to another request, or an
+        // aggregated API ignores the namespace.
         let mut other_namespace = None;
         let mut sink = |meta: MetaRef<'_>| {
             if namespace.is_empty() || [namespace, ""].contains(&meta.namespace) {
@@ -118,8 +119,8 @@ impl Client {
         Err(Error::Decode { request: format!("GET {path}"), cause })
     }
 
-    /// Reads one page, and passes its objects on. `silence_max` is the maximum wait for the response, and then for each
-    /// next byte, and `time_max` that for the whole page. Returns `None` if `sink` has ended the list.
+    /// Reads one page, and passes its objects to `sink`. `silence_max` is the timeout for the headers and for each
+    /// read, and `time_max` is the timeout for the whole page. Returns `None` if `sink` stopped the list.
     pub(crate) fn read_page(
         &self,
         path: &str,

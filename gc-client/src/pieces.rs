@@ -2,7 +2,7 @@
 
 use std::io::{self, Read};
 
-/// Gives a few bytes at a time, so that values end at any place of a buffer.
+/// Returns a few bytes per read, so that values are split across buffer boundaries.
 pub(crate) struct Pieces<'b> {
     bytes: &'b [u8],
     piece_bytes: usize,

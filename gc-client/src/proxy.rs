@@ -1,6 +1,6 @@
 //! Reads the proxy from environment variables by the rules of Go's `net/http.ProxyFromEnvironment`, as client-go does.
 //!
-//! ureq's own support has no address blocks in `NO_PROXY`, which clusters use for their networks.
+//! ureq's built-in handling of `NO_PROXY` does not support CIDR blocks, which clusters use for their networks.
 
 use std::net::IpAddr;
 
@@ -37,7 +37,7 @@ pub(crate) fn without_brackets(host: &str) -> &str {
     host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host)
 }
 
-/// Whether an entry of `NO_PROXY` matches. It can be `*`, an address, a block (`10.0.0.0/8`), a domain with its
+/// Whether an entry of `NO_PROXY` matches. It can be `*`, an address, a CIDR block (`10.0.0.0/8`), a domain with its
 /// subdomains (`example.com`), or only the subdomains (`.example.com`, `*.example.com`). All but a block may end in
 /// `:port`.
 fn matches(entry: &str, host: &str, port: u16) -> bool {

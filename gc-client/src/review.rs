@@ -1,4 +1,4 @@
-//! Asks the API server who has sent a request, and what they may do.
+//! Delegated authentication and authorization, with TokenReview and SubjectAccessReview.
 
 use serde_json::{Value, json};
 
@@ -6,20 +6,20 @@ use crate::Error;
 use crate::api::decode_object;
 use crate::http::{Client, Method, Request, require_success};
 
-/// The questions that the API server answers.
+/// The kind of review to create.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Review {
-    /// Whose token is this?
+    /// A `TokenReview`, which authenticates a bearer token.
     Token,
-    /// May this user do that?
+    /// A `SubjectAccessReview`, which checks whether a user may perform an action.
     SubjectAccess,
 }
 
 impl Client {
     /// Creates a review with this `spec`, and returns its `status`, which has the answer.
     ///
-    /// This needs no [`Writer`](crate::Writer), because the API server stores no reviews. A failed request is repeated
-    /// once, in case the server has just closed the connection or a credential was replaced.
+    /// This needs no [`Writer`](crate::Writer), because the API server stores no reviews. A failed request is retried
+    /// once, in case the server has just closed the connection or a credential was rotated.
     ///
     /// # Errors
     ///

@@ -11,7 +11,7 @@ impl Secret {
         Secret(value.into())
     }
 
-    /// The only access to the value, so that a search for this name finds all code that handles secrets.
+    /// Returns the value. All accessors begin with `reveal`, so that one search finds all code that handles secrets.
     pub(crate) fn reveal(&self) -> &[u8] {
         &self.0
     }

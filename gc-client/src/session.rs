@@ -12,7 +12,7 @@ use crate::http::Options;
 use crate::tls::{self, CachingResolver, Material, PLAINTEXT_BYTES, TlsConnector};
 use crate::{Error, auth};
 
-/// How often token and certificate files are read again. A projected token is replaced at least two minutes before it
+/// How often token and certificate files are read again. A projected token is rotated at least two minutes before it
 /// expires.
 const FILES_EVERY: Duration = Duration::from_secs(60);
 
@@ -20,11 +20,11 @@ const FILES_EVERY: Duration = Duration::from_secs(60);
 /// run the plugin twenty times.
 const REFRESH_PAUSE: Duration = Duration::from_secs(5);
 
-// Each phase of a request has its own timeout. One for the whole request would end watches early.
+// Each phase of a request has its own timeout. An overall deadline would end watches early.
 
-/// The maximum time to connect.
+/// The connect timeout.
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
-/// The maximum time to send a request.
+/// The timeout for sending a request.
 const SEND_WITHIN: Duration = Duration::from_secs(30);
 
 /// How long an idle connection is kept. API servers close it after 90 s, and a request at that moment would fail.
@@ -34,15 +34,15 @@ const IDLE_AT_MOST: Duration = Duration::from_secs(60);
 const SOCKET_BYTES: (usize, usize) = (PLAINTEXT_BYTES, PLAINTEXT_BYTES);
 /// Small buffers for watches with TLS and without a proxy, since there are hundreds of them.
 const WATCH_SOCKET_BYTES: (usize, usize) = (4 << 10, 1 << 10);
-/// Large buffers for lists with TLS and without a proxy, into which a whole record fits. Few lists are read at once.
+/// Large buffers for lists with TLS and without a proxy, big enough for a whole TLS record. Few lists are read at once.
 const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
 
 /// The maximum number of idle connections for lists and for watches. Few lists are read at once (see
 /// [`gate`](crate::gate)), and each connection uses 50 KB.
 const IDLE_STREAMS_MAX: usize = 4;
 
-/// The size limit for response headers. It is smaller than the buffer, since ureq takes a full buffer for the end of
-/// the connection.
+/// The size limit for response headers. It is smaller than the buffer, since ureq mistakes a full buffer for a closed
+/// connection.
 const RESPONSE_HEAD_BYTES_MAX: usize = PLAINTEXT_BYTES - 1;
 
 /// The connection pools.
@@ -70,16 +70,16 @@ impl Agents {
 #[derive(Clone)]
 pub(crate) struct Snapshot {
     pub(crate) agents: Arc<Agents>,
-    /// The `Authorization` header and those for impersonation.
+    /// The `Authorization` header and the impersonation headers.
     pub(crate) headers: Arc<[(HeaderName, HeaderValue)]>,
-    /// Increases with each change, to tell whether a 401 was about the latest credentials.
+    /// Incremented when credentials or certificates change, to tell whether a 401 was caused by stale credentials.
     pub(crate) generation: u64,
 }
 
 pub(crate) struct Session {
     config: Config,
     options: Options,
-    /// Survives new connections, because the name server may not answer when they are needed.
+    /// The DNS cache outlives the connection pools, because DNS may be down when they are rebuilt.
     resolver: CachingResolver,
     state: Mutex<State>,
 }
@@ -94,7 +94,7 @@ struct State {
     refreshed_at: Option<Instant>,
     /// When and how the plugin last failed.
     failure: Option<(Instant, Error)>,
-    /// The pools before each change of certificates. Their streams continue, and `shut_down` must close them.
+    /// Pools that were replaced by a certificate rotation. Their streams stay open, so `shut_down` must close them too.
     retired: Vec<Weak<Agents>>,
 }
 
@@ -124,8 +124,8 @@ impl Session {
 
     /// Returns the connections and headers for the next request, after renewing them if necessary.
     ///
-    /// The plugin runs while the lock is held, since all requests need its result. It has a time limit, and closing the
-    /// gate ends it.
+    /// The plugin runs while the lock is held, since all requests need its result. It is killed after a timeout, or
+    /// when the gate is closed.
     pub(crate) fn current(&self, gate: &Gate) -> Result<Snapshot, Error> {
         let mut state = self.lock();
         let now = Instant::now();
@@ -314,7 +314,7 @@ fn build_agents(
     })
 }
 
-/// Logs the risks of the configuration, once for each client.
+/// Warns about insecure settings. Called once per client.
 pub(crate) fn warn_of_risks(config: &Config) {
     if config.tls.insecure {
         log::warn!("{}: insecure-skip-tls-verify is set: the server is not authenticated", config.server());
@@ -330,7 +330,7 @@ mod tests {
 
     use super::*;
 
-    /// A session on a token file, and the header that it gives when the files were last read `ago`.
+    /// Returns the session's `Authorization` header as if the token file had last been read `ago`.
     fn header_after(session: &Session, ago: Duration) -> String {
         if let Some(then) = Instant::now().checked_sub(ago) {
             session.lock().files_read_at = then;
@@ -354,7 +354,7 @@ mod tests {
         std::fs::write(&path, "new").unwrap();
         assert_eq!(header_after(&session, Duration::from_secs(1)), "Bearer old");
         assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
-        // A file that is gone for a while does not take the client down.
+        // While the file is missing, the last token stays in use.
         std::fs::remove_file(&path).unwrap();
         assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
     }

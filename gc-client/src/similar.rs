@@ -4,7 +4,7 @@ use strsim::damerau_levenshtein;
 
 use crate::{ApiResource, Discovery};
 
-/// The maximum number of typing errors. With more errors, the name probably means something else.
+/// The maximum edit distance. A more distant name is probably not a typo.
 const TYPOS_MAX: usize = 2;
 
 /// The served resource with the most similar name. It finds names in another group, singular names, short names and
@@ -26,8 +26,7 @@ pub fn similar_resource(wanted: &str, discovery: &Discovery) -> Option<String> {
         } else {
             damerau_levenshtein(group, wanted_group)
         };
-        // If the name is right, the resource may be in any group. Short names may have fewer typing errors than long
-        // ones.
+        // An exact name matches in any group. Otherwise, the shorter the name, the fewer typos are tolerated.
         let is_close =
             typos == 0 || (typos <= (1 + TYPOS_MAX).min(name.len() / 2) && group_typos <= TYPOS_MAX);
         is_close.then_some((typos, group_typos))

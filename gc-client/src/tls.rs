@@ -1,6 +1,6 @@
 //! TLS, and everything that uses the unstable API of ureq (`ureq::unversioned`).
 //!
-//! ureq's own TLS connector cannot check the server's certificate against another name than the URL's host, as
+//! ureq's own TLS connector cannot check the server's certificate against a name other than the URL's host, as
 //! `tls-server-name` in a kubeconfig requires, and it panics if rustls refuses the client certificate.
 
 use std::io::{self, Read, Write};
@@ -54,7 +54,7 @@ pub(crate) fn client_config(
     let builder = if settings.insecure {
         builder.dangerous().with_custom_certificate_verifier(Arc::new(AcceptAnyCertificate(provider)))
     } else if settings.is_plain {
-        // Only an `https` proxy uses this configuration. It is not trusted, so the connection fails.
+        // With a plain HTTP server, only an `https` proxy would use TLS. No CA is trusted, so such a connection fails.
         builder.with_root_certificates(RootCertStore::empty())
     } else if let Some(pem) = &material.roots {
         builder.with_root_certificates(roots(pem)?)
@@ -144,7 +144,8 @@ pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
     ))
 }
 
-/// Says why a certificate has expired or is not valid yet. rustls checks this before the issuer.
+/// Describes the error if a certificate has expired or is not valid yet. The real CA is not needed, because rustls
+/// checks the validity period before the issuer.
 fn validity_error(certificate: &CertificateDer<'static>) -> Option<String> {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).ok()?;
@@ -188,13 +189,12 @@ pub(crate) fn agent(
     ureq::Agent::with_parts(config, chain, resolver)
 }
 
-/// How long a resolved address is used before the name is resolved again. A thousand requests in a second must not all
-/// ask the name server, but a new address of the API server must be found soon.
+/// The TTL of the DNS cache: long enough to avoid a lookup per request, and short enough to notice a new address of the
+/// API server soon.
 const ADDRESSES_FOR: Duration = Duration::from_secs(10);
 
-/// Caches the server's addresses, since ureq resolves the host for every request, even on an open connection. Old
-/// addresses are renewed in the background, so that requests continue while the name server does not answer. A clone
-/// shares the cache.
+/// Caches the server's addresses, since ureq resolves the host for every request, even on an open connection. Stale
+/// addresses are refreshed in the background, so that requests continue during a DNS outage. A clone shares the cache.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CachingResolver {
     last: Arc<Mutex<Option<CachedAddresses>>>,
@@ -205,7 +205,7 @@ struct CachedAddresses {
     /// The scheme, which implies the default port, and the host and port.
     authority: String,
     addresses: ResolvedSocketAddrs,
-    /// When they were resolved, or when this was last tried.
+    /// The time of the last lookup, successful or not.
     resolved: Instant,
 }
 
@@ -235,7 +235,7 @@ impl Resolver for CachingResolver {
                     log::warn!("cannot resolve {host}: {}; continuing with its old address", explain(&error));
                 }
             };
-            // If no thread can be started, the next request after this time tries again.
+            // If no thread can be spawned, the lookup is retried after another `ADDRESSES_FOR`.
             _ = std::thread::Builder::new().name("resolve".into()).spawn(renew);
         }
         Ok(addresses)
@@ -305,8 +305,8 @@ impl<In: Transport> Connector<In> for TlsConnector {
     }
 }
 
-/// The size of a buffer for the content of a connection. Response headers must fit in, and each line of the request
-/// headers, of which the token is the longest.
+/// The size of a connection's plaintext buffer. It must hold all response headers, and the longest request header,
+/// which is the token.
 pub(crate) const PLAINTEXT_BYTES: usize = 8 << 10;
 
 /// Buffers for the decrypted content of a connection. They take no memory before they are used.
@@ -318,7 +318,8 @@ fn plaintext_buffers() -> LazyBuffers {
 /// A TLS connection.
 pub(crate) struct TlsTransport {
     buffers: LazyBuffers,
-    /// The headers and the body of a request are written separately, and sent together when ureq waits for the response.
+    /// Buffered output. ureq writes the headers and the body of a request separately; they are sent together when it
+    /// waits for the response.
     unsent: Vec<u8>,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
 }
@@ -336,7 +337,8 @@ impl Transport for TlsTransport {
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, ureq::Error> {
         self.send(timeout)?;
         self.stream.sock.set_timeout(timeout);
-        // Hundreds of watches are idle most of the time. A busy connection would need the freed memory again at once.
+        // Free the buffers before blocking, because hundreds of watches are idle most of the time. A connection with
+        // pending input keeps its buffers.
         if self.buffers.input().is_empty() && !self.stream.sock.get_mut().buffers().can_use_input() {
             self.buffers = plaintext_buffers();
         }
@@ -347,7 +349,7 @@ impl Transport for TlsTransport {
     }
 
     fn is_open(&mut self) -> bool {
-        // Unsolicited data would count as the response to the next request.
+        // Do not reuse a connection with unread data, which would be mistaken for the next response.
         let is_quiet = self.stream.conn.wants_read() && self.buffers.input().is_empty();
         let transport = self.stream.sock.get_mut();
         is_quiet && transport.buffers().input().is_empty() && transport.is_open()
@@ -370,14 +372,14 @@ impl TlsTransport {
         Ok(())
     }
 
-    /// Waits until rustls has decrypted something. By itself, rustls looks for a whole record after every 4 KB, and
-    /// copies the incomplete one each time.
+    /// Blocks until rustls has plaintext, and feeds it all buffered input at once. On its own, rustls looks for a
+    /// complete record after every 4 KB, and copies the partial record each time.
     fn decrypt(&mut self) -> io::Result<()> {
         let StreamOwned { conn, sock } = &mut self.stream;
         // If rustls must write first, for example during a handshake, the stream handles it.
         while conn.wants_read() && !conn.wants_write() {
             if conn.read_tls(sock)? == 0 {
-                // The stream reports the end of the connection.
+                // End of file. The caller's next read of the stream reports it.
                 return Ok(());
             }
             // Since data is available, the only possible error is that rustls' buffer is full.
@@ -441,7 +443,7 @@ impl ServerCertVerifier for AcceptAnyCertificate {
     }
 }
 
-/// Returns the error of the TLS library, if it is one.
+/// Returns the underlying rustls error, if any.
 fn tls_error(error: &ureq::Error) -> Option<&rustls::Error> {
     match error {
         ureq::Error::Rustls(error) => Some(error),
@@ -450,8 +452,8 @@ fn tls_error(error: &ureq::Error) -> Option<&rustls::Error> {
     }
 }
 
-/// Whether the client or the server does not trust the other's certificate, perhaps because one was just replaced. The
-/// server has not processed the request in either case.
+/// Whether the client or the server does not trust the other's certificate, perhaps because a certificate was just
+/// rotated. The server has not processed the request in either case.
 pub(crate) fn is_untrusted(error: &ureq::Error) -> bool {
     use rustls::AlertDescription as Alert;
     match tls_error(error) {
@@ -533,7 +535,7 @@ fn explain_tls(error: &rustls::Error) -> String {
 mod tests {
     use super::*;
 
-    /// A resolver with an address of this host that is due to be renewed.
+    /// A resolver with a stale cache entry for this host.
     fn old_address(host: &str) -> (CachingResolver, Uri) {
         let resolver = CachingResolver::default();
         let mut addresses = resolver.empty();

@@ -11,13 +11,13 @@ use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, check_segment, decode, decode_obj
 use crate::http::{Client, Method, Request, Response, require_success};
 use crate::{ApiResource, Error, ObjectMeta, PatchType, Propagation};
 
-/// How an object is deleted. Both preconditions are always sent (D11), so the server answers 409 if the object is
-/// another one or has changed since the decision.
+/// How an object is deleted. Both preconditions are always sent (D11), so the server answers 409 if the object was
+/// recreated or has changed since the decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeleteOptions<'a> {
     /// The UID of the object that the decision was about.
     pub uid: &'a str,
-    /// The version of the object that the decision was based on.
+    /// The resourceVersion that the decision was based on.
     pub resource_version: &'a str,
     /// What happens to its dependents.
     pub propagation_policy: Propagation,
@@ -42,7 +42,7 @@ impl Writer {
         Writer::with_permission(client, || Ok(()))
     }
 
-    /// A writer that asks for permission right before each request, after all waiting in the client. For example, an
+    /// A writer that calls `permission` right before each request, after any delays in the client. For example, an
     /// instance may write only while it is the leader.
     pub fn with_permission(
         client: Client,
@@ -57,8 +57,8 @@ impl Writer {
         Writer { audit_id: audit_id.to_owned(), ..self.clone() }
     }
 
-    /// A handle to the same writer with another timeout, as [`Client::with_response_timeout`]. The server may still
-    /// carry out a request that has timed out.
+    /// A handle to the same writer with a different timeout, like [`Client::with_response_timeout`]. The server may
+    /// still carry out a request that has timed out.
     #[must_use]
     pub fn with_response_timeout(&self, timeout: Duration) -> Writer {
         Writer { client: self.client.with_response_timeout(timeout), ..self.clone() }
@@ -82,7 +82,7 @@ impl Writer {
         require_success(self.send(request)?)
     }
 
-    /// Changes a part of one object, and returns its metadata after the change.
+    /// Patches an object, and returns its updated metadata.
     ///
     /// # Errors
     ///
@@ -146,7 +146,7 @@ impl Writer {
         self.send_ok(&self.request(Method::DELETE, &path, body.to_string().as_bytes())).map(drop)
     }
 
-    /// Creates an event of `v1`.
+    /// Creates a core `v1` Event.
     ///
     /// # Errors
     ///

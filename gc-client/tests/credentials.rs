@@ -75,7 +75,8 @@ fn r1_basic_authentication_and_impersonation() {
     ]));
 }
 
-/// A plugin that counts its runs in the file `runs`, and prints a credential with this status. `$N` is the number of the run.
+/// A plugin that counts its runs in the file `runs`, and prints a credential with this status. `$N` is the
+/// number of the run.
 fn plugin(scratch: &Scratch, status: &str) -> String {
     scratch.plugin(&format!(
         "cd \"$(dirname \"$0\")\"\necho \"$KUBERNETES_EXEC_INFO $FLAVOUR $*\" >> runs\nN=$(wc -l < runs | tr -d ' ')\n\
@@ -123,7 +124,7 @@ fn r1_plugin_gets_arguments_environment_and_cluster() {
                    proxy-url: URL\nextensions: [{name: client.authentication.k8s.io/exec, extension: {audience: x}}]";
     let kubeconfig = scratch.kubeconfig(&cluster.replace("URL", &server.url()), &user);
     let client = Client::new(&Config::load(Some(&kubeconfig), None).unwrap(), &Options::default()).unwrap();
-    // The proxy does not exist, so the request fails after the plugin has run.
+    // The test server is not a real proxy, so the request fails, but only after the plugin has run.
     server_version(&client).unwrap_err();
     let ran = std::fs::read_to_string(scratch.path("runs")).unwrap().replace(server.port(), "PORT");
     expect![[r#"

@@ -27,7 +27,7 @@ fn raw(head: &str, body: &[u8]) -> Reply {
 
 const JSON: &str = "HTTP/1.1 200 OK\nContent-Type: application/json";
 
-/// Sends this response to a list, and to a watch after a valid list. Both must fail without an object.
+/// Serves this response to a list, and to a watch after a valid list. Both must fail without yielding an object.
 fn read(answer: impl Fn() -> Reply + Send + Sync + Clone + 'static) -> String {
     let mut results = String::new();
     for is_watch in [false, true] {

@@ -28,7 +28,7 @@ fn options<'a>(uid: &'a str, resource_version: &'a str) -> DeleteOptions<'a> {
 
 #[test]
 fn kubernetes_59848_reads_request_metadata_and_bypass_caches() {
-    // A read without `resourceVersion` is a quorum read. With 0, it would return data of the server's cache.
+    // A read without `resourceVersion` is a quorum read. With `resourceVersion=0`, it could return stale data.
     let server = Server::plain(|_| json(200, "", OBJECT));
     let object = client(&server).read(&config_maps(), "ns", "a").unwrap();
     assert_eq!(
@@ -268,7 +268,7 @@ fn retries_are_bounded() {
 
 #[test]
 fn dropped_connection_fails_deletes_but_not_gets() {
-    // The server closes the connection after it has read the request, like one that has just closed an idle connection.
+    // The server closes the connection after reading the request. This simulates a race with its idle timeout.
     let calls = AtomicUsize::new(0);
     let server = Server::plain(move |_| match calls.fetch_add(1, Ordering::SeqCst) {
         0 | 2 => Reply::Close(Vec::new()),
@@ -325,7 +325,7 @@ fn r7_endless_body_is_cut_off() {
         .assert_eq(&error.to_string());
 }
 
-/// The request is not repeated, as after a closed connection, and the error does not say that the server speaks no HTTP.
+/// Unlike a closed connection, oversized headers cause no retry. The error must not blame the protocol.
 #[test]
 fn r7_too_large_response_head_is_explained() {
     let server = Server::plain(|seen| {
@@ -421,14 +421,15 @@ fn r6_shutdown_wakes_readers_and_senders() {
     assert!(matches!(client.open("/watch", "", Duration::from_secs(1)), Err(Error::ShutDown)));
 }
 
-/// A server that stops responding on its open connections when the flag is set. New connections work if `accepts_new` is true.
+/// A server that stops responding on its open connections when the flag is set. New connections work if
+/// `accepts_new` is true.
 fn stalling_server(is_stalled: &Arc<AtomicBool>, accepts_new: bool) -> Server {
     let is_stalled = is_stalled.clone();
     let after = AtomicUsize::new(usize::MAX);
     Server::plain(move |seen| {
         let stalled = is_stalled.load(Ordering::SeqCst);
         if stalled {
-            // The first request after the change comes on an old connection.
+            // The first request after the stall arrives on an old connection.
             after.fetch_min(seen.connection, Ordering::SeqCst);
         }
         let is_new =

@@ -7,7 +7,7 @@ use base64::prelude::BASE64_STANDARD;
 use expect_test::expect;
 use gc_client::Config;
 
-/// The errors of these clusters and users, one per line, without the directory.
+/// Loads a kubeconfig for each pair of cluster and user. Returns the errors, one per line, without the directory.
 fn errors(name: &str, cases: &[(&str, &str)]) -> String {
     let mut errors = String::new();
     for (n, (cluster, user)) in cases.iter().enumerate() {

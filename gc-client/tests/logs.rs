@@ -1,7 +1,7 @@
-//! Log lines of the client and its dependencies at level `trace`. A process has only one logger, so this is a separate test
-//! binary.
+//! Log lines of the client and its dependencies at level `trace`. A process has only one logger, so this is a
+//! separate test binary.
 
-// A test that cannot set itself up fails, which is what unwrapping does.
+// A test fails by panicking.
 #![allow(clippy::unwrap_used)]
 
 mod support;

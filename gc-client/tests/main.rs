@@ -1,4 +1,4 @@
-//! Tests of the client against servers on loopback, except for the logs.
+//! Tests of the client against servers on loopback. The tests of logging are a separate binary.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod credentials;

@@ -77,7 +77,7 @@ fn r1_untrusted_server_gets_no_token() {
     assert!(server.seen().is_empty());
 }
 
-/// The message has no changing numbers, so that the log can combine repeated ones.
+/// The message does not contain the current time, so that the log can deduplicate it.
 #[test]
 fn r7_an_expired_server_certificate_says_since_when() {
     let authority = Authority::new("right");
@@ -162,7 +162,7 @@ fn r1_plugin_can_supply_client_certificate() {
     assert_eq!(seen.header("authorization"), "");
 }
 
-/// A server that answers 401 unless the client has this certificate, and a client with another one in its files.
+/// A server that answers 401 unless the client presents `accepted`, and a client whose files have an older certificate.
 fn rotating(scratch: &Scratch, clients: &Authority, accepted: &Leaf) -> (Server, Client) {
     let servers = Authority::new("servers");
     let accepted = der(&accepted.certificate).to_vec();
@@ -265,7 +265,7 @@ fn s5_tls_stream_survives_timeouts() {
     assert_eq!(stream.read(&mut bytes).unwrap_err().kind(), std::io::ErrorKind::ConnectionAborted);
 }
 
-/// With TLS records of a few bytes, and of the maximum length.
+/// Covers TLS record sizes from a few bytes to the maximum.
 #[test]
 fn s5_long_tls_list_arrives_complete() {
     let body: Vec<u8> = (0..1_500_000_u32).map(|n| (n % 251) as u8).collect();
@@ -336,7 +336,7 @@ fn a_request_and_its_body_are_one_record() {
     .assert_eq(&server.join().unwrap());
 }
 
-/// If the unsolicited response answered the next request, each later request would get the response to the one before.
+/// If the unsolicited response were matched with the next request, all later responses would be off by one.
 #[test]
 fn d16_unsolicited_response_answers_no_request() {
     let authority = Authority::new("right");
@@ -344,7 +344,7 @@ fn d16_unsolicited_response_answers_no_request() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
     let serve = move || {
-        // They stay open.
+        // Keeps the connections open.
         let mut streams = Vec::new();
         for answers in [&["first", "surplus"][..], &["second"]] {
             let (socket, _) = listener.accept().unwrap();
@@ -354,7 +354,7 @@ fn d16_unsolicited_response_answers_no_request() {
             for answer in answers {
                 let body = format!("{{\"gitVersion\":\"{answer}\"}}");
                 let head = format!("HTTP/1.1 200 X\r\nContent-Length: {}\r\n\r\n", body.len());
-                // A record each, all in one packet.
+                // Each response is a separate TLS record, but all are sent in one packet.
                 stream.conn.writer().write_all(format!("{head}{body}").as_bytes()).unwrap();
             }
             stream.flush().unwrap();

@@ -79,7 +79,7 @@ fn event(event_type: &str, name: &str, resource_version: &str) -> Vec<u8> {
     encode::watch_frame(event_type, &encode::partial_object_metadata(&meta(name, resource_version)))
 }
 
-/// An event, with the requested fields of its object.
+/// Formats an event, with the requested fields of its object.
 fn text(event: &WatchEvent<MetaRef<'_>>) -> String {
     let text = match event {
         WatchEvent::ListStarted => "list started".into(),
@@ -317,8 +317,8 @@ fn s5_stop_ends_busy_watch() {
     assert!(0 < received && received < 10_000, "{received}");
 }
 
-/// Each watch is requested for an hour. The first two time out without a bookmark, which is not a failure. After that the
-/// server is assumed to send none, so the third watch can time out only because it has received a bookmark.
+/// Each watch is requested for an hour. The first two time out without a bookmark, which is not a failure. After that
+/// the server is assumed to send none, so the third watch can time out only because it has received a bookmark.
 #[test]
 fn kubernetes_48638_watch_without_bookmarks_is_reopened() {
     let options = ReflectorOptions {
@@ -400,7 +400,8 @@ fn phase() -> Fields {
     Fields::new([["status", "phase"]]).unwrap()
 }
 
-/// All requests ask for full objects. If the server refuses (406) or sends metadata only, the list fails and is retried.
+/// All requests ask for full objects. If the server refuses (406) or sends metadata only, the list
+/// fails and is retried.
 #[test]
 fn t1_reflector_requests_fields_in_json() {
     let json = "application/json";
@@ -462,8 +463,8 @@ fn t2_read_returns_fields_of_requested_object() {
     assert_eq!(Field::default().value(), None);
 }
 
-/// A server refuses most of a thousand simultaneous lists, so few are sent at once. But lists that hang, for example because a
-/// conversion webhook is down, must not delay those of other kinds.
+/// Concurrent lists are limited, because a server would reject most of a thousand at once. But lists that hang, for
+/// example because a conversion webhook is down, must not block the lists of other kinds.
 #[test]
 fn s3_hanging_lists_delay_others_only_briefly() {
     const AT_ONCE: usize = 16;
@@ -512,7 +513,7 @@ fn s3_hanging_lists_delay_others_only_briefly() {
     assert!(Duration::from_millis(6) <= waited, "one more after {waited:?}");
 }
 
-/// Lists one namespace once. Returns the requests, the names and the end.
+/// Lists one namespace once. Returns the requests, the listed names and the result.
 fn list_once(script: Vec<Reply>) -> String {
     let server = scripted(script);
     let mut names = Vec::new();
@@ -541,7 +542,8 @@ fn o3_list_is_complete_after_last_page() {
     .assert_eq(&scripts.map(list_once).concat());
 }
 
-/// The namespace controller deletes what such a list shows, and a search for dependents would miss those in `ns`.
+/// Otherwise the namespace controller would delete objects of another namespace, and a search would miss the
+/// dependents in `ns`.
 #[test]
 fn n3_o3_list_of_another_namespace_is_an_error() {
     let list = r#"{"kind":"PodList","metadata":{"resourceVersion":"7"},"items":[
@@ -552,7 +554,7 @@ fn n3_o3_list_of_another_namespace_is_an_error() {
     .assert_eq(&list_once(vec![json(200, "", list)]));
 }
 
-/// The reflector waits for at least 15 seconds when the server comes back.
+/// The server returns while the reflector is in a back-off of at least 15 seconds, which must end early.
 #[test]
 fn s5_reflectors_retry_when_an_outage_ends() {
     let is_away = Arc::new(AtomicBool::new(true));
@@ -567,7 +569,7 @@ fn s5_reflectors_retry_when_an_outage_ends() {
     Reflector::new(client.clone(), pods(), options).run(&stopped, &mut |event| match event {
         WatchEvent::Failed(_) => {
             is_away.store(false, Ordering::SeqCst);
-            // Another reflector finds the server.
+            // Another request of the same client succeeds, which signals the end of the outage.
             let client = client.clone();
             let other = move || client.open("/api/v1/nodes", "", Duration::from_secs(5)).map(drop);
             thread::Builder::new().name("other".into()).spawn(other).unwrap();

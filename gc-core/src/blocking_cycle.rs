@@ -1,15 +1,15 @@
 //! Objects in foreground deletion that block each other in a cycle (D3).
 //!
-//! None of them would ever be deleted. Usually D9 makes the references of an object non-blocking before it deletes the
-//! object. This does not prevent every cycle: a user can delete the objects of a cycle in the foreground, an object can
-//! own itself, and two workers can close a cycle at the same time. The graph shows the closed cycle. The attempt at the
-//! last of its objects makes the references into the cycle non-blocking.
+//! Such a cycle is a deadlock. Usually D9 prevents it by making an object's references non-blocking before deleting the
+//! object. But a user can delete the objects of a cycle in the foreground, an object can own itself, and two workers
+//! can race to close a cycle. The attempt for the last object then finds the cycle in the graph, and makes its
+//! references into the cycle non-blocking.
 
 use gc_graph::{Graph, Node, Uid};
 use hashbrown::HashSet;
 
-/// The maximum number of references that one search looks at, which takes less than a millisecond. A search under the
-/// lock delays everybody, and tenants can create thousands of objects that own each other.
+/// The maximum number of references that one search visits, which takes less than a millisecond. The search holds the
+/// state lock, and tenants can create thousands of objects that own each other.
 const REFERENCES_MAX: usize = 10_000;
 
 /// The owners that a node in foreground deletion blocks, and that directly or indirectly wait for this node.
@@ -22,7 +22,8 @@ pub(crate) fn owners_in_a_cycle(graph: &Graph, node: Node<'_>) -> Vec<Uid> {
     owners
 }
 
-/// Follows blocked owners from `owner` until it finds `node`. Most objects have fewer owners than dependents.
+/// Whether `node` is reachable from `owner` through blocked owners. The search goes upwards, because most objects have
+/// fewer owners than dependents.
 fn waits_for(owner: Node<'_>, node: Node<'_>, looked_at: &mut usize) -> bool {
     let mut seen: HashSet<Uid> = HashSet::from([owner.uid()]);
     let mut to_do = vec![owner];

@@ -10,8 +10,8 @@ use crate::{ApiResource, Target};
 /// A request that takes longer is late. API servers answer within milliseconds, but a webhook that does not respond
 /// delays each request by ten seconds or more.
 pub const LATE_AFTER: Duration = Duration::from_millis(500);
-/// The timeout of a request if its resource has not been slow lately. Each request occupies a worker until then, and
-/// many resources can stop answering at the same moment.
+/// The request timeout for a resource that has not been slow recently. It is short, because each request blocks a
+/// worker, and many resources can stop answering at once.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// The timeout is this many times as long as the slowest request of the last minute, so that objects of slow resources
 /// are deleted, too.
@@ -20,14 +20,14 @@ const TIMEOUT_FACTOR: u32 = 4;
 const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
 /// How long a resource may use all workers after an answer.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
-/// The interval of single requests that check whether a resource answers again.
+/// The interval between probe requests to a broken resource.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// After this many errors in a row, a resource counts as broken. Otherwise all objects of a large cascade would be
 /// tried again and again.
 const FAILURES_MAX: u32 = 50;
 /// The minimum delay of a postponed item.
 const DELAY_MIN: Duration = Duration::from_millis(200);
-/// The interval at which postponed items are tried again, one after the other.
+/// The spacing between the retries of postponed items.
 const DELAY_STEP: Duration = Duration::from_millis(1);
 /// All postponed items are tried again within this time, so that no object waits for all the others.
 const DELAY_SPREAD: Duration = Duration::from_secs(10);
@@ -36,10 +36,10 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of circuits, more than any cluster has resources. Tenants cannot add circuits, because requests
 /// only go to resources that discovery returns.
 const CIRCUITS_MAX: usize = 10_000;
-/// The maximum number of namespaces in [`Circuit::unanswered`] and [`CircuitBreaker::response_times`]. If there are more,
-/// each may send another request.
+/// The maximum number of namespaces in [`Circuit::unanswered`] and [`CircuitBreaker::response_times`]. A full map is
+/// cleared, so each namespace may send another request.
 const NAMESPACES_MAX: usize = 10_000;
-/// A namespace is slow if the average response time of its requests is longer.
+/// A namespace counts as slow if its average response time exceeds this.
 const SLOW_AFTER: Duration = Duration::from_millis(750);
 
 /// Decides whether a request may be sent. This depends on how its resource has answered lately.
@@ -52,14 +52,15 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 ///
 /// A worker is free unless a resource of the last two rows occupies it.
 ///
-/// A resource may seem not to answer although only the objects of one tenant fail. Therefore, each other namespace may send
-/// one request even then, and the next one when it was answered (F2).
+/// A resource may seem broken although only the objects of one tenant fail. Therefore, every other namespace may still
+/// have one request in flight, for as long as its requests are answered (F2).
 ///
-/// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces together may
-/// use half of the workers (F2). They share this half, because an overloaded API server is slow for everybody.
+/// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces
+/// together may use half of the workers (F2). They share this half, because an overloaded API server is slow
+/// for everybody.
 ///
-/// The caller starts at least two more threads than `workers`, so that some are left when a resource stops answering while
-/// it uses all of them. If many resources stop answering at once, one thread is left for those that still answer.
+/// The caller starts at least two more threads than `workers`, so that some are left when a resource stops answering
+/// while it uses all of them. If many resources stop answering at once, one thread is left for those that still answer.
 ///
 /// ```
 /// use gc_core::{Admission, CircuitBreaker, RequestEnd, ApiResource, Target};
@@ -103,7 +104,7 @@ pub enum Admission {
 /// How a request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestEnd {
-    /// The resource has answered and works. "Not found" and "conflict" are such answers, too.
+    /// The resource works. This includes the responses 404 and 409.
     Answered,
     /// There was a 5xx, or no answer.
     Failed,
@@ -119,16 +120,17 @@ struct Circuit {
     /// When each request in flight was sent, the oldest first, and the namespace of its object.
     in_flight: Vec<(Duration, String)>,
     answered_at: Option<Duration>,
-    /// Number of errors since the last answer, without late ones.
+    /// The number of consecutive failures, not counting late requests.
     failures: u32,
     /// When the resource was found broken. Only answers to later requests show that it works again.
     broken_since: Option<Duration>,
-    /// While the resource is broken, no request is sent before this time, except by a namespace that is not in `unanswered`.
+    /// While the resource is broken, no request is sent before this time, except by a namespace that is not in
+    /// `unanswered`.
     probe_at: Duration,
-    /// The server has asked to send no request before this time.
+    /// The end of the delay that the server requested with a 429.
     busy_until: Duration,
-    /// The namespaces that have sent a request while the resource did not answer, or whose request has failed, and when.
-    /// Only the answer to a later request shows that their objects are answered again.
+    /// When each namespace last had a failed request, or sent a request while the resource was broken. Answers to
+    /// requests from before that time do not remove the entry.
     unanswered: HashMap<String, Duration>,
     postponed: Postponed,
     warned_at: Option<Duration>,
@@ -154,7 +156,7 @@ pub struct Postponed {
 }
 
 impl Postponed {
-    /// When the next item is tried again: `step` after the one before, and between `earliest` and ten seconds later.
+    /// Returns the retry time of the next item: `step` after the previous item, but within ten seconds from `earliest`.
     pub fn next(&mut self, earliest: Duration, step: Duration) -> Duration {
         let next = earliest.max(self.last + step);
         self.last = if next < earliest + DELAY_SPREAD { next } else { earliest };
@@ -186,7 +188,7 @@ impl CircuitBreaker {
         let in_flight = circuit.in_flight.len();
         if !is_broken {
             if workers < occupied && in_flight == 0 && !circuit.is_trusted(now) {
-                // Many resources may have stopped answering at once. The last thread is for those that still answer.
+                // Many resources may have stopped answering at once. Reserve the last thread for healthy resources.
                 let (delay, should_warn) = circuit.postpone(now);
                 return Admission::Postpone { delay, should_warn };
             }
@@ -288,14 +290,14 @@ impl CircuitBreaker {
         slow.dedup();
         let namespaces = slow.len() + usize::from(own == 0);
         let places = (self.workers / 2).max(1);
-        // A namespace below its share need not wait until the others have returned to theirs.
+        // A namespace below its fair share need not wait for namespaces that exceed their share.
         let is_below_share = own < (places / namespaces).max(1) && total < self.workers * 3 / 4;
         total < places || is_below_share
     }
 
     fn add_response_time(&mut self, namespace: &str, took: Duration, now: Duration) {
         let average = self.response_times.get(namespace).map_or(Duration::ZERO, |slow| slow.average);
-        // A single request that takes very long does not make a namespace slow.
+        // A moving average. Samples are capped, so that one outlier does not make a namespace slow.
         let average = (average * 7 + took.min(TIMEOUT_MIN)) / 8;
         if average <= SLOW_AFTER / 8 {
             self.response_times.remove(namespace);
@@ -314,7 +316,7 @@ impl CircuitBreaker {
 
     fn circuit(&mut self, resource: &Arc<ApiResource>) -> &mut Circuit {
         if CIRCUITS_MAX <= self.circuits.len() && !self.circuits.contains_key(resource) {
-            // A few requests are enough to find a broken resource again.
+            // Evicting idle circuits is harmless: a few requests detect a broken resource again.
             self.circuits.retain(|_, circuit| !circuit.in_flight.is_empty());
         }
         self.circuits.entry(Arc::clone(resource)).or_default()
@@ -332,7 +334,7 @@ impl Circuit {
         (now.saturating_sub(ended_at) < SLOWNESS_LASTS).then_some(took)
     }
 
-    /// A late request is sufficient, because its timeout may be a minute away.
+    /// A late request in flight already marks the resource as broken, because its timeout may be a minute away.
     fn is_broken(&self, now: Duration) -> bool {
         let is_late = |(sent_at, _): &(Duration, String)| {
             LATE_AFTER <= now.saturating_sub(*sent_at) && self.answered_at.is_none_or(|at| at < *sent_at)

@@ -1,11 +1,11 @@
 //! The limit on mass deletion (R5). A cascade is everything that is deleted because of one owner. If it has more
 //! objects than a limit allows, it is held: nothing of it is deleted until somebody releases it.
 //!
-//! The graph shows the whole cascade before its first object is deleted. Only the list of held cascades has to survive a
-//! restart (R5g), because they stay held when they become smaller.
+//! The graph shows the whole cascade before its first object is deleted. Only the list of held cascades has to survive
+//! a restart (R5g), because they stay held when they become smaller.
 //!
-//! Restored objects (R5e) name owners that were gone before the objects appeared. Each of these owners may have few
-//! dependents, so all restored objects of a namespace are one cascade.
+//! Objects restored from a backup (R5e) refer to owners that were gone before the objects appeared. Each of these
+//! owners may have only a few dependents, so all restored objects of a namespace count as one cascade.
 
 mod owner_groups;
 
@@ -22,19 +22,21 @@ use crate::{Outcome, OwnerReference, State};
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
 
-/// The highest possible limit. Larger cascades are not counted to the end, because the state is locked meanwhile:
-/// reading this many owner references takes a few milliseconds.
+/// The highest possible limit. Counting stops here, because it holds the state lock: reading this many owner references
+/// takes a few milliseconds.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
 /// Only this many owners of an object are checked. Only a hostile object has more.
 const OWNERS_MAX: usize = 16;
 /// A cascade is counted again after this time. Meanwhile, as many objects may be deleted as were counted.
 const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
-/// API servers assign UIDs of 36 bytes. An owner with a longer UID has never existed, so nobody has deleted it by mistake.
+/// API servers assign UIDs of 36 bytes. An owner with a longer UID has never existed, so nobody has
+/// deleted it by mistake.
 const UID_BYTES_MAX: usize = 256;
 const ADMITTED_MAX: usize = 1_000;
 const HELD_MAX: usize = 1_000;
-/// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every renewal of the Lease.
+/// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every
+/// renewal of the Lease.
 const SAVED_MAX: usize = 32;
 /// The maximum number of released cascades. Each owner in a released cascade counts as one. If there are more, owners
 /// whose own cascade exceeds a limit are held again.
@@ -43,9 +45,9 @@ const RELEASED_MAX: usize = 10_000;
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 /// An object of a held cascade is checked again after this time, even if nobody has released the cascade.
 const HELD_DELAY: Duration = Duration::from_secs(300);
-/// No restored object is deleted before this time, because a backup tool creates one object after the other.
+/// How long restored objects wait before the first is deleted, because a backup tool creates them gradually.
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
-/// The maximum number of namespaces in [`Cascades::restored`]. If there are more, the restored objects of the others wait for
+/// The maximum number of namespaces in [`Cascades::restored`]. The restored objects of any further namespace wait for
 /// another [`RESTORE_LASTS`].
 const RESTORED_MAX: usize = 1_000;
 /// The minimum time between two counts of restored objects, because each reads all nodes of the graph: 15 ms for a
@@ -73,7 +75,7 @@ pub enum CascadeCause {
     Owner(Coordinate),
     /// Owners of this kind were deleted together (R5f).
     Kind(GroupKind),
-    /// They are the restored objects of a namespace (R5e).
+    /// The objects were restored into a namespace without their owners (R5e).
     Restored,
 }
 
@@ -82,18 +84,18 @@ pub enum CascadeCause {
 pub struct HeldCascade {
     /// Why its objects would be deleted.
     pub cause: CascadeCause,
-    /// Names the cascade in a release: `NAMESPACE/UID` of the owner. With several owners, it has the UID of the dependent that was
-    /// checked first, so that an old release never applies to a new cascade.
+    /// Identifies the cascade in a release: `NAMESPACE/UID` of the owner. With several owners, the key contains the UID
+    /// of the first dependent that was checked, so that an old release never applies to a new cascade.
     pub key: String,
     /// The namespace of the dependent that was checked first. Empty if the cascade concerns the whole cluster.
     pub namespace: String,
     /// What would be deleted.
     pub size: CascadeSize,
-    /// Whether a previous leader has held it. It may be within the limits now.
+    /// Whether the hold was inherited from a previous leader. The cascade may be within the limits now.
     #[serde(default)]
     pub is_inherited: bool,
-    /// The number in the last release that allowed too few objects. This release stays void, because the cascade becomes
-    /// smaller while somebody saves its objects.
+    /// The object count of the last release that was refused as too low. That release stays invalid even if the cascade
+    /// shrinks, because somebody may be rescuing its objects.
     pub refused: Option<usize>,
 }
 
@@ -103,8 +105,8 @@ impl HeldCascade {
         HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
     }
 
-    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters: an owner reference
-    /// can contain any text, even commands for the shell.
+    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters:
+    /// an owner reference can contain any text, even commands for the shell.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
         // The command must differ from the one that was refused.
@@ -126,9 +128,9 @@ impl HeldCascade {
 /// The number of objects in a cascade. Objects that are already being deleted do not count.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CascadeSize {
-    /// All objects. More than [`CASCADE_LIMIT_MAX`] if they were not counted to the end.
+    /// The total. More than [`CASCADE_LIMIT_MAX`] if counting stopped early.
     pub objects: usize,
-    /// The objects of each resource that were counted.
+    /// The number of counted objects, by resource.
     pub by_resource: BTreeMap<String, usize>,
 }
 
@@ -144,7 +146,8 @@ pub(crate) struct Cascades {
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
     groups: OwnerGroups,
-    /// The objects of released cascades with several owners, until all of them are deleted. Only an operator adds entries.
+    /// The objects of released cascades with several owners, until all of them are deleted. Only an operator
+    /// adds entries.
     #[serde(with = "crate::recording::pairs")]
     released_objects: HashMap<Root, HashSet<Uid>>,
     /// Owners of restored objects that an attempt has found absent, for as long as the graph has them as virtual nodes.
@@ -155,8 +158,8 @@ pub(crate) struct Cascades {
 /// What the objects of a cascade have in common.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 enum Root {
-    /// The UID of their owner, and its namespace; empty if it is cluster-scoped or its kind is not served. By the UID
-    /// alone, anybody could add objects to the cascade of an owner in another namespace.
+    /// The owner's UID and namespace. The namespace is empty if the owner is cluster-scoped or its kind is not served.
+    /// With the UID alone, anybody could add objects to the cascade of an owner in another namespace.
     Owner(Uid, String),
     /// Their owners have this kind, and were deleted together.
     Kind(GroupKind),
@@ -177,9 +180,9 @@ impl Root {
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Restored {
-    /// When the first one was checked.
+    /// When the first restored object of the namespace was checked.
     since: Duration,
-    /// The number of checks since the last count. There cannot be more new objects than this.
+    /// The number of checks since the last count, which is an upper bound on the number of new objects.
     checks: usize,
 }
 
@@ -190,14 +193,15 @@ struct Allowance {
     until: Duration,
 }
 
-/// The permission to delete a number of objects with an owner. Each deleted dependent uses up one of them.
+/// The budget of deletions in a released cascade. Each deleted dependent reduces it by one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Release {
     objects: usize,
     left: usize,
     /// False if the cascade is released only as a part of a larger one.
     is_in_lease: bool,
-    /// Dependents that may be deleted, but were not subtracted yet. Their deletion can fail and be repeated.
+    /// Dependents that were admitted but not yet subtracted from `left`, because their deletion may
+    /// fail and be retried.
     in_flight: HashSet<Uid>,
 }
 
@@ -229,7 +233,7 @@ struct Held {
 
 impl State {
     /// Returns an outcome if `item` must wait because the cascade of one of its `owners` is held. The caller has
-    /// checked that none of them keeps the item.
+    /// already decided that the item is garbage.
     pub(crate) fn hold(&mut self, item: &Uid, namespace: &str, owners: &[OwnerReference]) -> Option<Outcome> {
         if self.options.cascade_limits.is_empty() && self.cascades.held.is_empty() {
             return None;
@@ -255,7 +259,7 @@ impl State {
                 checked.push(root);
             }
         }
-        // The object's own cascade is a part of the one that was released.
+        // The release also covers the item's dependents.
         if let Some(objects) = released
             && self.graph.get(item).is_some_and(Node::has_dependents)
         {
@@ -264,7 +268,7 @@ impl State {
         None
     }
 
-    /// The cascades to which a dependent in `namespace` belongs, and the owner in its reference.
+    /// Returns the cascades that a dependent in `namespace` belongs to through `reference`, and the owner's coordinate.
     fn roots(&mut self, reference: &OwnerReference, namespace: &str) -> (Vec<Root>, Coordinate) {
         let served = self.owner_coordinate(reference, namespace);
         let owner = served.clone().unwrap_or_else(|| reference.coordinate_in(""));
@@ -325,7 +329,7 @@ impl State {
                 return Some(wait);
             }
             let lasts = if let Root::Restored(_) = root { RESTORE_LASTS } else { ALLOWANCE_LASTS };
-            // The caller deletes one of them.
+            // Subtract the item that the caller is about to delete.
             self.cascades.admit(root.clone(), size.objects.saturating_sub(1), now + lasts);
             return None;
         }
@@ -341,7 +345,7 @@ impl State {
         namespace: &str,
         size: CascadeSize,
     ) -> HeldCascade {
-        // No tenant can cause these cascades, so they do not compete with those of a namespace.
+        // No tenant can cause a cluster-wide cascade, so it is not charged to a namespace when entries are evicted.
         let is_cluster_wide = match root {
             Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
             Root::Kind(_) => true,
@@ -350,7 +354,8 @@ impl State {
         let namespace = if is_cluster_wide { "" } else { namespace };
         let (key, cause) = match root {
             Root::Restored(_) => (item.to_string(), CascadeCause::Restored),
-            // The item can also be a restored object, which needs its own release. No namespace has a capital letter.
+            // The prefix distinguishes this key from the item's key as a restored object. It cannot collide with a
+            // namespace, because namespaces are lowercase.
             Root::Kind(kind) => (format!("Kind/{item}"), CascadeCause::Kind(kind.clone())),
             Root::Owner(uid, _) => {
                 let [api_version, kind, name] =
@@ -361,7 +366,7 @@ impl State {
                 )
             }
         };
-        // A release that is used up can still be in the Lease.
+        // An exhausted release can still be in the Lease, and must not apply again.
         let refused = self.cascades.released.get(&key).map(|release| release.objects);
         HeldCascade { refused, ..HeldCascade::new(cause, key, namespace.into(), size) }
     }
@@ -429,11 +434,10 @@ impl State {
             || !self.cascades.released_objects.is_empty()
     }
 
-    /// Continues the cascades that were released, and counts the others again. Call this about once per second.
-    /// `releases` contains the keys of cascades, each with the highest allowed number of objects, as in
-    /// `KEY:5001,KEY:20`.
+    /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` contains the
+    /// keys of cascades, each with the highest allowed number of objects, as in `KEY:5001,KEY:20`.
     ///
-    /// A cascade that has become smaller stays held: somebody may be saving its objects one after the other.
+    /// A cascade that has shrunk stays held: somebody may be rescuing its objects one by one.
     pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
         let now = self.now();
         if self.cascades.pruned_at + RECOUNT_INTERVAL <= now {
@@ -460,11 +464,11 @@ impl State {
         }
     }
 
-    /// Counts a held cascade again. It continues if it is empty, or if `release` allows this many objects.
+    /// Recounts a held cascade, and lifts the hold if the cascade is empty or has at most `release` objects.
     fn recount(&mut self, root: &Root, release: Option<usize>, effects: &mut Vec<Effect>) {
         let size = self.cascade_size(root);
         let Some(held) = self.cascades.held.get_mut(root) else { return };
-        // A kind that is not listed may have more of its objects.
+        // An inherited cascade may have objects of kinds that have not been listed yet.
         let is_empty = size.objects == 0 && (!held.cascade.is_inherited || self.watches.has_listed_all());
         if !is_empty && release.is_none_or(|objects| objects < size.objects) {
             held.is_reported &= held.cascade.size == size && release.is_none();
@@ -482,8 +486,8 @@ impl State {
         }
     }
 
-    /// The held cascades that the next leader must pass to [`State::inherit_cascades`] (R5g). If there are too many, the
-    /// largest one of each namespace comes first, so that a tenant cannot push out those of others.
+    /// The held cascades that the next leader must pass to [`State::inherit_cascades`] (R5g). If there are too many,
+    /// the largest cascade of each namespace has priority, so that one tenant cannot displace the cascades of others.
     pub fn cascades_to_save(&self) -> Vec<HeldCascade> {
         let mut held: Vec<&HeldCascade> = self.cascades.held.values().map(|held| &held.cascade).collect();
         held.retain(|it| it.release().is_some());
@@ -498,13 +502,13 @@ impl State {
         ranked.into_iter().take(SAVED_MAX).map(without_resources).collect()
     }
 
-    /// Holds the cascades that the previous leader has held, whatever their size is now (R5g). Call this after the first
-    /// lists, and before the first attempt.
+    /// Holds the cascades that the previous leader has held, whatever their size is now (R5g). Call this after the
+    /// first lists, and before the first attempt.
     pub fn inherit_cascades(&mut self, cascades: &[HeldCascade]) {
         for cascade in cascades.iter().take(SAVED_MAX) {
             let root = cascade.root();
             if let Some(held) = self.cascades.held.get_mut(&root) {
-                // This instance has led before, and has missed what the other leader refused.
+                // The hold is from an earlier term of this instance. Another leader may have refused a release since.
                 held.cascade.refused = cascade.refused.or(held.cascade.refused);
                 continue;
             }
@@ -540,11 +544,11 @@ impl State {
 }
 
 impl Cascades {
-    /// Records the check of a restored object. Returns how long the restored objects of its namespace still wait, and whether
-    /// the caller must count them now.
+    /// Records the check of a restored object. Returns how long the restored objects of its namespace still wait, and
+    /// whether the caller must count them now.
     fn check_restored(&mut self, namespace: &str, limit: usize, now: Duration) -> (Duration, bool) {
         let age = |it: &Restored| now.saturating_sub(it.since);
-        // Objects can disappear while they wait. The next ones wait again.
+        // Expire old entries, whose objects may have disappeared. Objects that are restored later start a new wait.
         self.restored.retain(|_, it| age(it) < 2 * RESTORE_LASTS);
         if RESTORED_MAX <= self.restored.len() && !self.restored.contains_key(namespace) {
             return (RESTORE_LASTS, false);
@@ -557,7 +561,7 @@ impl Cascades {
             return (wait, false);
         }
         if now < self.restored_counted_at + RESTORED_COUNT_INTERVAL {
-            // Each waiting namespace needs a count.
+            // Counts are rate-limited, so leave time for one count per waiting namespace.
             let turns = u32::try_from(self.restored.len()).unwrap_or(u32::MAX);
             return (wait.max(RESTORED_COUNT_INTERVAL.saturating_mul(turns)), false);
         }
@@ -569,18 +573,18 @@ impl Cascades {
         (wait, true)
     }
 
-    /// The number of entries in the sets that only the size of the graph limits.
+    /// The total size of the sets that have no fixed limit and are bounded only by the size of the graph.
     pub(crate) fn tracked_len(&self) -> usize {
         let released: usize = self.released_objects.values().map(HashSet::len).sum();
         self.groups.owners_len() + self.absent_virtual_owners.len() + released
     }
 
-    /// Cascades that are being deleted are counted again before their next deletion.
+    /// Forces a recount of each admitted cascade before its next deletion.
     pub(crate) fn forget_counts(&mut self) {
         self.admitted.clear();
     }
 
-    /// Allows this number of deletions until then, without another count.
+    /// Allows `deletes_left` deletions without a recount, up to the deadline `until`.
     fn admit(&mut self, root: Root, deletes_left: usize, until: Duration) {
         if ADMITTED_MAX <= self.admitted.len() {
             self.admitted.clear();
@@ -597,8 +601,8 @@ impl Cascades {
         self.held.insert(cascade.root(), Held { cascade, counted_at: now, is_reported: false });
     }
 
-    /// A cascade that is forgotten is counted again, and may have become smaller because somebody saves its objects. So
-    /// nobody may push out the cascades of other namespaces.
+    /// Chooses the held cascade to evict. An evicted cascade is recounted, and is deleted if it has shrunk below the
+    /// limits. So a tenant must not be able to evict the cascades of other namespaces.
     fn oldest_held_of_largest_namespace(&self) -> Option<Root> {
         let mut counts: HashMap<&str, usize> = HashMap::new();
         for held in self.held.values() {
@@ -622,14 +626,14 @@ impl Cascades {
 
     fn oldest_held(&self, is_eligible: impl Fn(&Held) -> bool) -> Option<Root> {
         let eligible = self.held.iter().filter(|(_, held)| is_eligible(held));
-        // A replay must choose the same one.
+        // Break ties deterministically, so that a replay chooses the same cascade.
         eligible
             .min_by_key(|(_, held)| (held.counted_at, &held.cascade.key, &held.cascade.namespace))
             .map(|(root, _)| root.clone())
     }
 }
 
-/// Without the namespace, a tenant could create a cascade whose release also applies to that of somebody else.
+/// The key includes the namespace. Otherwise, releasing one tenant's cascade could also release another tenant's.
 fn owner_key(owner: &Uid, namespace: &str) -> String {
     format!("{namespace}/{owner}")
 }

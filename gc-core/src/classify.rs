@@ -27,8 +27,8 @@ pub(crate) enum Known {
 }
 
 impl State {
-    /// Classifies an owner reference as far as no request is needed (D5). With `trusts_waiting`, an owner in foreground
-    /// deletion is not read again if it was read a moment ago.
+    /// Classifies an owner reference as far as possible without a request (D5). With `trusts_waiting`, an owner in
+    /// foreground deletion is not read again if it was read a moment ago.
     pub(crate) fn classify(
         &self,
         reference: &OwnerReference,
@@ -39,7 +39,7 @@ impl State {
             return Known::Class(Class::Orphaned);
         }
         let OwnerReference { api_version, kind, name, .. } = reference;
-        // Most owners exist. This copies nothing, because an object may have 10,000 owner references.
+        // Fast path for an existing owner. It copies nothing, because an object may have 10,000 owner references.
         if self.kinds.resolve_any_version(api_version, kind).is_some()
             && let Some(owner) = self.graph.get(&Uid::new(&reference.uid))
             && self.is_alive(&owner, [api_version, kind, name], item_namespace)
@@ -52,8 +52,8 @@ impl State {
         let Some(target) = self.target(&owner) else { return Known::Unresolvable };
         let age_of = |since: Duration| self.clock.now().saturating_sub(since);
         match self.graph.get(&owner.uid).filter(|node| is_observed_at(node, &owner)) {
-            // An owner in foreground deletion can lead to a deletion of the item, so it must be read. Any other
-            // existing owner keeps the item.
+            // An owner in foreground deletion can cause the deletion of the item, so it must be read. Any other
+            // existing owner prevents the deletion.
             Some(node) if !node.is_in_foreground_deletion() => return Known::Class(Class::Solid),
             Some(_) => {
                 let read_at = self.owners.waiting_since(&owner).filter(|_| trusts_waiting);
@@ -61,7 +61,7 @@ impl State {
                     return Known::Class(Class::Waiting);
                 }
             }
-            // The cache is limited, but the graph keeps its proof for as long as a reference names the owner (D15).
+            // The cache evicts entries, but the graph keeps its proof for as long as the owner is referenced (D15).
             None => {
                 let in_graph = self.graph.absent_since(&owner).map(from_proof_time);
                 let proved_at = in_graph.max(self.owners.absent_since(&owner));
@@ -81,7 +81,8 @@ impl State {
         match self.owners.absent_since(&owner).filter(|since| self.clock.is_recent(*since)) {
             Some(proved_at) => Known::Absent(proved_at),
             None => {
-                // The version in the reference may need a conversion webhook that fails (S10).
+                // Prefer the watched API version: the version in the reference may need a failing conversion
+                // webhook (S10).
                 let watched = self.graph.get(&owner.uid).and_then(|node| self.target(&node.coordinate()));
                 watched.or_else(|| self.target(&owner)).map_or(Known::Unresolvable, Known::NeedsRead)
             }
@@ -92,7 +93,7 @@ impl State {
     /// example because the kind's CustomResourceDefinition was deleted.
     fn classify_without_kind(&self, reference: &OwnerReference, item_namespace: &str) -> Known {
         let OwnerReference { api_version, kind, .. } = reference;
-        // It is not known whether the kind is namespaced.
+        // The scope of the kind is unknown, so try both scopes.
         let proofs = [item_namespace, ""]
             .map(|namespace| self.absent_since_in_any_version(&reference.coordinate_in(namespace)));
         match proofs.into_iter().max().flatten() {
@@ -100,7 +101,7 @@ impl State {
             Some(proved_at) if self.clock.is_recent(proved_at) => Known::Absent(proved_at),
             // The item is queued again when the kind is served, or gone for good.
             Some(_) if self.kinds.is_unserved(api_version, kind) => Known::KindNotServed,
-            // Another version is served, but with another scope than the proof has.
+            // Another version of the kind is served, but its scope differs from the scope in the proof.
             Some(_) if self.kinds.resolve_any_version(api_version, kind).is_some() => Known::KindNotServed,
             // Since the kind does not exist, the owner cannot exist either.
             Some(_) if self.watches.is_undefined(group_of(api_version), self.clock.now()) => {
@@ -114,8 +115,8 @@ impl State {
     /// The coordinate of the owner in a reference: in the item's namespace if the owner's kind is namespaced. `None` if
     /// no resource serves the kind.
     ///
-    /// If only another version of the kind is served, the owner is looked up there, but only if it is known from a watch. The
-    /// apiVersion may be a mistake, and a 404 would then prove nothing.
+    /// If only another version of the kind is served, the owner is looked up there, but only if it is known from a
+    /// watch. The apiVersion may be a mistake, and a 404 would then prove nothing.
     pub(crate) fn owner_coordinate(
         &self,
         reference: &OwnerReference,
@@ -148,7 +149,7 @@ impl State {
         }
         match self.owner_coordinate(reference, item_namespace) {
             Some(owner) => self.owners.is_orphaned(&owner),
-            // It is not known whether the kind is namespaced.
+            // The scope of the kind is unknown, so try both scopes.
             None => {
                 [item_namespace, ""].iter().any(|it| self.owners.is_orphaned(&reference.coordinate_in(it)))
             }
@@ -163,8 +164,8 @@ impl State {
         })
     }
 
-    /// Whether a watch has shown the owner in a reference, in any version of its kind, and it neither waits for its
-    /// dependents nor orphans them.
+    /// Whether `owner` was observed, matches the reference in any API version, and neither waits for its dependents nor
+    /// orphans them.
     pub(crate) fn is_alive(&self, owner: &Node<'_>, reference: [&str; 3], item_namespace: &str) -> bool {
         !owner.is_virtual()
             && !owner.is_in_foreground_deletion()
@@ -179,13 +180,13 @@ impl State {
     }
 }
 
-/// Resources.
+/// Mapping of objects to resources.
 impl State {
     /// Where the object with this coordinate is served. `None` if its kind is not served, if the kind is namespaced and
     /// the coordinate has no namespace, or if no object can have the name.
     pub(crate) fn target(&self, coordinate: &Coordinate) -> Option<Target> {
         let of_kind = self.kinds.resource_at(coordinate)?;
-        // Two resources can have the same kind. The object belongs to the one that has listed it (D18).
+        // Two resources can have the same kind. Use the resource that listed the object (D18).
         let source = self.graph.get(&coordinate.uid).and_then(Node::source);
         let listed = source.and_then(|source| self.watches.resource(source));
         let is_of_kind = |it: &&Arc<ApiResource>| {
@@ -202,7 +203,7 @@ impl State {
             && self.target(coordinate).is_none()
     }
 
-    /// The search that shows whether an owner has dependents (O3): in its namespace, or everywhere if it has none.
+    /// Creates the search for an owner's dependents (O3): in its namespace, or everywhere if it is cluster-scoped.
     pub(crate) fn dependent_search(&self, owner: &Coordinate) -> DependentSearch {
         let resources = self.watches.resources().into_iter();
         let is_possible = |resource: &Arc<ApiResource>| resource.namespaced || owner.namespace.is_empty();

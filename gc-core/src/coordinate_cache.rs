@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::tables::shrink;
 
-/// The maximum number of coordinates with the same UID. A lookup goes through all of them, and a tenant can name one UID
-/// with thousands of names.
+/// The maximum number of coordinates with the same UID. A lookup scans them linearly, and a tenant can refer to one UID
+/// under thousands of names.
 const COORDINATES_OF_UID_MAX: usize = 100;
-/// The longest name of most kinds. Roles and a few other kinds allow longer ones.
+/// The maximum name length of most kinds. Roles and a few other kinds allow longer names.
 const USUAL_NAME_BYTES_MAX: usize = 253;
-/// The memory for all longer names together (F3).
+/// The total memory budget for names longer than `USUAL_NAME_BYTES_MAX` (F3).
 const LONG_NAMES_BYTES_MAX: usize = 1 << 20;
 
 /// A least-recently-used cache.
@@ -27,7 +27,7 @@ pub(crate) struct CoordinateCache<V> {
     by_uid: HashMap<Uid, Vec<Entry<V>>>,
     len: usize,
     capacity: usize,
-    /// Number of uses of all entries. Lookups count as uses.
+    /// A logical clock that advances with each insertion and each cache hit.
     uses: Cell<u64>,
 }
 
@@ -52,7 +52,6 @@ impl<V> CoordinateCache<V> {
         self.len == 0
     }
 
-    /// The value of this coordinate.
     pub(crate) fn get(&self, coordinate: &Coordinate) -> Option<&V> {
         self.find(&coordinate.uid, |known| known == coordinate)
     }
@@ -103,7 +102,7 @@ impl<V> CoordinateCache<V> {
         shrink(&mut self.by_uid);
     }
 
-    /// If long names take too much memory, removes those of the namespace that takes the most.
+    /// If long names exceed their budget, evicts them from the namespace in which they use the most memory.
     fn limit_long_names(&mut self) {
         let is_long = |entry: &Entry<V>| USUAL_NAME_BYTES_MAX < entry.coordinate.name.len();
         let mut bytes: HashMap<&str, usize> = HashMap::new();
@@ -118,18 +117,18 @@ impl<V> CoordinateCache<V> {
         }
     }
 
-    /// Removes the entries that were not used for longest, an eighth of all. So the search for them costs each insertion
-    /// little time. Namespaces with few entries lose none, so that no tenant can remove the entries of others.
+    /// Evicts up to an eighth of the entries, least recently used first, which amortizes the cost of the scan.
+    /// Namespaces with few entries are exempt, so that no tenant can evict the entries of others.
     fn remove_oldest(&mut self) {
         let mut used = self.uses_in_large_namespaces();
-        // The newer half is needed most.
+        // Never evict the more recently used half of the candidates.
         let last = (self.len / 8).min(used.len() / 2);
         let (_, &mut newest_removed, _) = used.select_nth_unstable(last);
         let removed: HashSet<u64> = used.into_iter().filter(|used| *used <= newest_removed).collect();
         self.retain(|entry| !removed.contains(&entry.used.get()));
     }
 
-    /// When each entry was used, of the namespaces that have at least as many entries as the average.
+    /// The last use of each entry in the namespaces that have at least the average number of entries.
     fn uses_in_large_namespaces(&self) -> Vec<u64> {
         let entries = || self.by_uid.values().flatten();
         let mut lens: HashMap<&str, usize> = HashMap::new();

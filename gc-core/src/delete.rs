@@ -23,16 +23,16 @@ use crate::{
 const OWNERS_AHEAD_MAX: usize = 1_000;
 /// An object with more owner references is read instead of copied from the graph.
 const COPIED_REFERENCES_MAX: usize = 1_000;
-/// How often one attempt reads the object and decides, because it has changed since the last decision (D11). After that,
-/// the item returns to the queue with back-off.
+/// The maximum number of decisions in one attempt, if the object keeps changing (D11). After that, the item returns to
+/// the queue with back-off.
 const DECISIONS_MAX: u32 = 10;
 
-/// The delay if it is not known whether an owner's kind still exists. Usually the watch of the definitions is only
-/// interrupted, or another kind of its group is missing. There is no back-off, because thousands of dependents can wait
-/// for the same kind.
+/// The retry delay while it is unknown whether an owner's kind still exists. Usually the CRD watch is only
+/// interrupted, or another kind of the API group is missing. There is no back-off, because thousands of
+/// dependents can wait for the same kind.
 const KIND_RECHECK_DELAY: Duration = Duration::from_secs(10);
 
-/// One attempt at one node. Step it with `None` first, then with the reply to each request, until it is done.
+/// One attempt to delete a node. Step it with `None` first, then with the reply to each request, until it is done.
 ///
 /// Several workers often need the same owner, because its dependents are processed together. If another attempt is
 /// already reading the owner ([`DeleteAttempt::reads_owner`]), the caller may wait for that read instead of sending a
@@ -52,7 +52,8 @@ pub struct DeleteAttempt {
     uid: Uid,
     stage: Stage,
     decisions: u32,
-    /// The resourceVersion in the last delete. If the server has refused it, it would refuse the same one again.
+    /// The resourceVersion of the last DELETE request. If the server refused it, a retry with this
+    /// version is pointless.
     deleted_version: String,
     /// Whether the references were made non-blocking (D9). A webhook may have restored them.
     has_unblocked: bool,
@@ -79,10 +80,10 @@ enum Stage {
     Start,
     ReadItem(Item),
     ReadOwner(Item, Decision),
-    /// The patch of D8, or the one of D9 before the deletion.
+    /// Removes owner references (D8), or makes them non-blocking before the deletion (D9).
     PatchReferences(Item, Decision),
     Delete(Item, Decision, Propagation),
-    /// The item is in foreground deletion. It loses its finalizer, or no longer blocks its owners in a cycle.
+    /// The item is in foreground deletion. The patch removes its finalizer or breaks a blocking cycle.
     Release(PatchAttempt),
     Done(Outcome),
 }
@@ -92,9 +93,9 @@ enum Stage {
 struct Decision {
     live: ObjectMeta,
     source: Source,
-    /// The classes of the object's first owner references.
+    /// The classes of the owner references that were classified so far, in order.
     classes: Vec<Class>,
-    /// How each class is known.
+    /// The source and time of each entry in `classes`.
     facts: Vec<OwnerFact>,
     /// [`Verdict::Keep`] until all references are classified.
     verdict: Verdict,
@@ -111,7 +112,7 @@ enum Source {
 }
 
 impl DeleteAttempt {
-    /// An attempt at the node with this UID.
+    /// Creates an attempt for the node with this UID.
     pub fn new(uid: Uid) -> DeleteAttempt {
         DeleteAttempt {
             uid,
@@ -157,7 +158,7 @@ impl DeleteAttempt {
     /// Up to `max` owners that this attempt reads next, including the one in flight. The caller may read them in
     /// parallel and answer the requests from these replies. See [`DeleteAttempt::was_sent_at`].
     ///
-    /// Looks at a limited number of owner references, because none of them may need a read.
+    /// The lookahead is bounded, because it would otherwise scan all references if none needs a read.
     pub fn next_owner_reads(&self, state: &mut State, max: usize) -> Vec<Target> {
         let Stage::ReadOwner(item, decision) = &self.stage else { return Vec::new() };
         let references =
@@ -171,13 +172,14 @@ impl DeleteAttempt {
         reads.take(max).collect()
     }
 
-    /// Records that the request in flight was sent before this attempt created it. A proof is as old as its request.
+    /// Records that the next reply comes from a request that was sent earlier, for example as a prefetch. The age of a
+    /// proof counts from `sent_at`.
     pub fn was_sent_at(&mut self, sent_at: Duration) {
         self.request_evidence.include(sent_at);
     }
 
-    /// Processes the reply to the last request, and returns the next one or the outcome. `now` is the time since any
-    /// fixed moment, the same for all attempts on this state.
+    /// Processes the reply to the last request, and returns the next request or the outcome. `now` is monotonic time,
+    /// with the same origin for all attempts on this state.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
@@ -218,8 +220,8 @@ impl DeleteAttempt {
                 self.request_evidence = state.evidence();
                 self.request_evidence
             }
-            // Earlier answers are only about the item. They need no evidence, because the DELETE names the item's
-            // version.
+            // Earlier answers are only about the item. Their age does not matter, because the DELETE has the item's
+            // resourceVersion as a precondition.
             Stage::ReadOwner(_, decision) if decision.classes.is_empty() => self.request_evidence,
             _ if is_answered => self.evidence.followed_by(self.request_evidence, &state.clock),
             _ => self.evidence.followed_by(self.evidence, &state.clock),
@@ -255,8 +257,8 @@ impl DeleteAttempt {
         let (coordinate, is_virtual) = (node.coordinate(), node.is_virtual());
         let seen = object_from_graph(state, &node);
         let Some(target) = state.target(&coordinate) else {
-            // A dependent may name a namespaced owner without a namespace, or an impossible name (D6). Or the kind may
-            // never be served, but dependents that name the owner by another kind need a decision.
+            // Do not wait if the coordinate is invalid: it lacks a namespace or has an illegal name (D6). Do not wait
+            // either if other dependents refer to this UID by a served kind, because they need a decision.
             if state.is_impossible(&coordinate) || state.has_readable_coordinate(&self.uid) {
                 return Step::Done(Outcome::Found(Finding::Impossible(coordinate)));
             }
@@ -277,7 +279,7 @@ impl DeleteAttempt {
     /// Handles an item in foreground deletion (D3).
     fn delete_dependents(&mut self, state: &mut State) -> Step {
         if state.graph().get(&self.uid).is_some_and(Node::is_blocked) {
-            // Watches must be caught up to the time when it is no longer blocked.
+            // Restart the wait: the watches must catch up to the time when the item becomes unblocked.
             state.watches.forget(&self.uid);
         }
         let Some(node) = state.graph().get(&self.uid) else { return forget(Why::LeftGraph) };
@@ -417,8 +419,8 @@ impl DeleteAttempt {
             return Known::Class(Class::Orphaned);
         }
         match state.classify(reference, namespace, decision.source == Source::Graph) {
-            // The watch of this owner may be behind. If the owner is gone, an orphaned item must lose this reference, too.
-            // One owner that was read is enough to keep the item.
+            // This owner's watch may be stale, so read the owner: if it is gone, an orphaned item must lose this
+            // reference, too. Once one owner is confirmed to exist, the item is safe and the others need no read.
             Known::Class(Class::Solid)
                 if checked.iter().any(is_orphaned) && !decision.classes.contains(&Class::Solid) =>
             {
@@ -465,8 +467,8 @@ impl DeleteAttempt {
 
 /// Execution of the verdict.
 impl DeleteAttempt {
-    /// D8 to D10. Metadata from a watch is sufficient to keep or delete an object (D15). For a patch, the object is
-    /// read first.
+    /// Computes and executes the verdict (D8 to D10). Metadata from a watch is sufficient to keep or delete an object
+    /// (D15). For a patch, the object is read first.
     fn execute(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         keep_orphaned_dependents(state, &item, &mut decision);
         let node = state.graph().get(&self.uid);
@@ -492,8 +494,8 @@ impl DeleteAttempt {
         }
     }
 
-    /// D8 removes references, and D9 makes all of them non-blocking. The patch names the version of the decision, so a
-    /// reference that was corrected meanwhile stays.
+    /// Removes references (D8), or makes all of them non-blocking (D9). The patch has a resourceVersion precondition,
+    /// so it cannot remove a reference that was corrected after the decision.
     fn patch_references(&mut self, state: &State, item: Item, decision: Decision) -> Step {
         let request = edit_references(state, &item.target, &decision.live, |i, reference| {
             match &decision.verdict {
@@ -512,7 +514,7 @@ impl DeleteAttempt {
             (Reply::Object(_), Verdict::RemoveReferences(indexes)) => {
                 forget(Why::ReferencesRemoved(indexes.len()))
             }
-            // Its references are non-blocking now. The owners may have changed.
+            // The references are non-blocking now. Decide again, because the owners may have changed.
             (Reply::Object(live), _) => {
                 self.has_unblocked = true;
                 self.decide(state, item, live)
@@ -521,7 +523,8 @@ impl DeleteAttempt {
                 state.stop_strategic_merge(&item.target.resource);
                 self.read_item(item)
             }
-            // If another client has removed a reference, its index does not exist, which is answered with 422.
+            // The server answers 422 if another client has removed a reference and an index in the
+            // patch is out of range.
             (Reply::Conflict | Reply::Invalid(_) | Reply::NotFound { .. }, _) => self.read_item(item),
             (other, _) => {
                 let reason = Reply::describe(Some(other));
@@ -558,12 +561,12 @@ impl DeleteAttempt {
         Step::Call(request)
     }
 
-    /// D11: after a conflict, the object is read, and a new decision is made. It needs no request for owners that were
-    /// found absent a moment ago.
+    /// Handles the reply to the DELETE. After a conflict, the attempt rereads the object and decides again (D11), using
+    /// cached proofs for owners that were just found absent.
     fn deleted(&mut self, item: Item, policy: Propagation, reply: Reply) -> Step {
         match reply {
             Reply::Deleted | Reply::Object(_) => forget(Why::Deleted(policy)),
-            // A webhook can refuse a deletion with 404 (D16).
+            // A webhook can refuse a deletion with 404, so only a read proves that the object is gone (D16).
             Reply::Conflict | Reply::NotFound { .. } => self.read_item(item),
             other => retry(format!("{} not deleted: {}", item.target, Reply::describe(Some(other)))),
         }
@@ -583,7 +586,7 @@ impl Decision {
     }
 }
 
-/// Whether an owner must keep its finalizer `foregroundDeletion`, now that it was read.
+/// The last check before the finalizer `foregroundDeletion` is removed. Returns an outcome if it must stay.
 fn keeps_finalizer(state: &mut State, owner: &Uid) -> Option<Outcome> {
     if state.graph().get(owner).is_some_and(Node::is_blocked) {
         return Some(Outcome::Retry("a new dependent appeared".into()));
@@ -592,8 +595,8 @@ fn keeps_finalizer(state: &mut State, owner: &Uid) -> Option<Outcome> {
     Some(Outcome::RetryAfter(delay, reason))
 }
 
-/// While an owner was read, a watch may have shown that an owner was orphaned. Its dependents must stay, although it is
-/// absent (kubernetes/kubernetes#131307).
+/// Reclassifies owners whose deletion with the Orphan policy was observed during this attempt's reads. Their dependents
+/// must survive even if the owner is already gone (kubernetes/kubernetes#131307).
 fn keep_orphaned_dependents(state: &mut State, item: &Item, decision: &mut Decision) {
     for (class, reference) in decision.classes.iter_mut().zip(&decision.live.owner_references) {
         if matches!(class, Class::Dangling | Class::Waiting)
@@ -604,9 +607,9 @@ fn keep_orphaned_dependents(state: &mut State, item: &Item, decision: &mut Decis
     }
 }
 
-/// D15: the object as a watch has shown it. `None` if that is not sufficient for a decision: it has no version, or one
-/// of the finalizers that name a policy, or it is served under two kinds. Also `None` if it has so many owner references
-/// that reading it is better than copying them while the state is locked.
+/// D15: the object's metadata from the graph. `None` if the object must be read: it has no resourceVersion, has the
+/// finalizer `orphan` or `foregroundDeletion`, is served under two kinds, or has too many owner references to copy
+/// under the state lock.
 fn object_from_graph(state: &State, node: &Node<'_>) -> Option<ObjectMeta> {
     if !state.options.decides_from_graph
         || node.is_virtual()

@@ -29,13 +29,13 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Includes another fact of the same epoch. Together, they are as old as the older one.
+    /// Adds a fact of the same epoch. The evidence is as old as its oldest fact.
     pub(crate) fn include(&mut self, since: Duration) {
         self.since = self.since.min(since);
     }
 
-    /// Adds an answer that has arrived now. `answer` is the evidence from the moment at which its request was sent. If
-    /// the earlier facts have not expired by now, they are as good as the answer.
+    /// Adds an answer that has just arrived. `answer` is the evidence from the moment at which its request was sent.
+    /// Earlier facts that have not expired are renewed to that moment.
     #[must_use]
     pub(crate) fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {
         let has_expired = self.has_expired || !clock.is_recent(self.since);
@@ -57,13 +57,13 @@ impl Evidence {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Clock {
     now: Duration,
-    /// When the event that is being processed was received, which may be earlier.
+    /// When the current event was received. Never later than `now`.
     received_at: Duration,
     epoch: u64,
 }
 
 impl Clock {
-    /// Several threads set the time, so a call can have an earlier time than the one before.
+    /// Keeps the clock monotonic, because calls from different threads can arrive out of order.
     pub(crate) fn set_now(&mut self, now: Duration) {
         self.now = self.now.max(now);
         self.received_at = self.now;
@@ -94,7 +94,7 @@ impl Clock {
         Evidence { epoch: self.epoch, since: self.now, has_expired: false }
     }
 
-    /// Whether the server has been restored since.
+    /// Whether the server was restored after the evidence was collected.
     pub(crate) fn is_void(&self, evidence: Evidence) -> bool {
         evidence.epoch != self.epoch
     }

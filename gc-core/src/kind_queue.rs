@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::journal::shorten;
 
-/// Items that have left the graph are removed when there are more items than this.
+/// The minimum queue length at which items that have left the graph are pruned.
 const ITEMS_KEPT: usize = 1_000;
 
 /// An apiVersion and a kind.
@@ -20,9 +20,9 @@ type KindKey = (String, String);
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct KindQueue {
     items: HashMap<Uid, Arc<KindKey>>,
-    /// The keys that `items` shares.
+    /// The interned kinds that `items` refers to.
     kinds: HashSet<Arc<KindKey>>,
-    /// Number of items after the last removal of those that have left the graph.
+    /// The number of items after the last pruning.
     kept: usize,
 }
 
@@ -36,7 +36,7 @@ impl KindQueue {
     pub(crate) fn counts(&self, graph: &Graph, max: usize) -> Vec<(String, usize)> {
         let mut counts: HashMap<&KindKey, usize> = HashMap::new();
         for (uid, kind) in &self.items {
-            // An owner that cannot be read waits instead of its dependents, which often have no attempt of their own.
+            // A virtual owner waits on behalf of its dependents, which are often not queued, so count the dependents.
             let is_counted_itself = |dependent: &Node<'_>| self.items.contains_key(&dependent.uid());
             let count = match graph.get(uid) {
                 Some(node) if node.is_virtual() => {
@@ -67,7 +67,7 @@ impl KindQueue {
         let key = (api_version.to_owned(), kind.to_owned());
         let kind = Arc::clone(self.kinds.get_or_insert_with(&key, |key| Arc::new(key.clone())));
         let before = self.items.insert(uid.clone(), kind);
-        // Only `kinds` and `before` still refer to it.
+        // Drop the previous kind if only `kinds` and `before` still refer to it.
         if let Some(before) = before.filter(|before| Arc::strong_count(before) == 2) {
             self.kinds.remove(&before);
         }
@@ -107,8 +107,8 @@ impl KindQueue {
     }
 }
 
-/// Whether an item still depends on this kind, as its own kind or in an owner reference. An owner that is being
-/// orphaned waits for the kind of a dependent, which may be gone, so it is always checked again.
+/// Whether an item still depends on this kind, as its own kind or in an owner reference. An owner that orphans its
+/// dependents waits for a dependent's kind. That dependent may be gone, so the owner is always requeued.
 fn needs_kind(node: &Node<'_>, api_version: &str, kind: &str) -> bool {
     let is_own = node.api_version() == api_version && node.kind() == kind;
     let mut references = node.named_owners();

@@ -14,7 +14,7 @@ use crate::classify::is_possible_name;
 pub struct Kinds {
     /// By apiVersion, then by kind. This allows lookups with borrowed strings.
     by_api_version: HashMap<String, HashMap<String, Arc<ApiResource>>>,
-    /// By group, then by kind: the resource in its best version.
+    /// By group, then by kind: the resource in its preferred version, if there is one.
     by_group: HashMap<String, HashMap<String, Arc<ApiResource>>>,
     /// Group and kind of resources that are defined but currently not served.
     unserved: HashSet<(String, String)>,

@@ -1,11 +1,11 @@
-//! Leader election with a Lease, as a struct that the caller steps.
+//! Leader election with a Lease, as a state machine without I/O.
 //!
 //! Several instances of a program run, and only the leader may write. The leader renews a Lease object. If it stops
 //! doing so, another instance takes the Lease over. The rules and the format of the Lease are those of client-go.
 //!
-//! Clocks of different machines are never compared. A candidate takes a Lease over when it has seen no change of it for
+//! Clocks of different machines are never compared. A candidate takes over a Lease that has not changed for
 //! `leaseDurationSeconds` by its own clock. The leader stops earlier: [`Timing::renew_deadline`] after it *sent* its
-//! last successful renewal. The difference is the time for writes that are still on their way.
+//! last successful renewal. The difference leaves time for writes in flight to finish.
 //!
 //! ```
 //! use std::time::Duration;
@@ -36,7 +36,7 @@ pub struct Timing {
     pub lease_duration: Duration,
     /// How long the leader may write after it sent its last successful renewal. Shorter than `lease_duration`.
     pub renew_deadline: Duration,
-    /// The time between two renewals of the leader, and between two reads of the others.
+    /// The interval at which the leader renews the Lease, and at which other candidates poll it.
     pub retry_period: Duration,
 }
 
@@ -55,7 +55,7 @@ impl Default for Timing {
 pub struct Lease {
     /// `metadata.uid`. Empty in a request that creates the Lease.
     pub uid: String,
-    /// `metadata.resourceVersion`. Every update names the version that it is based on.
+    /// `metadata.resourceVersion`, which is a precondition of every update.
     pub resource_version: String,
     /// `spec.holderIdentity`; empty if nobody holds the Lease.
     pub holder: String,
@@ -63,7 +63,7 @@ pub struct Lease {
     pub duration: Duration,
     /// `spec.leaseTransitions`.
     pub transitions: u32,
-    /// `spec.acquireTime`. `None` in a request means the time of the request. Only people read it.
+    /// `spec.acquireTime`, which is only informational. `None` in a request means the time of the request.
     pub acquire_time: Option<String>,
 }
 
@@ -100,8 +100,7 @@ pub enum Next {
     Wait(Duration),
 }
 
-/// One candidate. Time is passed in as the duration since any fixed moment, by a clock that does not stop while the
-/// process is suspended.
+/// One candidate. The caller passes in monotonic time, from a clock that keeps running while the process is suspended.
 #[derive(Clone, Debug)]
 pub struct LeaderElector {
     identity: String,
@@ -112,7 +111,7 @@ pub struct LeaderElector {
     request: LeaseRequest,
     next_at: Duration,
     sent_at: Duration,
-    /// Until when this instance may write, if it has held the Lease since it last saw another holder.
+    /// The deadline for this instance's writes. `None` unless it has held the Lease since it last saw another holder.
     leader_until: Option<Duration>,
 }
 
@@ -145,7 +144,7 @@ impl LeaderElector {
         self.observed.as_ref().map(|(lease, _)| lease.holder.as_str()).filter(|holder| !holder.is_empty())
     }
 
-    /// Until when somebody leads, as far as this instance knows. `None` if nobody holds the Lease.
+    /// Until when this instance may assume that there is a leader. `None` if nobody holds the Lease.
     pub fn known_until(&self) -> Option<Duration> {
         let (lease, changed_at) = self.observed.as_ref().filter(|(lease, _)| !lease.holder.is_empty())?;
         // The next leader needs a moment to take the Lease over, and this instance a moment to see it.
@@ -161,7 +160,8 @@ impl LeaderElector {
         Next::Send(self.request.clone())
     }
 
-    /// A watch has shown that the Lease was changed or deleted. The leader finds out with its next renewal anyway.
+    /// Schedules an early read, because a watch reported that the Lease was changed or deleted. The leader ignores
+    /// this, since its next renewal detects the change.
     pub fn notify(&mut self, now: Duration) {
         if !self.is_leader(now) {
             self.next_at = self.next_at.min(now.max(self.sent_at + REQUEST_INTERVAL_MIN));
@@ -212,7 +212,7 @@ impl LeaderElector {
         self.observed = Some((lease, changed_at));
     }
 
-    /// The Lease does not exist. If it existed before, its holder may write until the next renewal fails.
+    /// Handles a missing Lease. If it was deleted, its holder may still write until the next renewal fails.
     fn missing(&mut self, now: Duration) {
         let free_at = match &self.observed {
             Some((lease, changed_at)) if self.leader_until.is_none() => {
@@ -223,7 +223,8 @@ impl LeaderElector {
         self.take_at(now, free_at, LeaseRequest::Create(self.claim(&Lease::default())));
     }
 
-    /// How long the Lease must not change before it is free. A shorter duration in the Lease may be somebody's edit.
+    /// How long the Lease must stay unchanged to expire. Never less than the configured duration, because somebody may
+    /// have edited the Lease.
     fn expires_after(&self, lease: &Lease) -> Duration {
         lease.duration.max(self.timing.lease_duration)
     }

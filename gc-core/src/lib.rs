@@ -95,8 +95,8 @@ pub enum Outcome {
 pub enum Finding {
     /// No object has this coordinate, according to a read.
     Absent(Coordinate, Evidence),
-    /// The item is virtual, and its coordinate cannot be read: no object can have it, or its kind is not served while
-    /// dependents name the item by other coordinates that can be read.
+    /// The item is virtual and cannot be read. Either its coordinate is invalid, or its kind is not served and other
+    /// dependents refer to its UID by a readable coordinate.
     Impossible(Coordinate),
 }
 
@@ -113,7 +113,7 @@ pub enum Why {
     OwnerAlive,
     /// D8, O1: the item stays, and this many references were removed.
     ReferencesRemoved(usize),
-    /// D3: the item was part of a cycle that blocked itself. This many references were made non-blocking.
+    /// D3: the item was part of a blocking cycle. This many references were made non-blocking.
     ReferencesUnblocked(usize),
     /// D9, D10: the API server accepted the deletion.
     Deleted(Propagation),

@@ -1,9 +1,10 @@
 //! Attempt to orphan: first the dependents lose their references, then the owner loses its finalizer (O1, O2).
 //!
-//! Once the owner is gone, nothing on the server says that its dependents were meant to stay. The graph may lack some
-//! of them, because a watch can be behind. So before the finalizer is removed, all kinds are listed, and the lists must
-//! show no dependent, except those that somebody keeps adding (O3). The lists are made between the read of the owner and the patch that names the version of
-//! this read: the user may have changed the policy and created dependents before.
+//! Once the owner is gone, nothing on the server says that its dependents were meant to stay. A stale watch may have
+//! missed some of them. So before the finalizer is removed, all kinds are listed, and the lists must contain no
+//! dependents, unless somebody keeps adding new ones (O3). The lists run after the owner is read, because until then
+//! the user may have changed the policy and created dependents. The patch has the resourceVersion of that read as a
+//! precondition.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,15 +22,16 @@ use crate::{ApiResource, DeleteAttempt, ORPHAN_FINALIZER, Outcome, Reply, Reques
 /// The maximum number of dependents that are released at the same time. An owner may have a hundred thousand, and each
 /// release takes some hundred bytes.
 const RELEASES_MAX: usize = 1_000;
-/// How often one attempt releases dependents that have appeared meanwhile. After that, the owner returns to the queue
-/// with back-off.
+/// The maximum number of rounds in which one attempt releases new dependents. After that, the owner returns to the
+/// queue with back-off.
 const ROUNDS_MAX: u32 = 10;
-/// After this many rounds, the kinds are searched even if the graph has new dependents.
+/// After this many rounds, the search on the server starts even if the graph has new dependents.
 const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
-/// After a search has shown all dependents, new ones are released in this many rounds. Then the owner no longer waits for
-/// them. Otherwise, anybody who adds references again and again could keep a cluster-scoped owner.
+/// For how many rounds new dependents are still released after a complete search. Without a limit, anybody who keeps
+/// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// The other owners of a dependent are not checked if there are more than this, because each of them may have to be read.
+/// The other owners of a dependent are not checked if there are more than this, because each of them
+/// may have to be read.
 pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
 /// How often an owner with a malformed dependent is checked again. A check costs no request.
 const MALFORMED_RETRY: Duration = Duration::from_secs(10);
@@ -37,7 +39,7 @@ const MALFORMED_RETRY: Duration = Duration::from_secs(10);
 /// The next step of an [`OrphanAttempt`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OrphanStep {
-    /// Run all of these attempts to their ends, in any order or in parallel, and pass each outcome to
+    /// Run all of these attempts to completion, in any order or in parallel, and pass each outcome to
     /// [`OrphanAttempt::released`]. Then step again without a reply.
     Release(Vec<ReleaseAttempt>),
     /// Search the server for dependents, pass the result to [`OrphanAttempt::searched`], and step again without a
@@ -90,7 +92,7 @@ impl FoundDependents {
 
     /// Adds an object that names the owner.
     pub fn add(&mut self, dependent: Coordinate, is_malformed: bool) {
-        // Otherwise one object that cannot be released could fill the result.
+        // Skip unaddressable names and duplicates, so that an object that cannot be released does not fill the result.
         let is_skipped = !is_possible_name(&dependent.name) || self.dependents.last() == Some(&dependent);
         if is_malformed && is_possible_name(&dependent.name) {
             self.malformed = Some(dependent);
@@ -102,22 +104,22 @@ impl FoundDependents {
     }
 }
 
-/// One attempt at one owner that is being deleted with the finalizer `orphan`.
+/// One attempt to orphan the dependents of an owner that is being deleted with the finalizer `orphan`.
 #[derive(Clone, Debug, Default)]
 pub struct OrphanAttempt {
     uid: Uid,
     rounds: u32,
-    /// The round in which a search has first shown all dependents. If one of them is not released, the attempt ends.
+    /// The round of the first complete search. If the release of a dependent from that search fails, the attempt ends.
     complete_round: Option<u32>,
     /// Dependents of this round that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
-    /// Dependents that are being released or were released, with the version that the graph had.
+    /// Dependents that are being released or were released, with their resourceVersion in the graph before the release.
     released: HashMap<Uid, u64>,
-    /// The failure of a release that decides about the next attempt.
+    /// The highest-ranking failure of a release. It determines when the owner is retried.
     failure: Option<Outcome>,
     /// Removes the finalizer, after the last release.
     removal: Option<PatchAttempt>,
-    /// The reply that shows the owner, while its dependents are searched.
+    /// The reply to the read of the owner, saved during the search for dependents.
     owner_read: Option<Reply>,
     found: Option<FoundDependents>,
     /// Evidence from the moment at which the request in flight was created.
@@ -125,7 +127,7 @@ pub struct OrphanAttempt {
 }
 
 impl OrphanAttempt {
-    /// An attempt at the owner with this UID.
+    /// Creates an attempt for the owner with this UID.
     pub fn new(uid: Uid) -> OrphanAttempt {
         OrphanAttempt { uid, ..OrphanAttempt::default() }
     }
@@ -152,7 +154,7 @@ impl OrphanAttempt {
             return;
         }
         self.released.remove(dependent);
-        // If the kind of one dependent is not served, the others must not wait for it. They may succeed the next time.
+        // Retries outrank `WaitForKind`, so that one unserved kind does not delay the other dependents.
         let rank = |outcome: &Outcome| match outcome {
             Outcome::WaitForKind { .. } => (0, Duration::ZERO),
             Outcome::RetryAfter(delay, _) => (2, *delay),
@@ -272,8 +274,8 @@ impl OrphanAttempt {
         step.into()
     }
 
-    /// O3: searches the server for dependents that the graph does not have, and releases them. `None` when the owner waits
-    /// for none.
+    /// O3: searches the server for dependents that are missing from the graph, and releases them. `None` if the owner
+    /// need not wait any longer.
     fn search(&mut self, state: &mut State, owner: &Coordinate) -> Option<OrphanStep> {
         let Some(FoundDependents { dependents, malformed, failed, has_more }) = self.found.take() else {
             return Some(OrphanStep::Search(state.dependent_search(owner)));
@@ -312,7 +314,7 @@ impl OrphanAttempt {
         self.complete_round.is_some_and(|round| round + LATE_ROUNDS_MAX <= self.rounds)
     }
 
-    /// Counts the rounds in which dependents are released. Returns the end of the attempt if there were too many.
+    /// Starts another round of releases. Returns a retry if `ROUNDS_MAX` is exceeded.
     fn begin_round(&mut self, owner: &Coordinate) -> Option<OrphanStep> {
         self.rounds += 1;
         (ROUNDS_MAX < self.rounds).then(|| {
@@ -321,7 +323,7 @@ impl OrphanAttempt {
         })
     }
 
-    /// The next dependents of this round. Those that have left the graph need no release.
+    /// The next batch of releases in this round. Skips dependents that have left the graph.
     fn next_releases(&mut self, state: &State) -> Vec<ReleaseAttempt> {
         let mut releases = Vec::new();
         while releases.len() < RELEASES_MAX
@@ -331,7 +333,7 @@ impl OrphanAttempt {
             releases.push(self.release_one(state, dependent));
         }
         if self.to_release.len() == 0 {
-            // Frees its memory, since the attempt may wait for a search.
+            // Free the buffer, since the attempt may wait for a search.
             self.to_release = std::vec::IntoIter::default();
         }
         releases
@@ -349,8 +351,8 @@ impl OrphanAttempt {
         ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
     }
 
-    /// Whether the owner must keep its finalizer, now that it was read. The patch names the owner's version, which says
-    /// nothing about its dependents.
+    /// The last check before the finalizer is removed. Returns an outcome if it must stay. The resourceVersion
+    /// precondition of the patch cannot detect new dependents.
     fn keeps_finalizer(&self, state: &mut State) -> Option<Outcome> {
         if !self.ignores_new_dependents() && self.unreleased_dependents(state).next().is_some() {
             return Some(Outcome::Retry("a new dependent appeared".into()));
@@ -366,9 +368,9 @@ impl OrphanAttempt {
         state.kinds.resolve(api_version, kind).is_none() && self.unreleased_dependents(state).any(is_of_kind)
     }
 
-    /// The dependents in the graph that this attempt has not released. The graph may still show a released dependent
-    /// with its owner reference. If its version has changed since, somebody has added the reference again. Objects
-    /// that cannot have this owner are skipped, so that nobody can keep an owner in another namespace.
+    /// The dependents in the graph that this attempt has not released. A stale graph may still have the reference of a
+    /// released dependent; if the resourceVersion has changed, the reference counts as added again. Objects outside a
+    /// namespaced owner's namespace are skipped, so that they cannot block its deletion.
     fn unreleased_dependents<'s>(&self, state: &'s State) -> impl Iterator<Item = Node<'s>> {
         let is_released = |d: &Node<'_>| self.released.get(&d.uid()).is_some_and(|at| *at == d.version());
         let owner = state.graph().get(&self.uid);
@@ -385,8 +387,8 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
     Some(dependent.owners().any(|it| it == owner))
 }
 
-/// Whether the dependent has owners that are not being orphaned, and that have to be checked. If they are gone, and only
-/// the reference to the orphaned owner were removed, they would be the reason to delete the dependent.
+/// Whether the dependent has owners that are not orphaning it and must be checked. If they are gone, their references
+/// must be removed too, or the dependent would be garbage collected after its release.
 fn has_other_owners(state: &State, dependent: &Uid) -> bool {
     let Some(node) = state.graph().get(dependent).filter(|it| !it.is_being_deleted() && !it.is_malformed())
     else {
@@ -432,7 +434,7 @@ pub struct ReleaseAttempt {
     owner: Uid,
     /// Whether the graph had the owner reference when the attempt was created.
     was_owned: bool,
-    /// Removes the references to other owners that do not exist, before the one to this owner. Its deletions are never sent.
+    /// First removes dangling references to other owners. The DELETE requests of this attempt are never sent.
     other_owners: Option<Box<DeleteAttempt>>,
     /// `None` if the dependent's kind is not served.
     patch: Option<PatchAttempt>,
@@ -453,8 +455,9 @@ impl ReleaseAttempt {
     pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
-        // A tenant can name owners that can never be read, such as a TokenReview or a ComponentStatus. They must not keep
-        // this owner. After a failure, a 404 without proof or many conflicts, the owner waits, so no dependent is lost.
+        // A tenant can refer to owners that can never be read, such as a TokenReview or a ComponentStatus. They must
+        // not block this owner's deletion. Transient errors (a failure, a 404 without proof, many conflicts) are
+        // retried, so that no dependent is lost.
         let reads = self.other_owners.as_ref().map(|it| it.next_owner_reads(state, 1)).unwrap_or_default();
         let is_unwatched = reads.iter().any(|owner| !owner.resource.can_watch);
         let may_succeed_later = !is_unwatched
@@ -469,7 +472,7 @@ impl ReleaseAttempt {
                 {
                     return Step::Done(Outcome::Retry("its owner is no longer being orphaned".into()));
                 }
-                // The dependent names the owner wrongly, so that it does not count as its owner.
+                // The dependent's reference to this owner is wrong and counts as dangling. Patch instead of deleting.
                 Step::Call(Request::Delete { .. }) => self.other_owners = None,
                 Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)))
                     if state.owners.is_uid_orphaned(&self.owner) =>
@@ -482,7 +485,7 @@ impl ReleaseAttempt {
             }
         }
         if self.patch.is_none() && state.is_impossible(&self.dependent) {
-            // A Role can have a name that is too long for a request. It stays, because it cannot be deleted either.
+            // A Role can have a name that is too long for a request. Skipping it is safe: it cannot be deleted either.
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
         }
         if state.graph().get(self.uid()).is_some_and(Node::is_malformed) {
@@ -491,12 +494,12 @@ impl ReleaseAttempt {
             return Step::Done(Outcome::RetryAfter(MALFORMED_RETRY, keeps_owner(&self.dependent)));
         }
         if reply.is_none() && self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
-            // The patch for another owner has removed it.
+            // The patch for another owner has already removed the reference.
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
         }
         let Some(patch) = &mut self.patch else {
             let Coordinate { api_version, kind, .. } = self.dependent.clone();
-            // The owner waits, because the dependent needs no attempt of its own when its kind is served again.
+            // Queue the owner, because it is the owner's attempt that must run when the kind is served again.
             state.kind_queue.add(&state.graph, &self.owner, &api_version, &kind);
             return Step::Done(Outcome::WaitForKind { api_version, kind });
         };

@@ -149,7 +149,7 @@ pub fn is_owned_by(references: &[OwnerReference], uid: &str) -> bool {
 /// A problem of an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Problem {
-    /// The field with this name in YAML is empty.
+    /// A required field is empty. The value is the field's name in YAML.
     Empty(&'static str),
     /// An earlier reference has `controller: true`, too.
     SecondController,

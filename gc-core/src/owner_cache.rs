@@ -1,4 +1,4 @@
-//! What reads and watches have shown about owners, in caches of limited size. A lost entry costs another read.
+//! Bounded caches of what reads and watches have reported about owners. An evicted entry costs another read.
 
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use crate::coordinate_cache::CoordinateCache;
 /// Size of the cache of owners in foreground deletion. The dependents of one owner are processed together, so few
 /// entries are in use at a time.
 const WAITING_OWNERS_MAX: usize = 1_000;
-/// Size of the cache of orphaned owners. It protects dependents that a watch shows after their owner was orphaned.
+/// Size of the cache of owners that were deleted with the Orphan policy. It protects dependents that are observed late.
 const ORPHANED_OWNERS_MAX: usize = 5_000;
-/// Workers need far fewer unconfirmed absences than this at the same time.
+/// Size of the cache of unconfirmed absences. Workers need far fewer entries at a time.
 const UNCONFIRMED_MAX: usize = 10_000;
 
 /// The minimum time between two reads that confirm an absence (D16). Meanwhile, a watch that is behind may catch up.
@@ -23,9 +23,9 @@ pub(crate) const CONFIRM_DELAY: Duration = Duration::from_secs(2);
 pub(crate) struct OwnerCache {
     /// When each owner was proved absent (G10).
     absent: CoordinateCache<Duration>,
-    /// When a read has shown each owner in foreground deletion.
+    /// When each owner was last read in foreground deletion.
     waiting: CoordinateCache<Duration>,
-    /// Owners that were deleted with the policy Orphan. They protect dependents that a watch shows later.
+    /// Owners that were deleted with the Orphan policy. Their dependents must survive even if they are observed late.
     orphaned: CoordinateCache<Orphaned>,
     /// Objects that a read has found absent, without sufficient proof yet (D16), and when.
     unconfirmed: CoordinateCache<Duration>,
@@ -35,7 +35,7 @@ pub(crate) struct OwnerCache {
 struct Orphaned {
     /// The resourceVersion at which the orphaning was seen; 0 if versions cannot be compared.
     version: u64,
-    /// Somebody has changed the deletion to Foreground since. A restored server may not have this change.
+    /// Whether the policy was later changed to Foreground. A restore from a backup can undo this change.
     is_replaced: bool,
 }
 
@@ -76,12 +76,12 @@ impl OwnerCache {
         false
     }
 
-    /// The object with this UID exists after all, or its absence is confirmed.
+    /// Clears an unconfirmed absence, because the object exists after all or its absence is now confirmed.
     pub(crate) fn forget_unconfirmed(&mut self, uid: &Uid) {
         self.unconfirmed.remove_uid(uid);
     }
 
-    /// A read has shown an object with this UID. The watch that has shown its deletion may be outdated.
+    /// Clears a proof of absence, because a read has found the object. The proof may have come from a stale watch.
     pub(crate) fn forget_absent(&mut self, uid: &Uid) {
         self.absent.remove_uid(uid);
     }
@@ -89,7 +89,7 @@ impl OwnerCache {
 
 /// Owners in foreground deletion.
 impl OwnerCache {
-    /// Records what a read has shown at this time.
+    /// Records whether a read at `since` found the owner in foreground deletion.
     pub(crate) fn record_waiting(&mut self, owner: Coordinate, is_waiting: bool, since: Duration) {
         if is_waiting {
             self.waiting.insert(owner, since);
@@ -108,10 +108,10 @@ impl OwnerCache {
     }
 }
 
-/// Orphaned owners.
+/// Owners that were deleted with the Orphan policy.
 impl OwnerCache {
-    /// Records that an owner is deleted with the policy Orphan at this version. A watch that is behind may still show
-    /// older versions with another policy.
+    /// Records that an owner has the Orphan policy at this resourceVersion. A stale watch may still deliver older
+    /// versions with a different policy.
     pub(crate) fn record_orphaned(&mut self, owner: Coordinate, resource_version: &str) {
         let version = number_of(resource_version).unwrap_or(0);
         let before = self.orphaned.get(&owner).filter(|before| !before.is_replaced);
@@ -133,8 +133,8 @@ impl OwnerCache {
 }
 
 impl OwnerCache {
-    /// A watch shows an object. This ends a doubt about its existence, and an orphaning that a user has changed to a
-    /// foreground deletion or that a restore has undone. `graph` does not have the observation yet.
+    /// Invalidates the entries that an observed object contradicts: its absence, and an Orphan policy that a user has
+    /// changed to Foreground or that a restore has undone. Call this before `graph` gets the observation.
     pub(crate) fn observe(&mut self, seen: &Observation<'_>, graph: &Graph) {
         if self.absent.is_empty() && self.orphaned.is_empty() && self.unconfirmed.is_empty() {
             return;
@@ -142,13 +142,14 @@ impl OwnerCache {
         let uid = Uid::new(seen.uid);
         self.unconfirmed.remove_uid(&uid);
         if seen.being_deleted && seen.has_foreground_finalizer && !seen.has_orphan_finalizer {
-            // The watch may be behind a read that has shown a newer version.
+            // Ignore a stale event from before the Orphan policy was seen.
             let version = number_of(seen.resource_version).unwrap_or(u64::MAX);
             for orphaned in self.orphaned.values_mut_of(&uid) {
                 orphaned.is_replaced |= orphaned.version <= version;
             }
         }
-        // Only a restore ends a deletion. But if two watches show the object as different kinds, one of them may be behind.
+        // An owner that is no longer terminating was restored from a backup, unless it is served under two kinds: then
+        // one of its watches may just be stale.
         if !seen.being_deleted
             && self.orphaned.contains_uid(&uid)
             && self.orphaned.get_in_any_version(&seen.coordinate()).is_some()
@@ -161,8 +162,9 @@ impl OwnerCache {
         }
     }
 
-    /// A server was restored from a backup (S7). Orphaned owners are kept, because they can only protect objects. If it was
-    /// kube-apiserver, changes of their policy may be undone, and versions start again from an older one.
+    /// Clears the caches after a restore from a backup (S7), except `orphaned`, which can only prevent
+    /// deletions. If kube-apiserver was restored, those entries are reset, because policy changes and
+    /// resourceVersions may have been rolled back.
     pub(crate) fn begin_epoch(&mut self, is_aggregated: bool) {
         self.absent.clear();
         self.waiting.clear();

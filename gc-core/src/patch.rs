@@ -1,9 +1,9 @@
-//! Patches of an object's metadata (D12, D13). Each one names the object's UID, so that it cannot change another object
-//! that has taken over the name.
+//! Patches of an object's metadata (D12, D13). Each has the object's UID as a precondition, so that it cannot change a
+//! recreated object with the same name.
 //!
-//! Dependents get strategic merge patches if possible, because these leave the rest of the object as it is stored. For a
-//! JSON patch, the API server converts the object to JSON and back. In a ConfigMap with binary data in a text field, this
-//! replaces all bytes that are not valid UTF-8.
+//! Dependents get strategic merge patches if possible, because these leave the rest of the object as it is stored. For
+//! a JSON patch, the API server converts the object to JSON and back. In a ConfigMap with binary data in a text field,
+//! this replaces all bytes that are not valid UTF-8.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ pub(crate) fn edit_references(
     let operations = if EDITS_MAX < edits.len() {
         let unblocked =
             |it: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..it.clone() };
-        // As text, because JSON values would take ten times as much memory.
+        // Serialize each reference at once, because `Value`s would take ten times as much memory.
         let edited: Vec<String> = references
             .filter_map(|(i, reference)| match edit(i, reference) {
                 None => Some(json!(reference).to_string()),
@@ -57,7 +57,7 @@ pub(crate) fn edit_references(
             edited.join(",")
         )]
     } else {
-        // A removal moves the references after it, so the last one is edited first.
+        // Edit in reverse order, because a removal shifts the later indexes.
         edits.into_iter().rev().map(|(i, edit)| edit_one(i, edit)).collect()
     };
     at_version(target, live, PatchedField::OwnerReferences, operations)
@@ -105,9 +105,9 @@ fn edit_one(index: usize, edit: Edit) -> String {
     operation.to_string()
 }
 
-/// Removes the references to an owner and to all others that are being orphaned (F2), without naming a version of the
-/// dependent. A JSON patch fails if the references have other indexes now. `None` if the object must be read first,
-/// because the graph does not have the references, or has too many.
+/// Removes the references to `owner` and to all other owners that are orphaning the dependent (F2), without a
+/// resourceVersion precondition. A JSON patch fails if the references have moved. `None` if the object must be read
+/// first, because the graph does not have the references, or has too many.
 pub(crate) fn remove_owners(state: &State, target: &Target, dependent: &Uid, owner: &Uid) -> Option<Request> {
     let node = state.graph().get(owner)?;
     let references = || state.graph().get(dependent).into_iter().flat_map(Node::named_owners).enumerate();
@@ -127,7 +127,7 @@ pub(crate) fn remove_owners(state: &State, target: &Target, dependent: &Uid, own
         let edits = owners.iter().map(|owner| merge_one(owner, Edit::Remove));
         return Some(strategic(target, dependent.clone(), "", edits));
     }
-    // A removal moves the references after it, so the last one is removed first.
+    // Remove in reverse order, because a removal shifts the later indexes.
     let operations = removed.into_iter().rev().flat_map(|(i, owner)| {
         let path = format!("/metadata/ownerReferences/{i}/uid");
         [test(&path, &owner.to_string()), edit_one(i, Edit::Remove)]
@@ -145,7 +145,7 @@ pub(crate) fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &s
 }
 
 fn at_version(target: &Target, live: &ObjectMeta, change: PatchedField, operations: Vec<String>) -> Request {
-    // If this is a former version, the answer is 409, or 422 if the patch does not fit the current one.
+    // If the resourceVersion is stale, the server answers 409, or 422 if the patch no longer applies.
     let version =
         json!({"op": "replace", "path": "/metadata/resourceVersion", "value": live.resource_version});
     json_patch(target, Uid::new(&live.uid), change, [version.to_string()].into_iter().chain(operations))

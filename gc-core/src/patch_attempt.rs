@@ -9,10 +9,10 @@ use crate::{
     ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
 };
 
-/// After this many conflicts, the item returns to the queue, because somebody else changes the object faster.
+/// After this many conflicts with other writers, the item returns to the queue.
 const CONFLICTS_MAX: u32 = 10;
-/// After this many conflicts, dependents are not searched again before each patch. An owner that is changed more often
-/// than a search takes would keep its finalizer for ever.
+/// After this many conflicts, the search for dependents is no longer repeated before each patch. Otherwise an owner
+/// that changes during every search would keep its finalizer for ever.
 const SEARCHES_MAX: u32 = 5;
 
 /// The change that a [`PatchAttempt`] makes.
@@ -22,7 +22,7 @@ pub(crate) enum Change {
     RemoveFinalizer(&'static str),
     /// Removes the references to this owner (O1).
     RemoveOwner(Uid),
-    /// Makes the references to these owners non-blocking (D3). They are sorted.
+    /// Makes the references to these owners non-blocking (D3). The UIDs must be sorted.
     Unblock(Vec<Uid>),
 }
 
@@ -78,8 +78,8 @@ impl PatchAttempt {
                 state.stop_strategic_merge(&self.target.resource);
                 self.begin(state)
             }
-            // A precondition has failed, with 409 or 422. The read shows whether another object has taken over the name,
-            // and whether the object is gone, because a webhook can refuse a patch with 404 (D16).
+            // 409 and 422 mean a failed precondition, and a 404 may come from a webhook (D16). Reread the object to
+            // find out whether it was changed, recreated or deleted.
             (Sent::Patch, Some(Reply::Conflict | Reply::Invalid(_) | Reply::NotFound { .. }))
                 if self.conflicts < CONFLICTS_MAX =>
             {
@@ -162,7 +162,7 @@ impl PatchAttempt {
         let is_edited = live.owner_references.iter().any(|reference| self.edit(reference).is_some());
         match self.change {
             Change::RemoveFinalizer(finalizer) => {
-                // Only the garbage collector may remove these finalizers, and only during a deletion.
+                // Leave the finalizer alone unless the object is being deleted.
                 let is_removed = !live.has_finalizer(finalizer) || !live.being_deleted;
                 is_removed.then_some(Why::FinalizerRemoved(finalizer))
             }
@@ -173,7 +173,7 @@ impl PatchAttempt {
         }
     }
 
-    /// Whether this reply allows the patch that removes the finalizer `orphan`, unless a search finds dependents (O3).
+    /// Whether dependents must be searched now, because this reply leads to the removal of the finalizer `orphan` (O3).
     pub(crate) fn needs_search(&self, reply: Option<&Reply>) -> bool {
         self.sent == Sent::Read
             && self.conflicts < SEARCHES_MAX

@@ -1,8 +1,9 @@
 //! Recordings of everything that the garbage collector's decisions depend on, and their replay (R5d).
 //!
-//! The decisions are steps of plain structs, and all of them happen under the lock of the [`State`]. So a recording has
-//! one [`Line`] for each call that changes the state, in the order of the lock: events, discovery responses, and the steps
-//! of the attempts with the server's answers. [`Replay`] repeats these calls and compares each decision.
+//! The decisions are steps of state machines, and all of them happen under the lock of the [`State`]. So a recording
+//! has one [`Line`] for each call that changes the state, in the order in which the calls took the lock: events,
+//! discovery responses, and the steps of the attempts with the server's answers. [`Replay`] repeats these calls and
+//! compares each decision.
 //!
 //! ```
 //! use gc_core::recording::{Entry, Line, Replay, Start};
@@ -39,7 +40,7 @@ use crate::{
 
 pub use controllers::ControllerInput;
 
-/// The maximum number of owners that a story names. An object can have thousands.
+/// The maximum number of owners that a replay prints for an object, which can have thousands.
 const NAMED_OWNERS_MAX: usize = 10;
 
 /// A line of a recording.
@@ -90,7 +91,7 @@ pub enum Entry {
     Step(Box<AttemptStep>),
 }
 
-/// Everything but the graph, at the start of a file.
+/// A snapshot of the state, without the graph, at the start of a file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Start {
@@ -98,7 +99,7 @@ pub struct Start {
     pub version: String,
     /// When the state's clock was zero.
     started: String,
-    /// Whether this file continues the one before without a gap.
+    /// Whether this file continues the previous file without a gap.
     pub continues: bool,
     state: State,
     builder: GraphBuilder,
@@ -137,8 +138,8 @@ pub enum AttemptId {
 }
 
 impl Entry {
-    /// Makes the call that this entry stands for. The event loop and the replay both change the state in this way, so they
-    /// cannot differ. Attempts and other controllers have their own state, so their entries change nothing here.
+    /// Makes the call that this entry stands for. The event loop and the replay both change the state in this way, so
+    /// they cannot differ. Attempts and other controllers have their own state, so their entries change nothing here.
     pub fn apply(&self, state: &mut State, builder: &mut GraphBuilder, out: &mut Output) {
         let now = state.now();
         match self {
@@ -214,7 +215,7 @@ impl Start {
     }
 }
 
-/// The metadata that the graph has. It does not keep the names of other finalizers.
+/// Reconstructs metadata from a node. The graph stores no finalizers except `orphan` and `foregroundDeletion`.
 fn meta_of(node: Node<'_>) -> ObjectMeta {
     let finalizer = if node.is_orphaning() {
         Some(ORPHAN_FINALIZER)
@@ -233,26 +234,26 @@ fn meta_of(node: Node<'_>) -> ObjectMeta {
     }
 }
 
-/// The objects whose story a [`Replay`] tells. An empty text selects nothing.
+/// Selects the objects whose history a [`Replay`] reports. An empty UID or name selects nothing.
 #[derive(Clone, Debug, Default)]
 pub struct Subject {
     /// The UID of the object.
     pub uid: String,
-    /// The namespace, together with the name.
+    /// The namespace in which `name` is matched.
     pub namespace: String,
-    /// The name. Objects of several kinds can have it.
+    /// The name, which matches objects of any kind.
     pub name: String,
 }
 
-/// Repeats the decisions of a recording.
+/// Replays a recording and compares the decisions.
 #[derive(Debug, Default)]
 pub struct Replay {
-    /// The number of decisions that were repeated.
+    /// The number of replayed decisions.
     pub decisions: usize,
     /// The number of decisions that differ from the recorded ones.
     pub differences: usize,
-    /// The number of decisions that could not be compared, because the recording does not have the beginning of their
-    /// attempt, or of one that ran a moment before.
+    /// The number of decisions that could not be compared, because the recording lacks the start of their attempt, or
+    /// of a recent attempt that may have changed the caches.
     pub unknown: usize,
     subject: Subject,
     /// The UIDs that the subject has selected so far.
@@ -267,20 +268,20 @@ pub struct Replay {
     terminations: HashMap<Uid, namespaces::Termination>,
     /// The time of the current line.
     now: Duration,
-    /// Until then, the caches may lack what an unknown attempt has found out.
+    /// Until this time, the caches may lack the results of an attempt that could not be replayed.
     unknown_until: Duration,
     story: Vec<String>,
 }
 
 impl Replay {
-    /// A replay that tells the story of these objects.
+    /// Creates a replay that reports the history of these objects.
     pub fn about(subject: Subject) -> Replay {
         let subjects = (!subject.uid.is_empty()).then(|| Uid::new(&subject.uid)).into_iter().collect();
         Replay { subject, subjects, ..Replay::default() }
     }
 
-    /// Repeats the next line. Returns what it says about the subject, and each decision that differs from the recorded
-    /// one. Lines before the first [`Entry::Start`] are ignored.
+    /// Replays the next line. Returns messages about the subject, and about each decision that differs from the
+    /// recording. Lines before the first [`Entry::Start`] are ignored.
     pub fn apply(&mut self, line: Line) -> Vec<String> {
         let Line { at, what } = line;
         self.now = at;
@@ -319,7 +320,7 @@ impl Replay {
     }
 }
 
-/// Attempts.
+/// Replay of attempts.
 impl Replay {
     fn step(&mut self, state: &mut State, step: AttemptStep) {
         let (attempt, is_new, recorded) = (step.attempt.clone(), step.is_new, step.decision.clone());
@@ -414,7 +415,7 @@ impl Replay {
     }
 }
 
-/// The story in plain words.
+/// Human-readable output.
 impl Replay {
     fn tell(&mut self, text: &str) {
         let at = SignedDuration::try_from(self.now).unwrap_or_default();
@@ -446,7 +447,7 @@ impl Replay {
         }
     }
 
-    /// Tells what a watch shows about the subject and its owners.
+    /// Reports watch events of the subject and its owners.
     fn tell_event(&mut self, state: &State, monitor: MonitorId, event: &WatchEvent<MetaBatch>) {
         let Some(objects) = event.objects() else { return };
         let resource = self.builder.monitors().get(monitor).map(|monitor| monitor.resource.to_string());
@@ -471,7 +472,7 @@ impl Replay {
         });
     }
 
-    /// Tells when the subject is queued, and when nothing is processed.
+    /// Reports when the subject is queued, and when garbage collection starts or pauses.
     fn tell_output(&mut self, state: &State, output: &Output) {
         for effect in &output.effects {
             match effect {
@@ -500,7 +501,7 @@ impl Replay {
         }
     }
 
-    /// Tells what is known about each owner when an object is deleted or changed.
+    /// Reports what is known about each owner when an object is deleted or changed.
     fn tell_reason(&mut self, state: &State, attempt: &AttemptId) {
         let AttemptId::Delete(uid) = attempt else { return };
         let Some(Reason::Owners(owners, classes, facts)) = self.deletes.get(uid).map(DeleteAttempt::reason)
@@ -599,7 +600,7 @@ impl fmt::Display for OrphanStep {
     }
 }
 
-/// Stores a map as a list of pairs, because the keys of JSON objects are texts.
+/// Serializes a map as a list of pairs, because JSON keys must be strings.
 pub(crate) mod pairs {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

@@ -126,14 +126,14 @@ pub enum Reply {
     },
     /// The write was not sent, because this is a dry run (R4).
     DryRun,
-    /// 403 and other 4xx codes. It does not help to try again soon. It proves nothing.
+    /// 403 and other 4xx codes. A quick retry will not help. The reply says nothing about whether the object exists.
     Refused(String),
-    /// Any other error: a 5xx, a timeout, a broken connection. It proves nothing.
+    /// Any other error: a 5xx, a timeout, a broken connection. The reply says nothing about whether the object exists.
     Failed(String),
 }
 
 /// The longest `Retry-After` that is respected. API servers ask for 1 to 32 s (`droppedRequestsTracker` in
-/// kube-apiserver). A server that asks for more is broken, and must not keep workers from the objects of others.
+/// kube-apiserver). A server that asks for more is broken, and must not stall the work on other objects.
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(32);
 /// The delay after a 429 without `Retry-After`. It is the shortest one that API servers ask for.
 const RETRY_AFTER_DEFAULT: Duration = Duration::from_secs(1);
@@ -153,16 +153,15 @@ impl Reply {
                 retry_after: status.retry_after.unwrap_or(RETRY_AFTER_DEFAULT).min(RETRY_AFTER_MAX),
                 message,
             },
-            // 401 means that the token is about to be renewed, and 408 is a timeout.
+            // Both are transient: credentials are renewed after a 401, and 408 is a timeout.
             401 | 408 => Reply::Failed(message),
             400..500 => Reply::Refused(message),
             _ => Reply::Failed(message),
         }
     }
 
-    /// Replaces an object without a UID by an error. Such an object comes from a proxy, or from an aggregated server
-    /// without UIDs. It would count as another object with the same name, and so prove that the requested one is absent
-    /// (D16).
+    /// Turns an object without a UID into an error. Such an object comes from a proxy, or from an aggregated server
+    /// without UIDs. Otherwise the UID mismatch would count as proof that the requested object is absent (D16).
     pub(crate) fn require_uid(reply: Option<Reply>) -> Option<Reply> {
         match reply {
             Some(Reply::Object(live) | Reply::Malformed(live)) if live.uid.is_empty() => {

@@ -16,7 +16,7 @@ use crate::terminating::Terminating;
 use crate::watch_progress::WatchProgress;
 use crate::{ApiResource, CascadeLimit, Finding, Kinds, Outcome, Reply, Target, Why};
 
-/// Settings of the decisions.
+/// Settings of the garbage collector.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Options {
     /// Size of the cache of absent owners (G10). kube-controller-manager has 500 entries. An entry takes about 400
@@ -28,7 +28,7 @@ pub struct Options {
     /// How long an owner keeps the finalizer `orphan` while a kind that may hold dependents cannot be listed (O3).
     /// There is no limit by default: a dependent that is unknown when its owner is released may be deleted later.
     pub orphan_wait_limit: Option<Duration>,
-    /// A cascade that is larger than one of these limits is held (R5). None is held without a limit.
+    /// A cascade that exceeds any of these limits is held (R5). Empty means no limit.
     pub cascade_limits: Vec<CascadeLimit>,
 }
 
@@ -48,7 +48,7 @@ impl Default for Options {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct State {
     pub(crate) clock: Clock,
-    /// A recording has a line for each node.
+    /// Not serialized here, because a recording stores each node on a separate line.
     #[serde(skip)]
     pub(crate) graph: Graph,
     pub(crate) kinds: Kinds,
@@ -58,7 +58,7 @@ pub struct State {
     pub(crate) cascades: Cascades,
     /// Resources without strategic merge patches, such as custom resources. They get JSON patches.
     json_patch_only: HashSet<Arc<ApiResource>>,
-    /// No decision depends on it.
+    /// Not serialized, because no decision depends on it.
     #[serde(skip)]
     pub(crate) terminating: Terminating,
     absence_unconfirmed_total: u64,
@@ -91,13 +91,13 @@ impl State {
         self.options = options;
     }
 
-    /// Sets the current time, as the duration since any fixed moment. All attempts must use the same moment.
+    /// Sets the current monotonic time. All callers must measure it from the same origin.
     pub fn set_now(&mut self, now: Duration) {
         self.clock.set_now(now);
     }
 
     /// Sets the time at which a reader received the following events. It can be earlier than now, because events wait
-    /// in a channel and the process can be suspended. An absence that these events prove is as old as this time.
+    /// in a channel and the process can be suspended. Proofs of absence from these events get this timestamp.
     pub fn set_received_at(&mut self, received_at: Duration) {
         self.clock.set_received_at(received_at);
     }
@@ -132,12 +132,12 @@ impl State {
         self.owners.absent_len()
     }
 
-    /// How often a read found an object absent and was not sufficient as a proof (D16).
+    /// How often a read found no object, but a second read had to confirm the absence (D16).
     pub fn absence_unconfirmed_total(&self) -> u64 {
         self.absence_unconfirmed_total
     }
 
-    /// The kinds that most objects wait for because they are not served, and the number of these objects.
+    /// Up to `max` unserved kinds with the most waiting objects, each with the number of objects.
     pub fn awaited_kinds(&self, max: usize) -> Vec<(String, usize)> {
         self.kind_queue.counts(&self.graph, max)
     }
@@ -187,7 +187,7 @@ impl State {
 
 /// Changes of the graph.
 impl State {
-    /// A watch or list shows an object (G3 to G7).
+    /// Applies an object from a list or a watch event (G3 to G7).
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
         self.observe_definition(seen, seen.being_deleted);
@@ -195,9 +195,8 @@ impl State {
         self.release_late_dependent(seen, effects);
     }
 
-    /// If the watch of a dependent is behind, the dependent can appear after its owner was orphaned and lost the
-    /// finalizer. Its reference is removed at once, because after a restart nothing would show that the dependent must
-    /// stay (O3).
+    /// A lagging watch can deliver a dependent after its owner has lost the finalizer `orphan`. This queues the removal
+    /// of the reference at once, because after a restart nothing would show that the dependent must stay (O3).
     fn release_late_dependent(&self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         if !self.owners.has_orphaned() {
             return;
@@ -222,7 +221,7 @@ impl State {
         owner.is_being_deleted() && !owner.is_orphaning() && self.owners.is_uid_orphaned(&owner.uid())
     }
 
-    /// A watch shows that an object is gone (G8).
+    /// Applies a `DELETED` watch event (G8).
     pub fn delete(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         let uid = Uid::new(seen.uid);
         self.owners.forget_unconfirmed(&uid);
@@ -232,13 +231,13 @@ impl State {
         self.change(self.clock.received_at(), effects, |graph, effects| graph.delete(seen, effects));
     }
 
-    /// A complete list of this source begins (S5).
+    /// Records the start of a full list of this source (S5).
     pub fn begin_list(&mut self, source: SourceId) {
         self.watches.begin_list(source, self.clock.received_at(), self.clock.now());
         self.graph.begin_list(source);
     }
 
-    /// The list is complete. Objects that it did not show are gone.
+    /// Completes a list, and removes the objects that it did not contain from the graph.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.watches.end_list(source);
         self.delete_unlisted(self.clock.received_at(), effects, |graph, effects| {
@@ -253,7 +252,7 @@ impl State {
         listed: &BTreeSet<String>,
         effects: &mut Vec<Effect>,
     ) {
-        // The lists can take minutes, and the server can be restored meanwhile (S7).
+        // Date the proofs from the start: the lists can take minutes, and the server can be restored meanwhile (S7).
         let Some(began_at) = self.watches.abandon_list(source) else { return };
         self.delete_unlisted(began_at, effects, |graph, effects| {
             graph.delete_unlisted(source, |it| listed.contains(it), effects);
@@ -274,14 +273,14 @@ impl State {
         self.terminating.forget_absent(&self.graph);
     }
 
-    /// The watch of a resource begins, or replaces the one before. Its objects are read, patched and deleted through
-    /// this resource, because another one may have the same kind (D18). Owners in foreground deletion keep their
-    /// finalizer until each watch that has begun is caught up (O3).
+    /// Registers or replaces the watch of a resource. Its objects are read, patched and deleted through this resource,
+    /// because two resources may have the same kind (D18). Owners in foreground deletion keep their finalizer until
+    /// every registered watch is caught up (O3).
     pub fn begin_watch(&mut self, source: SourceId, resource: ApiResource) {
         self.watches.begin(source, resource, self.clock.now());
     }
 
-    /// A watch is open. It first shows what has happened since the list or since the previous watch.
+    /// Records that a watch is open. It first replays the changes since the list or since the previous watch.
     pub fn open_watch(&mut self, source: SourceId) {
         self.watches.open(source, self.clock.now());
     }
@@ -319,8 +318,8 @@ impl State {
         for absent in effects.extract_if(first.., |effect| matches!(effect, Effect::Absent(_))) {
             if let Effect::Absent(owner) = absent {
                 let is_namespaced = self.kinds.is_namespaced(&owner.api_version, &owner.kind);
-                // A cluster-scoped dependent has named a namespaced owner. This proves nothing about the owner that
-                // dependents in a namespace name by the same reference.
+                // Do not cache a namespaced owner without a namespace, which comes from a cluster-scoped dependent. The
+                // same reference may be valid for dependents in a namespace.
                 let is_possible = is_namespaced != Some(true) || !owner.namespace.is_empty();
                 if is_possible {
                     self.owners.record_absent(*owner, since);
@@ -329,7 +328,7 @@ impl State {
         }
     }
 
-    /// Discovery has a new answer. Items that waited for a kind that is now served are queued again (D17).
+    /// Applies a new discovery result, and requeues the items whose kind is now served (D17).
     pub fn set_kinds(&mut self, kinds: Kinds, effects: &mut Vec<Effect>) {
         self.json_patch_only.retain(|resource| {
             kinds.resolve(&resource.api_version(), &resource.kind).is_some_and(|now| now == resource)
@@ -338,8 +337,8 @@ impl State {
         self.requeue_served(Some(&before), effects);
     }
 
-    /// Queues the items again that no longer wait for a kind. They may have changed although the kinds have not. If the
-    /// kinds have changed, `before` has the previous ones: a kind that might have returned can be gone for good now.
+    /// Requeues the items that no longer wait for a kind, because either the item or the kinds have changed. `before`
+    /// has the previous kinds, to detect that a temporarily unserved kind is now permanently gone.
     pub(crate) fn requeue_served(&mut self, before: Option<&Kinds>, effects: &mut Vec<Effect>) {
         let now = &self.kinds;
         let is_decided = |api_version: &str, kind: &str| {
@@ -356,8 +355,8 @@ impl State {
         }
     }
 
-    /// Adds all nodes that may need an attempt. An instance that becomes the leader begins with them, because it has
-    /// not kept the effects of earlier changes (R3).
+    /// Queues all nodes that may need an attempt. A new leader starts with them, because it discarded the effects of
+    /// changes while it was on standby (R3).
     pub fn unfinished(&self, effects: &mut Vec<Effect>) {
         for node in self.graph.nodes() {
             if node.is_orphaning() {
@@ -386,8 +385,8 @@ impl State {
 
 /// Answers of the server.
 impl State {
-    /// Whether a read that found no object at `coordinate` proves it absent (D16). If the graph contains the object, the
-    /// server and the watch disagree, so a second read must confirm the absence after [`CONFIRM_DELAY`].
+    /// Whether a read that found no object at `coordinate` proves it absent (D16). If the graph contains the object,
+    /// the server and the watch disagree, so a second read must confirm the absence after [`CONFIRM_DELAY`].
     pub(crate) fn is_proved_absent(&mut self, coordinate: &Coordinate) -> bool {
         let is_held = self.graph_holds_in_any_version(coordinate);
         if is_held && !self.owners.confirms_absence(coordinate, self.now()) {
@@ -398,9 +397,8 @@ impl State {
         true
     }
 
-    /// The outcome of an attempt whose object the server does not have, according to this evidence. If the graph has
-    /// the object, its watch gets time to show the deletion: a server that wrongly answers 404 must not end the work on
-    /// a finalizer, or have the dependents deleted (D16).
+    /// The outcome of an attempt whose read found no object. If the graph still has the object, its watch gets time to
+    /// report the deletion: a spurious 404 must not abandon a finalizer or cause the deletion of dependents (D16).
     pub(crate) fn gone(&mut self, coordinate: &Coordinate, target: &Target, evidence: Evidence) -> Outcome {
         if self.graph.get(&coordinate.uid).is_none() {
             return Outcome::Forget(Why::Gone);
@@ -409,12 +407,12 @@ impl State {
             let reason = format!("a read did not find {target}, but no watch has shown its deletion");
             return Outcome::RetryAfter(CONFIRM_DELAY, reason);
         }
-        // No other attempt follows, so an owner would count as waiting for ever.
+        // No further attempt follows, so without this the owner would count as waiting for ever.
         self.watches.forget(&coordinate.uid);
         Outcome::Found(Finding::Absent(coordinate.clone(), evidence))
     }
 
-    /// Processes a reply before the attempt does. An object that it shows is not absent.
+    /// Clears the unconfirmed absence of an object that a reply contains. Call this before handling the reply.
     pub(crate) fn record_reply(&mut self, reply: Option<&Reply>) {
         if let Some(Reply::Object(live) | Reply::Malformed(live)) = reply {
             self.owners.forget_unconfirmed(&Uid::new(&live.uid));

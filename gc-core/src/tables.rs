@@ -4,8 +4,8 @@ use std::hash::Hash;
 
 use hashbrown::HashMap;
 
-/// Call this after an insertion. Removed entries leave tombstones, so a table that is more than half full doubles
-/// sooner or later, although its length stays the same. The spare quarter makes the next rehash rare.
+/// Undoes growth that is caused by tombstones; call it after an insertion. With constant insertions and removals, a
+/// table that is more than half full eventually doubles. The 25% headroom keeps rehashing rare.
 pub(crate) fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
     table.shrink_to(table.len() + table.len() / 4);
 }

@@ -15,13 +15,13 @@ use crate::journal::shorten;
 
 /// The maximum number of objects. With finalizers of the usual length, they take 3 MB.
 const OBJECTS_MAX: usize = 20_000;
-/// Of more finalizers, only the first ones are shown.
+/// The maximum number of finalizers that are stored per object.
 const FINALIZERS_MAX: usize = 8;
-/// Most deletions take less time than this, also those of pods, so they are not shown.
+/// Younger deletions are not shown, because most deletions finish within this time, even for pods.
 const AGE_MIN: Duration = Duration::from_secs(60);
-/// The maximum number of holders. Only a hostile user creates more finalizers.
+/// The maximum number of holders that are shown. Only a hostile user creates more distinct finalizers.
 const HOLDERS_MAX: usize = 50;
-/// A holder names this many objects at most.
+/// The maximum number of example objects per holder.
 const NAMED_MAX: usize = 10;
 
 /// Objects that are being deleted and wait for the same controller.
@@ -46,7 +46,7 @@ pub struct WaitingObject {
     /// The object.
     #[serde(flatten)]
     pub object: Coordinate,
-    /// How long this program has seen it wait.
+    /// Seconds since this process first saw the object terminating.
     pub seconds: u64,
 }
 
@@ -58,7 +58,7 @@ pub(crate) struct Terminating {
 #[derive(Clone, Debug)]
 struct Deletion {
     first_seen: Duration,
-    /// A list has shown the deletion first, so it can be much older than `first_seen`.
+    /// Whether the deletion was first seen in a list. If so, it can be much older than `first_seen`.
     is_from_list: bool,
     finalizers: Box<[Box<str>]>,
 }
@@ -87,7 +87,7 @@ impl Terminating {
         self.objects.remove(uid);
     }
 
-    /// Forgets the objects that a list has not shown.
+    /// Drops the objects that are gone or no longer terminating after a relist.
     pub fn forget_absent(&mut self, graph: &Graph) {
         self.objects.retain(|uid, _| graph.get(uid).is_some_and(Node::is_being_deleted));
     }
@@ -98,7 +98,8 @@ impl Terminating {
 }
 
 impl State {
-    /// The controllers that objects may have waited for since at least a minute, the one with the oldest object first.
+    /// Groups the objects that may have been terminating for at least a minute by the finalizer that blocks them. The
+    /// group with the oldest object comes first.
     pub fn holders(&self, now: Duration) -> Vec<Holder> {
         let mut waiting: BTreeMap<&str, Vec<(Duration, Node<'_>)>> = BTreeMap::new();
         for (uid, deletion) in &self.terminating.objects {
@@ -149,7 +150,7 @@ mod tests {
     use super::*;
     use crate::Options;
 
-    /// A minute after the deletion of each object, given as its kind, name and finalizers.
+    /// The holders one minute after these objects were deleted. Each object is given as kind, name and finalizers.
     fn holders(objects: &[(&str, &str, &[&str])]) -> Vec<Holder> {
         let mut state = State::new(Options::default());
         for (kind, name, finalizers) in objects {

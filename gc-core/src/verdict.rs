@@ -1,4 +1,4 @@
-//! The decision about an item, as a pure function.
+//! Decides whether an object is kept, loses owner references or is deleted, as a pure function.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +17,7 @@ pub enum Class {
     #[serde(rename = "inForegroundDeletion")]
     Waiting,
     /// The owner is being deleted, or was deleted, with the policy Orphan. The item stays and loses the reference. This
-    /// covers dependents that were not known when the owner was orphaned (kubernetes/kubernetes#131307).
+    /// covers dependents that were not known when the others were orphaned (kubernetes/kubernetes#131307).
     #[serde(rename = "orphaned")]
     Orphaned,
 }
@@ -31,7 +31,7 @@ pub struct Facts<'a> {
     pub has_dependents: bool,
     /// Whether one of these dependents is in foreground deletion.
     pub has_dependent_in_foreground_deletion: bool,
-    /// The propagation policy that the finalizers of the live object name ([`policy_of_finalizers`]).
+    /// The propagation policy that the finalizers of the live object imply ([`policy_of_finalizers`]).
     pub finalizer_policy: Propagation,
 }
 
@@ -87,7 +87,7 @@ pub fn verdict(facts: &Facts<'_>) -> Verdict {
     Verdict::Delete { policy: facts.finalizer_policy, unblock: false }
 }
 
-/// The propagation policy that an object's finalizers name (D10). `has` returns whether the object has a finalizer.
+/// The propagation policy that an object's finalizers imply (D10). `has` returns whether the object has a finalizer.
 ///
 /// An object whose only finalizer is `orphan` or `foregroundDeletion` cannot be deleted with Background: API servers
 /// answer 409 although the resourceVersion is the current one (`background-delete-refused` in docs/assumptions.md).

@@ -1,4 +1,5 @@
-//! Virtual deletes (G9): applies what workers found out about an owner that dependents name by several coordinates.
+//! Virtual deletes (G9): applies workers' findings to the graph. Dependents may refer to one owner UID by several
+//! coordinates, which are checked in turn.
 
 use std::time::Duration;
 
@@ -6,8 +7,8 @@ use gc_graph::{Coordinate, Effect, Graph, Node, Uid};
 
 use crate::{Finding, State};
 
-/// At most this many coordinates of one virtual node are skipped at once because they are absent. An owner has one
-/// coordinate unless somebody writes wrong references.
+/// The maximum number of absent coordinates that one call of `choose_coordinate` skips. An owner has only one
+/// coordinate unless some references are wrong.
 const ABSENT_SKIPPED_MAX: usize = 64;
 
 impl State {
@@ -32,10 +33,10 @@ impl State {
         }
     }
 
-    /// Moves a virtual node to the next coordinate that needs a read: the first after the last one, or the first of all
-    /// if none follows (G9). Coordinates that are known to be absent, or that no object can have, are skipped.
-    /// Otherwise dependents that stay for long would keep a worker busy (D17). If all are absent, so is the node. If the
-    /// others are impossible, the node stays at one of them, so that later dependents differ from it and are checked.
+    /// Moves a virtual node to the next coordinate after `last` that needs a read, wrapping around (G9). Absent and
+    /// invalid coordinates are skipped, or long-lived dependents would keep a worker busy (D17). If all coordinates are
+    /// absent, the node is deleted; if only invalid ones remain, it keeps one, so that later dependents mismatch and
+    /// are checked.
     fn choose_coordinate(&mut self, last: &Coordinate, effects: &mut Vec<Effect>) {
         let node = self.graph.get(&last.uid).into_iter();
         let mut coordinates: Vec<Coordinate> = node.flat_map(Node::coordinates).collect();
@@ -63,7 +64,7 @@ impl State {
         }
         let has_impossible = impossible.is_some();
         if let Some(coordinate) = impossible.or(last_absent) {
-            // It needs no attempt.
+            // This coordinate needs no read, so discard the effects.
             self.graph.choose_coordinate(&coordinate, &mut Vec::new());
         }
         if !has_impossible {
@@ -84,7 +85,8 @@ impl State {
             .or_else(|| cluster_scoped.and_then(|coordinate| self.owners.absent_since(&coordinate)))
     }
 
-    /// The coordinate without its namespace, if the kind is cluster-scoped. It comes from a dependent in a namespace.
+    /// The coordinate without its namespace, if the kind is cluster-scoped. A coordinate inherits the namespace of the
+    /// dependent, whatever the owner's scope.
     fn cluster_scoped(&self, coordinate: &Coordinate) -> Option<Coordinate> {
         let is_namespaced = self.kinds.is_namespaced(&coordinate.api_version, &coordinate.kind)?;
         (!is_namespaced).then(|| Coordinate { namespace: String::new(), ..coordinate.clone() })

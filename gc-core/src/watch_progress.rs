@@ -12,12 +12,12 @@
 //! - A complete list shows everything that happened before it began.
 //! - An event or a bookmark shows that the connection is alive and that nothing older is still to come.
 //! - A watch that has been open for [`REPLAYED_WITHIN`] counts as caught up. This is an assumption: a connection that
-//!   has died without a sign looks the same until its next bookmark is overdue.
-//! - After its normal end, such a watch still counts as caught up to the moment before. This is the same assumption: a
-//!   server whose cache is stale ends watches on time, too, and the next watch delivers the missing events.
+//!   has died silently looks the same until its next bookmark is overdue.
+//! - A watch that ends normally counts as caught up to shortly before its end. This is the same assumption: a server
+//!   whose cache is stale ends watches on time, too, and the next watch delivers the missing events.
 //!
-//! In a cluster with hundreds of kinds, some watch ends every second. Since each end counts, an owner waits for two
-//! seconds at most, unless a watch is broken.
+//! In a cluster with hundreds of kinds, some watch ends every second. Since a normal end counts as progress, an owner
+//! waits for two seconds at most, unless a watch is broken.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,17 +29,17 @@ use serde::{Deserialize, Serialize};
 use crate::ApiResource;
 use crate::watches::expected::Defines;
 
-/// A new watch first replays what has happened since the resourceVersion from which it starts. This takes less than
-/// this time, and so does the delivery of an event.
+/// The assumed maximum time for a new watch to replay the events since its starting resourceVersion, and for the
+/// delivery of an event.
 const REPLAYED_WITHIN: Duration = Duration::from_secs(1);
-/// A waiting owner is checked again after this time, or after an eighth of the time that it has waited, but no later
-/// than [`CHECK_AGAIN_MAX`].
+/// The minimum delay before a waiting owner is checked again. The delay grows to an eighth of the time waited, up to
+/// [`CHECK_AGAIN_MAX`].
 const CHECK_AGAIN: Duration = Duration::from_secs(1);
 const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
 /// An owner in foreground deletion waits no longer than this. It covers the longest back-off of a watch, 30 seconds,
 /// and the time to open it.
 const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
-/// An owner that has waited for this long is worth a warning.
+/// An owner that has waited this long gets a warning.
 const LONG_WAIT: Duration = Duration::from_secs(10);
 /// The maximum number of waiting owners that are remembered. Others wait until all watches are caught up at the same
 /// time.
@@ -62,13 +62,13 @@ pub struct WatchProgress {
 struct Watch {
     resource: Arc<ApiResource>,
     open: Option<Open>,
-    /// When the list under way began.
+    /// When the current list began.
     list_began_at: Option<Duration>,
     caught_up_to: Option<Duration>,
     /// When the last watch ended normally, if it was caught up.
     ended_at: Option<Duration>,
-    /// An owner in foreground deletion has waited for this watch until the limit. Others do not wait for it until it
-    /// has caught up again.
+    /// An owner in foreground deletion has timed out waiting for this watch. Other owners skip the watch until it has
+    /// caught up again.
     is_given_up: bool,
 }
 
@@ -83,7 +83,7 @@ struct Open {
 /// An owner that keeps its finalizer for now.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Waiting {
-    /// When it was checked first. Its deletion is older than that.
+    /// When the owner was first checked. It was deleted before this time.
     since: Duration,
     /// How long it has waited. Time in which no owner was checked, because no server answered, does not count.
     waited: Duration,
@@ -102,7 +102,7 @@ pub(crate) struct Wait {
 }
 
 impl WatchProgress {
-    /// A watch of this resource begins, or replaces the one before.
+    /// Registers the watch of a resource, replacing any previous watch of this source.
     pub(crate) fn begin(&mut self, source: SourceId, resource: ApiResource, now: Duration) {
         let watch = self.watches.entry(source).or_default();
         if (&watch.resource.group, &watch.resource.resource) != (&resource.group, &resource.resource) {
@@ -117,8 +117,8 @@ impl WatchProgress {
         self.watches.get(&source).map(|watch| &watch.resource)
     }
 
-    /// All watched resources. The one that could not be listed when an owner's dependents were last searched comes
-    /// first: if it fails again, the others need not be listed.
+    /// All watched resources. The resource that most recently failed a search for dependents comes first: if it fails
+    /// again, the others need not be listed.
     pub(crate) fn resources(&self) -> Vec<Arc<ApiResource>> {
         let has_failed = |resource: &ApiResource| self.failed_kind == Some(resource.to_string());
         let mut resources: Vec<_> =
@@ -133,7 +133,7 @@ impl WatchProgress {
         watches.map(|(source, watch)| (*source, watch.resource.to_string())).collect()
     }
 
-    /// A list begins.
+    /// Records the start of a list, and marks the watch as closed.
     pub(crate) fn begin_list(&mut self, source: SourceId, began_at: Duration, now: Duration) {
         if let Some(watch) = self.watches.get_mut(&source) {
             watch.close(false, now);
@@ -154,18 +154,18 @@ impl WatchProgress {
         self.missing_kinds.is_empty() && self.watches.values().all(|watch| watch.caught_up_to.is_some())
     }
 
-    /// Whether a list of any resource is under way. A recording cannot begin then, because it does not have the objects
-    /// that the list has already shown.
+    /// Whether a list of any resource is under way. A recording cannot begin then, because it would miss the objects
+    /// that were already listed.
     pub fn is_listing(&self) -> bool {
         self.watches.values().any(|watch| watch.list_began_at.is_some())
     }
 
-    /// The list has ended, but lacks some objects. Returns when it began.
+    /// Ends an incomplete list without advancing the watch. Returns when the list began.
     pub(crate) fn abandon_list(&mut self, source: SourceId) -> Option<Duration> {
         self.watches.get_mut(&source)?.list_began_at.take()
     }
 
-    /// The list is complete.
+    /// Ends a complete list. The watch is now caught up to the start of the list.
     pub(crate) fn end_list(&mut self, source: SourceId) {
         if let Some(watch) = self.watches.get_mut(&source)
             && let Some(began_at) = watch.list_began_at.take()
@@ -174,14 +174,14 @@ impl WatchProgress {
         }
     }
 
-    /// The watch is open. It first replays what has happened in the meantime.
+    /// Records that the watch has opened. It still has to replay the events that it missed.
     pub(crate) fn open(&mut self, source: SourceId, now: Duration) {
         if let Some(watch) = self.watches.get_mut(&source) {
             watch.open(now);
         }
     }
 
-    /// An event or a bookmark was received at this time.
+    /// Advances the watch to the arrival time of an event or bookmark, unless it may still be replaying.
     pub(crate) fn advance(&mut self, source: SourceId, received_at: Duration) {
         if let Some(watch) = self.watches.get_mut(&source)
             && watch.open.is_some_and(|open| open.since + REPLAYED_WITHIN <= received_at)
@@ -190,7 +190,7 @@ impl WatchProgress {
         }
     }
 
-    /// The watch is not open any more: it has ended normally, or has failed. The reader noticed this at `closed_at`.
+    /// Records that the watch has ended normally or failed. The reader noticed this at `closed_at`.
     pub(crate) fn close(&mut self, source: SourceId, is_normal: bool, closed_at: Duration) {
         if let Some(watch) = self.watches.get_mut(&source) {
             watch.close(is_normal, closed_at);
@@ -209,8 +209,8 @@ impl WatchProgress {
         }
     }
 
-    /// Whether a kind of this group that is not served has no definition. False if this is not known, because a watch of
-    /// definitions is not caught up.
+    /// Whether unserved kinds of this group are known to have no CRD or APIService. False while the watch of either is
+    /// not caught up.
     pub(crate) fn is_undefined(&self, group: &str, now: Duration) -> bool {
         let mut defining = self.watches.values().filter(|watch| Defines::of(&watch.resource).is_some());
         defining.all(|watch| watch.behind(now, now).is_none())
@@ -228,25 +228,26 @@ impl WatchProgress {
         self.watches.values_mut().for_each(|watch| watch.caught_up_to = None);
     }
 
-    /// An owner is gone, or no longer waits.
+    /// Forgets an owner that is gone or no longer waits.
     pub(crate) fn forget(&mut self, owner: &Uid) {
         if !self.owners.is_empty() {
             self.owners.remove(owner);
         }
     }
 
-    /// The owners that are being orphaned and wait.
+    /// The waiting owners that were deleted with the Orphan policy.
     pub(crate) fn orphaning(&self) -> impl Iterator<Item = &Uid> {
         self.owners.iter().filter(|(_, waiting)| waiting.is_orphaning).map(|(owner, _)| owner)
     }
 
-    /// The number of owners that are being orphaned and wait.
+    /// The number of waiting owners that were deleted with the Orphan policy.
     pub fn orphaning_len(&self) -> usize {
         self.orphaning().count()
     }
 
     /// Whether an owner has to keep the finalizer `orphan` for now: because an expected kind is not served, or because
-    /// a search for its dependents has just failed for this kind and reason. `limit` is the longest wait.
+    /// a search for its dependents has just failed (`failed` has the resource and the error). The wait times out after
+    /// `limit`.
     pub(crate) fn check_orphaning(
         &mut self,
         owner: &Uid,
@@ -262,7 +263,7 @@ impl WatchProgress {
             wait = Some(Wait { delay: waiting.delay(CHECK_AGAIN), reason });
             self.failed_kind = Some(resource.to_string());
         }
-        // If the owner does not have to wait now, but again after the next search, it continues the same wait.
+        // Keep the owner's entry even if it need not wait now, so that a later failure does not reset its timeout.
         let wait = wait.filter(|_| limit.is_none_or(|limit| waiting.waited < limit))?;
         self.remember(owner, waiting, &wait);
         Some(wait)
@@ -308,7 +309,7 @@ impl WatchProgress {
         }
     }
 
-    /// Some of the kinds for which owners that are being orphaned wait, as `resource.group`.
+    /// Some of the kinds that block owners deleted with the Orphan policy, as `resource.group`.
     pub fn waited_for(&self) -> Vec<String> {
         if self.orphaning_len() == 0 {
             return Vec::new();
@@ -324,7 +325,8 @@ impl WatchProgress {
         kinds
     }
 
-    /// Up to `max` owners that are being orphaned and have waited for long. Each owner is returned once.
+    /// Up to `max` owners that were deleted with the Orphan policy and have waited at least `LONG_WAIT`. Each owner is
+    /// returned once.
     pub(crate) fn take_long_waits(&mut self, max: usize) -> Vec<Uid> {
         let is_long =
             |waiting: &Waiting| waiting.is_orphaning && !waiting.is_reported && LONG_WAIT <= waiting.waited;
@@ -337,7 +339,8 @@ impl WatchProgress {
     }
 }
 
-/// Whether a missing kind may belong to this group. It is `widgets.example.com`, or `all kinds of` something.
+/// Whether a missing kind may belong to this group. `missing_kind` has the form `widgets.example.com` or
+/// `all kinds of …`.
 fn may_be_in_group(missing_kind: &str, group: &str) -> bool {
     match missing_kind.strip_prefix("all kinds of ") {
         Some(group_version) if group_version.contains('/') => group_of(group_version) == group,
@@ -352,9 +355,9 @@ impl Waiting {
         min.max((self.waited / 8).min(CHECK_AGAIN_MAX))
     }
 
-    /// The wait for these kinds. Each has the time after which it may be caught up. `None` if there are no kinds.
+    /// Computes the wait for `kinds`, each paired with the time until it may be caught up. `None` if `kinds` is empty.
     fn wait_for(&self, kinds: &[(String, Duration)]) -> Option<Wait> {
-        // In the order of names, so that the reason is the same each time.
+        // Choose the first name alphabetically, so that the message is stable.
         let (first, _) = kinds.iter().min()?;
         let longest = kinds.iter().map(|(_, left)| *left).max()?;
         let more = if 1 < kinds.len() { format!(" and {} more", kinds.len() - 1) } else { String::new() };
@@ -383,13 +386,13 @@ impl Watch {
         let Some(open) = self.open.take() else { return };
         let is_replayed = open.since + REPLAYED_WITHIN <= now;
         if is_replayed {
-            // A connection that breaks may have been dead for long.
+            // A failed connection may have been dead for a long time, so only its initial replay counts.
             self.catch_up(if is_normal { now.saturating_sub(REPLAYED_WITHIN) } else { open.since });
         }
         self.ended_at = (is_normal && (is_replayed || open.continues)).then_some(now);
     }
 
-    /// `None` if the watch is caught up to this time. Otherwise the time after which it may be.
+    /// `None` if the watch is caught up to `moment`. Otherwise, the delay until the next check.
     fn behind(&self, moment: Duration, now: Duration) -> Option<Duration> {
         if self.caught_up_to.is_some_and(|to| moment <= to) {
             return None;
@@ -438,7 +441,7 @@ mod tests {
         progress.check_foreground(&Uid::new(owner), now).map(|wait| wait.delay.as_millis())
     }
 
-    /// The wait of an owner that is being orphaned, after widgets could not be listed.
+    /// The wait of an owner deleted with the Orphan policy, after widgets could not be listed.
     fn search_fails(progress: &mut WatchProgress, now: Duration, limit: Option<Duration>) -> Option<Wait> {
         let widgets = ApiResource {
             group: "example.com".into(),
@@ -538,7 +541,7 @@ mod tests {
         assert_eq!(foreground(&mut progress, "o", ms(100_300)), Some(900), "dropped events are replayed");
         assert_eq!(foreground(&mut progress, "p", ms(100_300)), None, "this one was deleted afterwards");
         assert_eq!(foreground(&mut progress, "o", ms(101_200)), None);
-        // The next one ends after a bookmark, and another watch is closed meanwhile.
+        // The pod watch ends after a bookmark, while the widget watch is closed.
         progress.close(WIDGETS, false, s(200));
         assert_eq!(foreground(&mut progress, "q", s(200)), Some(1_000));
         progress.advance(PODS, s(201));

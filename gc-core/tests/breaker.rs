@@ -17,7 +17,7 @@ fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// Number of requests that may be sent now before the next one has to wait.
+/// Admits requests until the breaker refuses one, and returns how many it admitted.
 fn send_all(breaker: &mut CircuitBreaker, resource: &Target, now: Duration) -> usize {
     (0..100).take_while(|_| breaker.admit(resource, now) == Admission::Send).count()
 }
@@ -171,7 +171,7 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
             1,
             "one request finds out whether others are answered"
         );
-        // The next attempt at a hostile object fails before the answer.
+        // Another request for a hostile object fails before the other namespace gets its answer.
         breaker.finish(&hostile, now, now + ms(1), RequestEnd::Busy(ms(1)));
         answer(&mut breaker, &other, now, now + ms(2));
     }

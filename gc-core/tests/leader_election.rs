@@ -6,7 +6,7 @@ use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, N
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The Lease as an API server keeps it.
+/// A fake API server that stores one Lease.
 #[derive(Default)]
 struct Server {
     lease: Option<Lease>,
@@ -100,7 +100,7 @@ fn r3_paused_leader_stops_before_another_starts() {
     let mut cluster = Cluster::new(&["a", "b"]);
     cluster.run(SECOND, &[]);
     assert_eq!(cluster.run(29 * SECOND, &[0]), "a 1.0-10.0, b 15.7-30.0");
-    // The paused process goes on. It does not lead, not even before its first request.
+    // The paused process resumes. It does not lead, not even before its first request.
     assert!(!cluster.instances[0].is_leader(cluster.now));
     assert_eq!(cluster.run(10 * SECOND, &[]), "b 30.0-40.0");
     assert_eq!(cluster.server.lease.unwrap().transitions, 1);
@@ -113,7 +113,7 @@ fn r3_released_lease_is_taken_over_at_once() {
     let release = cluster.instances[0].release().unwrap();
     assert!(matches!(cluster.server.answer(release), LeaseReply::Lease(_)));
     assert_eq!(cluster.instances[0].release(), None);
-    // A watch shows the change, so the other instance does not wait for its next read.
+    // A watch event notifies the other instance, so it does not wait for its next read.
     let now = cluster.now;
     cluster.instances[1].notify(now);
     assert_eq!(cluster.run(2 * SECOND, &[0]), "b 3.0-5.0");
@@ -220,7 +220,7 @@ fn r3_slow_networks_and_clock_skew_allow_one_leader() {
 struct Candidate {
     elector: LeaderElector,
     offset: Duration,
-    /// The speed of its clock.
+    /// The speed of the candidate's clock, in percent of real time.
     percent: u32,
     /// The request on its way to the server, and when it arrives.
     request: Option<(Duration, LeaseRequest)>,

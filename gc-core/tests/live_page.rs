@@ -52,7 +52,7 @@ fn r14_at_most_50_relatives_are_named() {
     }
     let relatives = Relatives::new(&graph(&text).graph, &Uid::new("top"));
     assert_eq!((relatives.objects.len(), relatives.is_complete), (50, true));
-    // Everything that has no place is counted.
+    // Relatives beyond the limit are counted as hidden.
     let hidden =
         relatives.objects.iter().map(|it| it.hidden_owners + it.hidden_dependents.values().sum::<usize>());
     let (top, jobs) = (1 + 30 + 12, 10 * 15);

@@ -29,7 +29,7 @@ fn resource(group: &str, resource: &str, kind: &str) -> ApiResource {
     }
 }
 
-/// Joins short lines, so that a step and its results take few of them.
+/// Joins short lines with `; ` to keep transcripts compact.
 fn fill(text: &str) -> String {
     let mut filled = String::new();
     let mut width = 0;

@@ -2,8 +2,8 @@
 
 use expect_test::Expect;
 
-/// Runs a script and compares it with its own transcript: after each line follow the lines that it has printed, which
-/// begin with `>`. `UPDATE_EXPECT=1 cargo test` writes them.
+/// Runs a script that is also its own snapshot: each line is followed by its output, prefixed with `>`.
+/// `UPDATE_EXPECT=1 cargo test` updates the output.
 #[track_caller]
 pub fn check(script: &Expect, mut run: impl FnMut(&str) -> String) {
     let mut transcript = String::new();
@@ -20,7 +20,7 @@ pub fn check(script: &Expect, mut run: impl FnMut(&str) -> String) {
     script.assert_eq(&transcript);
 }
 
-/// Compares a table with the results that it names: each row consists of an input, `: `, and its result.
+/// Checks a snapshot table whose rows have the form `input: result`.
 #[track_caller]
 pub fn check_table(table: &Expect, mut result: impl FnMut(&str) -> String) {
     let rows = table.data().lines().map(str::trim).filter(|row| !row.is_empty());

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
 
 /// The maximum size of the queued lines. This is enough for minutes of a normal log, or for one or two seconds at the
-/// highest level.
+/// highest verbosity.
 const BACKLOG_BYTES_MAX: usize = 4 << 20;
 /// Queued lines are combined into writes of about this size, which is the capacity of a pipe.
 const WRITE_BYTES: usize = 64 << 10;
@@ -24,7 +24,7 @@ const WRITE_PAUSE: Duration = Duration::from_millis(5);
 /// A queue of log lines. Clones share the queue.
 #[derive(Clone, Debug)]
 pub struct Backlog {
-    /// The limit on the size of the lines limits their number, too.
+    /// The channel is unbounded, but `BACKLOG_BYTES_MAX` limits its contents.
     queue: Sender<Entry>,
     counts: Arc<Counts>,
 }
@@ -81,7 +81,7 @@ impl Backlog {
         self.counts.lost.load(Ordering::Relaxed)
     }
 
-    /// Waits until all lines are written, for at most this long. Returns whether they are.
+    /// Blocks until all queued lines are written. Returns false on a timeout.
     pub fn drain(&self, within: Duration) -> bool {
         let (written, is_written) = bounded(1);
         let deadline = Instant::now() + within;
@@ -119,7 +119,7 @@ impl Counts {
                     write(line.as_bytes());
                 }
             }
-            // Nobody may wait any more.
+            // The caller of `drain` may have timed out.
             flushes.iter().for_each(|written| _ = written.try_send(()));
             std::thread::sleep(WRITE_PAUSE);
         }

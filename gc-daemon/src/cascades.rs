@@ -6,10 +6,10 @@ use crate::text::list_names;
 
 /// The annotation of the Lease that releases cascades.
 pub const RELEASE_ANNOTATION: &str = "gc-daemon/release-cascade";
-/// The annotation of the Lease in which the leader saves the held cascades for the next one (R5g).
+/// The annotation of the Lease in which the leader saves the held cascades for the next leader (R5g).
 pub const HELD_ANNOTATION: &str = "gc-daemon/held-cascades";
 
-/// `/metrics` counts the cascades with more objects than each of these, and `/status` names them (R5h).
+/// Size thresholds for large cascades, which `/metrics` counts and `/status` lists (R5h).
 pub const LARGE: [usize; 3] = [100, 1_000, 10_000];
 
 /// The maximum number of resources that a message names. Those with the most objects come first.

@@ -1,4 +1,4 @@
-//! The file of `--config`. It sets flags by their names, without the hyphens in front (R1):
+//! The `--config` file. Its keys are flag names without the leading hyphens (R1):
 //!
 //! ```yaml
 //! apiVersion: gc-daemon/v1
@@ -21,7 +21,7 @@ pub(crate) type Contents = Vec<(String, String)>;
 pub(crate) fn read(file: &Path) -> Result<Contents, String> {
     let bytes = gc_client::read_file(file, "check the path")?;
     let text = String::from_utf8(bytes).map_err(|_| "it is not a text file; write YAML")?;
-    // A full disk leaves an empty file, which must not remove the limits.
+    // Reject an empty file: a full disk can leave one behind, and loading it would remove the configured limits.
     let contents = Some(parse(&text)?).filter(|it| !it.is_empty());
     contents.ok_or_else(|| format!("it is empty; for the defaults, write `apiVersion: {API_VERSION}`"))
 }

@@ -1,6 +1,6 @@
 //! What all controllers share: workers that take keys from a queue, and run an attempt for each of them.
 //!
-//! An attempt is a struct of `gc_core` that decides. It returns one request at a time and takes the reply, until it has an
+//! An attempt is a state machine from `gc_core`. It returns one request at a time and takes the reply, until it has an
 //! outcome. The controller puts the outcome back into its state.
 
 use std::fmt::Display;
@@ -25,7 +25,8 @@ use crate::metrics::Metrics;
 use crate::recording::Recording;
 use crate::threads;
 
-/// R6 allows 5 s to stop. In this part of it, workers finish their current request. Then connections are closed.
+/// How long workers may take to finish their current request before connections are closed. R6 allows 5 s for the whole
+/// shutdown.
 const WORKERS_STOP_WITHIN: Duration = Duration::from_secs(3);
 /// All other threads must end within this time. The rest of the 5 s is for the exit of the process.
 const STOP_WITHIN: Duration = Duration::from_millis(4_500);
@@ -33,11 +34,11 @@ const STOP_WITHIN: Duration = Duration::from_millis(4_500);
 /// The services that the controllers of one daemon share.
 #[derive(Debug)]
 pub struct Context {
-    /// The flags at the start. A reload does not change them.
+    /// The flags at startup. A reload does not change them.
     pub flags: Flags,
     /// Reads from the API server.
     pub client: Client,
-    /// Changes objects. Nothing else here can, so a dry run has none (R4).
+    /// The only way to change objects. `None` in a dry run (R4).
     pub writer: Option<Writer>,
     /// The metrics.
     pub metrics: Arc<Metrics>,
@@ -74,7 +75,7 @@ impl Context {
         }
     }
 
-    /// From now on, workers begin nothing new.
+    /// Begins the shutdown: workers start no new attempts or requests.
     pub fn begin_stop(&self) {
         info!("stopping");
         self.is_stopping.store(true, Ordering::SeqCst);
@@ -91,14 +92,14 @@ impl Context {
     }
 
     /// The body of a worker thread: processes the keys of a queue until the queue is shut down or the daemon stops. If
-    /// `process` panics, the queue hands out the key again later, and the worker continues.
+    /// `process` panics, the key is requeued, and the worker continues.
     pub fn run_worker<K>(&self, queue: &Queue<K>, process: impl Fn(Guard<'_, K>))
     where
         K: Eq + Hash + Clone + Display,
     {
         while let Some(item) = queue.get() {
             if !self.leadership.is_leader() {
-                // In the queue, the item does not count as being processed.
+                // Requeue the item, so that it does not count as in progress while this worker waits for leadership.
                 item.requeue_after(Duration::ZERO);
                 self.leadership.wait(|| self.is_stopping());
                 continue;

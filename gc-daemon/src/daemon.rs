@@ -33,7 +33,7 @@ use crate::ttl::{self, Controllers};
 /// The number of requests that may be in flight per worker. A worker that orphans dependents sends several in parallel.
 const IN_FLIGHT_PER_WORKER: usize = 2;
 
-/// How long the program waits for the answer to the request that releases the Lease.
+/// The timeout for releasing the Lease at shutdown.
 const RELEASE_WITHIN: Duration = Duration::from_millis(500);
 
 /// Runs the controllers until `stop` receives a message or is disconnected, then stops within 5 s (R6).
@@ -144,8 +144,8 @@ fn ttl_controllers(flags: &Flags) -> Result<Vec<ttl::Settings>, String> {
     Ok(controllers)
 }
 
-/// The policies Foreground and Orphan need a garbage collector that watches the resource. Without it, the objects would stay
-/// in deletion for ever.
+/// The policies Foreground and Orphan need a garbage collector that watches the resource. Without it, the objects would
+/// stay terminating for ever.
 fn check_ignored(flags: &Flags, controllers: &[ttl::Settings]) -> Result<(), String> {
     let is_ignored =
         |it: &&ttl::Settings| flags.gc_ignored_resources.iter().any(|name| name == it.profile.name());

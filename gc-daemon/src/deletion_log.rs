@@ -18,7 +18,7 @@ use crate::threads::lock;
 const BURST: u32 = 200;
 /// After a burst, one more line is allowed per interval.
 const LINE_EVERY: Duration = Duration::from_millis(200);
-/// The interval between summaries of the deletions that have no line of their own.
+/// The interval between summaries of the deletions that were not logged individually.
 const SUMMARY_EVERY: Duration = Duration::from_secs(10);
 /// The maximum number of resources in a summary. Those with the most deletions come first.
 const NAMED_RESOURCES_MAX: usize = 10;
@@ -66,7 +66,7 @@ impl DeletionLog {
     fn log_summary(&self, journal: &SharedJournal, age_min: Duration) {
         let Some(summary) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
         info!("{summary}");
-        // A summary is logged at the first tick after it is due.
+        // Add a margin, because the summary is only logged at the first tick after it is due.
         let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
         for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CAUSES_MAX) {
             info!("{objects} objects are gone so far because of the deletion of {owner}");
@@ -89,11 +89,11 @@ fn named(owners: &[OwnerReference]) -> String {
     list_names(names, owners.len(), NAMED_OWNERS_MAX)
 }
 
-/// Decides which deletions get their own line, and counts the others.
+/// A token bucket that decides which deletions are logged individually, and counts the others.
 #[derive(Debug, Default)]
 struct Limiter {
     is_dry_run: bool,
-    /// When the whole burst is available again. Each line adds [`LINE_EVERY`].
+    /// When the bucket is full again. Each line adds [`LINE_EVERY`].
     full_at: Option<Instant>,
     /// The time of the first deletion that the next summary contains.
     omitted_since: Option<Instant>,

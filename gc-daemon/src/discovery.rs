@@ -16,8 +16,8 @@ use serde_json::Value;
 use crate::metrics::Metrics;
 use crate::threads;
 
-/// After a discovery, the next one that a change triggers waits at least this many times as long as the discovery took.
-/// This limits the load on the server while hundreds of definitions change.
+/// The minimum pause before a triggered discovery, as a multiple of the previous discovery's duration. This limits the
+/// load on the server while hundreds of definitions change.
 const PAUSE_PER_DISCOVERY: u32 = 4;
 
 /// A question from the event loop.
@@ -31,7 +31,7 @@ pub enum Question {
     ApiServices(ApiResource),
 }
 
-/// An answer for the event loop. Of the errors, only those of discovery are reported. The event loop repeats the other
+/// An answer for the event loop. Only discovery errors are reported, because the event loop repeats other unanswered
 /// questions after each discovery response.
 #[derive(Debug)]
 pub enum Answer {
@@ -45,7 +45,7 @@ pub enum Answer {
 ///
 /// # Errors
 ///
-/// A one-line message if the system has no more threads.
+/// A one-line message if the thread cannot be spawned.
 pub fn spawn(
     client: &Client,
     questions: Receiver<Question>,
@@ -55,7 +55,7 @@ pub fn spawn(
     threads::spawn("discovery", move || run(&client, &questions, &answers))
 }
 
-/// Logs and counts a failed discovery, and returns a successful one. `is_failing` is whether the last one failed.
+/// Returns the discovery response, or logs and counts the error. `is_failing` tracks whether the last discovery failed.
 pub fn check(
     answer: Result<Discovery, Error>,
     metrics: &Metrics,
@@ -119,7 +119,7 @@ fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> 
     })
 }
 
-/// A CustomResourceDefinition without its schemas, which can have a megabyte.
+/// A CustomResourceDefinition without its schemas, which can be a megabyte in size.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Definition {
     metadata: DefinitionMeta,

@@ -1,6 +1,6 @@
 //! Records events on objects, which `kubectl describe` shows.
 //!
-//! Recording never blocks. If the API server is slow, or there are too many events, they are dropped and counted.
+//! Recording never blocks. If the API server is slow, or there are too many events, events are dropped and counted.
 //!
 //! client-go counts repeated events by patching the first one. This recorder posts an event once in ten minutes and drops
 //! repetitions, so its count is always 1.
@@ -25,19 +25,19 @@ use crate::threads;
 const COMPONENT: &str = "garbage-collector-controller";
 /// The maximum number of events that wait to be posted, as in client-go.
 const QUEUE_MAX: usize = 1_000;
-/// An equal event on the same object is not posted again within this time, as in client-go.
+/// An identical event on the same object is not posted again within this time, as in client-go.
 const WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of different events on one object within the window, as in client-go.
 const PER_OBJECT_MAX: usize = 25;
-/// The maximum number of objects whose events are remembered, as in client-go. Further ones replace the oldest, so that
-/// one tenant cannot suppress the events of all others.
+/// The maximum number of objects whose events are remembered, as in client-go. At the limit the oldest object is
+/// evicted, so that one tenant cannot suppress the events of all others.
 const OBJECTS_MAX: usize = 4_096;
-/// The delays before the first and the second retry. There is no third one.
+/// The delays before the two retries.
 const RETRY_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(10)];
-/// The limit of `events.k8s.io/v1`. A message can contain a UID of any length.
+/// The message size limit of `events.k8s.io/v1`. A message can contain a UID of any length.
 const MESSAGE_BYTES_MAX: usize = 1_024;
 
-/// Posts events in a thread named `events`. Dropping the recorder stops the thread, and events that wait are not posted.
+/// Posts events in a thread named `events`. Dropping the recorder stops the thread, and discards queued events.
 #[derive(Debug)]
 pub struct Recorder {
     queue: Sender<Note>,
@@ -46,7 +46,7 @@ pub struct Recorder {
     thread: Option<(JoinHandle<()>, Sender<()>)>,
 }
 
-/// An event before it has a time.
+/// A queued event. It gets its timestamp when it is posted.
 #[derive(Debug)]
 struct Note {
     /// The controller that reports the event.
@@ -59,12 +59,12 @@ struct Note {
 impl Recorder {
     /// Starts the thread.
     ///
-    /// Dropping the recorder waits for its current request. [`Client::shut_down`](gc_client::Client::shut_down) ends the
-    /// request at once.
+    /// Dropping the recorder waits for its current request. [`Client::shut_down`](gc_client::Client::shut_down) aborts
+    /// the request at once.
     ///
     /// # Errors
     ///
-    /// A one-line message if the system has no more threads.
+    /// A one-line message if the thread cannot be spawned.
     pub fn start(writer: Option<&Writer>, metrics: &Arc<Metrics>) -> Result<Recorder, String> {
         let writer = writer.cloned();
         let counted = Arc::clone(metrics);
@@ -89,7 +89,7 @@ impl Recorder {
     /// Records the warning `OwnerRefInvalidNamespace` on a dependent whose owner is in another namespace (G4).
     pub fn invalid_owner_reference(&self, invalid: &InvalidOwnerReference) {
         let object = &invalid.dependent;
-        // A reference has no namespace. It means the namespace of the dependent.
+        // An owner reference implicitly uses the namespace of the dependent.
         let owner = invalid.reference.coordinate_in(&object.namespace);
         let message = format!(
             "ownerRef [{}/{}, namespace: {}, name: {}, uid: {}] does not exist in namespace {:?}",
@@ -124,7 +124,7 @@ impl Recorder {
 
     /// Records a warning on an object. `component` is the name of the controller.
     pub fn warning(&self, component: &'static str, object: Coordinate, reason: &'static str, message: &str) {
-        // A message may contain a megabyte of metadata, so it is shortened before it waits.
+        // A message may contain a megabyte of metadata, so it is truncated before it is queued.
         let message = shorten(message, MESSAGE_BYTES_MAX);
         // The channel is full, or it is disconnected because the daemon stops.
         if self.queue.try_send(Note { component, object, reason, message }).is_err() {
@@ -181,7 +181,8 @@ impl<P: Fn(&str, &Value) -> Result<(), Error>> Poster<P> {
             Err(Error::Status(status)) if status.reason == "AlreadyExists" => {}
             Err(error) => {
                 self.metrics.events_dropped.inc();
-                // A tenant can cause an error for each of many objects. Repeated lines are logged once, with a count.
+                // A tenant can cause an error for each of many objects. The warning omits the object, so that the
+                // logger can deduplicate it.
                 let cause = match &error {
                     Error::Status(status) => format!("the server answered {} {}", status.code, status.reason),
                     other => other.to_string(),
@@ -198,7 +199,8 @@ impl<P: Fn(&str, &Value) -> Result<(), Error>> Poster<P> {
     }
 }
 
-/// Retries twice if that may help. `is_stopped_within` waits, and returns whether the daemon stops.
+/// Retries temporary errors twice. `is_stopped_within` sleeps for the back-off, and returns true if the daemon is
+/// stopping.
 fn with_retries(
     post: impl Fn() -> Result<(), Error>,
     is_stopped_within: impl Fn(Duration) -> bool,
@@ -212,7 +214,7 @@ fn with_retries(
     post()
 }
 
-/// Whether the same request may succeed later. After a missing permission, for example, it will not.
+/// Whether the same request may succeed later. A missing permission, for example, is permanent.
 fn is_temporary(error: &Error) -> bool {
     match error {
         // After a 401, the client has renewed its credentials.
@@ -273,7 +275,8 @@ fn event_namespace(object: &Coordinate) -> &str {
     if object.namespace.is_empty() { "default" } else { &object.namespace }
 }
 
-/// The Event of `v1`. `last_ns` is the time in the last event's name, so that no two names are equal.
+/// Builds a core `v1` Event. `last_ns` is the timestamp in the previous event's name; it strictly increases, so that
+/// names are unique.
 fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
     *last_ns = now.as_nanosecond().max(*last_ns + 1);
     let Note { component, object, reason, message } = note;
@@ -299,8 +302,8 @@ fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
     })
 }
 
-/// `<object>.<hex>`. If that is not a valid name, the component replaces the object, for example for cluster roles with
-/// colons (kubernetes/kubernetes#127594).
+/// Returns `<object>.<hex timestamp>`. If that is not a valid name, the component replaces the object, for example for
+/// cluster roles with colons (kubernetes/kubernetes#127594).
 fn event_name(component: &str, object: &str, nanoseconds: i128) -> String {
     let name = format!("{object}.{nanoseconds:x}");
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);

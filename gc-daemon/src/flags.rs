@@ -1,7 +1,7 @@
 //! The command-line flags, their limits, and the one-line errors for invalid flags.
 //!
-//! Flags have the same names as in kube-controller-manager where it has them (R1). Parsing opens no sockets, and no file
-//! except that of `--config`.
+//! Flags have the same names as in kube-controller-manager where it has them (R1). Parsing opens no sockets, and reads
+//! only the `--config` file.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -409,7 +409,7 @@ impl Flags {
         Flags::parse_with(args.into_iter().map(Into::into).collect(), config_file::read)
     }
 
-    /// The same command line, with other contents of the file of `--config`.
+    /// Parses the same command line again with new contents of the `--config` file.
     pub(crate) fn with_file(&self, contents: Result<Contents, String>) -> Result<Flags, Exit> {
         Flags::parse_with(self.command_line.clone(), |_| contents)
     }
@@ -446,7 +446,7 @@ impl Flags {
         matches.map_err(|e| Exit::wrong_dash(&e, args).unwrap_or_else(|| Exit::from_clap(&e)))
     }
 
-    /// The flags in the file of `--config`, as arguments, without those that the command line sets.
+    /// Converts the `--config` file to arguments, omitting flags that the command line sets.
     fn file_args(contents: &Contents, given: &ArgMatches) -> Result<Vec<OsString>, String> {
         let mut command = Flags::command();
         command.build();
@@ -462,7 +462,7 @@ impl Flags {
                 "true" if is_switch => format!("--{name}"),
                 _ => format!("--{name}={value}"),
             };
-            // The error names the file only if each flag is checked by itself.
+            // Parse each flag separately, so that an error can be attributed to the file.
             Flags::matches(&["gc-daemon".into(), (&arg).into()])
                 .map_err(|exit| exit.text.trim_start_matches("gc-daemon: ").to_owned())?;
             let is_given =
@@ -498,7 +498,7 @@ impl Flags {
         }
     }
 
-    /// The flags that name resources, if a name that the API server does not serve is probably a mistake.
+    /// The resource names to check against discovery, by flag. A name that is not served is probably a typo.
     pub fn named_resources(&self) -> Vec<(&'static str, Vec<String>)> {
         let limited = self.cascade_limit.iter().filter_map(|limit| limit.resource.clone());
         let limited = limited.filter(|resource| resource != RESTORED);
@@ -575,7 +575,7 @@ impl Flags {
         parts.map(|(resource, group)| (group.to_owned(), resource.to_owned())).collect()
     }
 
-    /// The settings of the decisions.
+    /// The options for `gc_core::State`.
     pub(crate) fn options(&self) -> gc_core::Options {
         gc_core::Options {
             orphan_wait_limit: Some(self.orphan_wait_limit).filter(|limit| !limit.is_zero()),
@@ -761,12 +761,12 @@ impl Controller {
         self.names().0
     }
 
-    /// The names in kube-controller-manager 1.28 and later, and before. Newer versions still accept the old names.
+    /// The current name, and the name before kube-controller-manager 1.28, which is still accepted.
     fn names(self) -> (&'static str, &'static str) {
         match self {
             Controller::GarbageCollector => ("garbage-collector-controller", "garbagecollector"),
             Controller::TtlAfterFinished => ("ttl-after-finished-controller", "ttl-after-finished"),
-            // Volcano has only one.
+            // This controller has no older name.
             Controller::VolcanoGc => ("volcano-gc-controller", "volcano-gc-controller"),
             Controller::Namespace => ("namespace-controller", "namespace"),
         }
@@ -801,8 +801,8 @@ pub enum LogFormat {
 }
 
 fn path(text: &str) -> Result<PathBuf, String> {
-    // kubectl ignores an empty path. If the path comes from an unset shell variable, this would select the wrong
-    // cluster.
+    // Reject an empty path, unlike kubectl: it may come from an unset shell variable, and ignoring it could select the
+    // wrong cluster.
     if text.trim().is_empty() {
         return Err("is empty; set it to a file, or remove the flag".to_owned());
     }
@@ -856,7 +856,7 @@ fn cascade_limit(text: &str) -> Result<CascadeLimit, String> {
     let percent = share.strip_suffix('%').and_then(|number| whole_number(number, 0, 99).ok());
     let percent = percent.ok_or("must end in a share below 100%, as in pods=100:5%")?;
     let Some((resource, number)) = text.split_once('=') else {
-        // In other flags, 0 means no limit.
+        // Reject 0, which would be ambiguous: in other flags it means no limit.
         let objects = whole_number(text, 1, CASCADE_LIMIT_MAX)
             .map_err(|cause| format!("{cause}, or RESOURCE=N such as pods=10"))?;
         return Ok(CascadeLimit { resource: None, objects, percent });
@@ -944,7 +944,7 @@ fn group_resource(text: &str) -> Result<String, String> {
     let (resource, group) = text.split_once('.').unwrap_or((text, ""));
     let is_core = !text.contains('.');
     let is_group = group.split('.').all(is_dns_label) && group.len() <= 253;
-    // The core group has no name.
+    // The core group has no name, so reject `pods.core` and `pods.v1`.
     if !is_dns_label(resource) || !(is_core || is_group) || matches!(group, "core" | "v1") {
         return Err(
             "is not a resource; write the plural and the group, such as deployments.apps or pods".to_owned()
@@ -981,7 +981,8 @@ mod tests {
         Flags::from_args(std::iter::once("gc-daemon").chain(words))
     }
 
-    /// Compares the errors for these arguments. An error that does not begin with the arguments is shown as it is.
+    /// Checks a table of `arguments: error` rows. If an error begins by repeating the arguments, that prefix is
+    /// omitted.
     #[track_caller]
     fn check_errors(table: &Expect) {
         crate::script::check_table(table, |line| {

@@ -15,8 +15,8 @@ use crate::status::{Problem, Problems, Status, current_time};
 use crate::text::list_names;
 use crate::threads::lock;
 
-/// After this time without progress, the event loop counts as hanging, and `/livez` fails. A restart loses nothing
-/// (S6). Normally the loop reports progress every few seconds, even when there is nothing to do.
+/// After this time without a heartbeat, the event loop is considered stuck, and `/livez` fails. A restart loses
+/// nothing (S6). The loop normally sends a heartbeat at least once a second, even when it is idle.
 pub const BEAT_LIMIT: Duration = Duration::from_secs(60);
 
 /// The maximum number of kinds that a response names, because the message of a failed probe should be short. A cluster
@@ -48,7 +48,7 @@ pub struct Health {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Why the daemon does not collect. `None` if it collects.
+    /// Why the daemon is not collecting garbage. `None` while it is.
     not_ready: Option<String>,
     /// Why some served kinds are not watched, if this process has too few threads or file descriptors.
     shortage: Option<String>,
@@ -59,7 +59,7 @@ struct State {
     /// How many owners wait in an Orphan deletion, and for which kinds.
     waiting_owners: (usize, Vec<String>),
     malformed: Malformed,
-    /// Who leads, or that nobody does. `None` without leader election.
+    /// A message that says who the leader is, or `Err` if there is no leader. `None` without leader election.
     leader: Option<Result<String, String>>,
 }
 
@@ -69,7 +69,7 @@ struct Kind {
     resource: ApiResource,
     /// Whether its objects have been listed.
     is_listed: bool,
-    /// When `is_listed` or the error last changed.
+    /// When `is_listed` was last set, or the watch last failed or recovered.
     since: String,
     /// Why its objects cannot be listed or watched. Empty if nothing is wrong, or nothing is known yet.
     error: String,
@@ -85,20 +85,19 @@ pub struct Malformed {
 }
 
 impl Health {
-    /// Creates the health of a daemon that is starting: alive, but not ready.
+    /// Creates the initial health state: alive, but not ready.
     pub fn new(now: Instant) -> Health {
         let state = State { not_ready: Some("starting".to_owned()), ..State::default() };
         Health { last_beat: Mutex::new(now), state: Mutex::new(state) }
     }
 
-    /// Records that the event loop makes progress. The loop calls this every few seconds, even when there is nothing to
-    /// do.
+    /// Records a heartbeat. The event loop calls this at least once a second, even when it is idle.
     pub fn beat(&self, now: Instant) {
         let mut last = lock(&self.last_beat);
         *last = now.max(*last);
     }
 
-    /// Records that the daemon collects (S4).
+    /// Records that garbage collection has started or resumed (S4).
     pub fn set_ready(&self) {
         lock(&self.state).not_ready = None;
     }
@@ -108,9 +107,9 @@ impl Health {
         lock(&self.state).not_ready = Some(reason.to_owned());
     }
 
-    /// Records why some kinds cannot be watched, if threads or file descriptors are missing. `None` means that all can
-    /// be watched. Until then the daemon is not ready, because only the operator can solve the problem (F4).
-    /// Returns the previous reason.
+    /// Records why some kinds cannot be watched for lack of threads or file descriptors, or `None` if there is no
+    /// shortage. During a shortage the daemon is not ready, because only the operator can fix it (F4). Returns the
+    /// previous reason.
     pub fn set_shortage(&self, reason: Option<String>) -> Option<String> {
         std::mem::replace(&mut lock(&self.state).shortage, reason)
     }
@@ -135,12 +134,13 @@ impl Health {
         lock(&self.state).kinds.values().map(|kind| (kind.resource.clone(), kind.is_listed)).collect()
     }
 
-    /// Replaces the malformed objects.
+    /// Updates the count and the names of the malformed objects.
     pub fn set_malformed(&self, malformed: Malformed) {
         lock(&self.state).malformed = malformed;
     }
 
-    /// Records who leads, in words, or that nobody does. An instance on standby is ready, because it can take over (R3).
+    /// Stores the leader election status; `Err` means that there is no leader. A standby instance is ready, because it
+    /// can take over (R3).
     pub fn set_leader(&self, leader: Option<Result<String, String>>) {
         lock(&self.state).leader = leader;
     }
@@ -161,8 +161,8 @@ impl Health {
         }
     }
 
-    /// Replaces the errors of the watches of all listed kinds, given as `resource.group`. `/readyz` ignores them, because
-    /// after a restart of the API server all watches fail for a moment.
+    /// Replaces the errors of the watches of all listed kinds, given as `resource.group`. `/readyz` ignores them,
+    /// because after a restart of the API server all watches fail for a moment.
     pub fn set_watch_errors(&self, errors: &BTreeMap<String, String>) {
         for (name, kind) in lock(&self.state).kinds.iter_mut().filter(|(_, kind)| kind.is_listed) {
             let error = errors.get(name).cloned().unwrap_or_default();
@@ -183,8 +183,8 @@ impl Health {
         Report { checks: vec![ping(), self.event_loop(now)], failed_code: 500 }
     }
 
-    /// The response of `/readyz`: whether the daemon collects. It succeeds while some kinds are not listed, but not if
-    /// most are.
+    /// The response of `/readyz`: whether the daemon is collecting garbage. Unlisted kinds fail the check only if they
+    /// are the majority.
     pub fn readyz(&self, now: Instant) -> Report {
         let state = lock(&self.state);
         let result = match (&state.not_ready, &state.shortage) {
@@ -200,7 +200,7 @@ impl Health {
         Report { checks, failed_code: 503 }
     }
 
-    /// The parts of `/status` that show the health. The others are empty.
+    /// Returns a `Status` in which only the health fields are filled in.
     pub(crate) fn status(&self, now: Instant) -> Status {
         let failed = self.readyz(now).checks.into_iter().find_map(|check| check.result.err());
         let state = lock(&self.state);
@@ -295,13 +295,12 @@ struct Check {
 }
 
 impl Report {
-    /// The HTTP status: 200, or the code of a failed check. 500 means that the process should be restarted, 503 that it
-    /// needs time.
+    /// The HTTP status: 200 if all checks pass. Otherwise 500 for liveness (restart the process) or 503 for readiness.
     pub fn code(&self) -> u16 {
         if self.checks.iter().all(|check| check.result.is_ok()) { 200 } else { self.failed_code }
     }
 
-    /// Removes the remarks, which contain names of objects, for readers without permissions.
+    /// Redacts remarks and failure reasons for unauthenticated clients, because they can contain object names.
     #[must_use]
     pub fn without_reasons(mut self) -> Report {
         for Check { result, .. } in &mut self.checks {
@@ -342,7 +341,7 @@ mod tests {
         ApiResource { resource: resource.into(), group: group.into(), ..ApiResource::default() }
     }
 
-    /// Prepares a health with `change`, and compares the responses this many seconds after the start.
+    /// Applies `change` to a new `Health`, and checks its responses `after_s` seconds after the start.
     fn check(after_s: u64, change: impl Fn(&Health, Instant), expected: &Expect) {
         let start = Instant::now();
         let health = Health::new(start);

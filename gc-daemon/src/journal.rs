@@ -17,7 +17,7 @@ use jiff::Timestamp;
 use crate::journal_file::JournalFile;
 use crate::threads::{self, lock};
 
-/// Enough for about 13,000 entries. They cost memory only once something has been deleted.
+/// The journal's memory limit, enough for about 13,000 entries. Memory is allocated as entries are added.
 const BYTES_MAX: usize = 4 << 20;
 
 /// The journal, and the clock of its entries.
@@ -40,7 +40,7 @@ impl Default for SharedJournal {
 }
 
 impl SharedJournal {
-    /// The zero point of the times in the journal. The facts of an attempt must use it, too.
+    /// The instant from which journal times are measured. The times in an attempt's evidence must use the same origin.
     pub fn start(&self) -> Instant {
         self.start
     }
@@ -57,12 +57,12 @@ impl SharedJournal {
         Ok(())
     }
 
-    /// Waits for a moment until the file has all entries.
+    /// Waits, with a short timeout, until all queued entries are written to the file.
     pub fn flush(&self) {
         self.file.get().into_iter().for_each(JournalFile::flush);
     }
 
-    /// The number of entries that the file does not have, although it should.
+    /// The number of entries that could not be written to the file.
     pub fn lost_count(&self) -> u64 {
         self.file.get().map_or(0, JournalFile::lost_count)
     }
@@ -72,7 +72,7 @@ impl SharedJournal {
         self.start.elapsed()
     }
 
-    /// Follows the system's clock, so that the times match those in the audit log. Call it every second.
+    /// Resynchronizes with the system clock, so that timestamps match the audit log. Call it every second.
     pub fn tick(&self) {
         lock(&self.journal).set_system_time(self.now(), Timestamp::now());
     }
@@ -93,7 +93,7 @@ impl SharedJournal {
             let mut journal = lock(&self.journal);
             let first_new = journal.next_number();
             match &reply {
-                // For example, because another instance is the leader.
+                // The request was never sent, for example because another instance is the leader.
                 Reply::Failed(why) if end == RequestEnd::NotSent => {
                     journal.answered(number, &Reply::Refused(why.clone()));
                 }
@@ -110,9 +110,9 @@ impl SharedJournal {
         (reply, end)
     }
 
-    /// Records the deletions that a watch shows. Must be called before the event changes the state.
+    /// Records the deletions in a watch event. Must be called before the event is applied to the state.
     pub fn observe(&self, state: &State, source: SourceId, event: &WatchEvent<MetaBatch>) {
-        // Most events show no deletion.
+        // Most events are not deletions, so check before taking the lock.
         let shows_deletion = match event {
             WatchEvent::Deleted(_) => true,
             WatchEvent::Applied(objects) => objects.any_being_deleted(),
@@ -130,12 +130,12 @@ impl SharedJournal {
 
     /// What was deleted within the last hour.
     pub fn summary(&self) -> Summary {
-        // The event loop needs the journal while the state is locked, so a copy is searched.
+        // Work on a copy. The event loop locks the journal while it holds the state lock, so it must not be blocked.
         let journal = lock(&self.journal).clone();
         journal.summary(self.now())
     }
 
-    /// How many seconds ago an object has gone that this terminating object waited for.
+    /// The seconds since the terminating `target` last made progress: one of its dependents or contents was removed.
     pub fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
         let journal = lock(&self.journal).clone();
         journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
@@ -158,7 +158,8 @@ impl SharedJournal {
         lock(&self.journal).entry_count()
     }
 
-    /// The entries that the parameters of a URL select, the newest first. Those of earlier processes are in the file.
+    /// The entries that match these URL query parameters, newest first. Entries from before a restart are read from the
+    /// journal file.
     ///
     /// # Errors
     ///

@@ -1,7 +1,7 @@
 //! The journal as a file (`--journal-file`): a line of JSON for each entry.
 //!
-//! A thread writes the file, so a slow or full disk never delays the other threads. Entries that cannot be written are lost
-//! and counted.
+//! A thread writes the file, so a slow or full disk never delays the other threads. Entries that cannot be written are
+//! lost and counted.
 
 use std::collections::VecDeque;
 use std::fs::{self, File};
@@ -16,19 +16,19 @@ use log::{info, warn};
 
 use crate::backlog::Backlog;
 
-/// A file with more than this is renamed, and a new one begins. It has about 80,000 entries.
+/// The file is rotated before it exceeds this size, which is about 80,000 entries.
 const FILE_BYTES_MAX: u64 = 50 << 20;
 /// The number of older files that are kept: `FILE.1` is the newest.
 const OLD_FILES_MAX: usize = 3;
-/// When the program ends, it waits this long until queued entries are written. The whole stop may take 5 s (R6).
+/// The timeout for writing queued entries at shutdown. The whole shutdown may take 5 s (R6).
 const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
-/// Writes entries to a file, and finds those of earlier processes.
+/// Appends journal entries to a file, and searches it for entries from before a restart.
 #[derive(Debug)]
 pub(crate) struct JournalFile {
     path: PathBuf,
     queue: Backlog,
-    /// The number of entries that were lost, except those that the queue has dropped.
+    /// The number of lost entries. Entries dropped by the queue are counted separately.
     lost: Arc<AtomicU64>,
 }
 
@@ -37,11 +37,11 @@ impl JournalFile {
     pub fn start(path: PathBuf) -> io::Result<JournalFile> {
         let lost = Arc::<AtomicU64>::default();
         let mut file = Rotating::new(path.clone(), FILE_BYTES_MAX, lost.clone());
-        // Opening a pipe waits for its reader, so only the thread may do it.
+        // Opening a named pipe blocks until it has a reader, so leave that to the writer thread.
         if path.is_file() || !path.exists() {
             file.write_lines(&[]);
         }
-        // If the path is a symbolic link, the file must be renamed when it is full, and not the link.
+        // Resolve symbolic links, so that rotation renames the file and not the link.
         let path = path.canonicalize().unwrap_or(path);
         file.path.clone_from(&path);
         let queue =
@@ -49,7 +49,7 @@ impl JournalFile {
         Ok(JournalFile { path, queue, lost })
     }
 
-    /// Adds an entry to the queue. `None` is an entry that the journal in memory has dropped before. It counts as lost.
+    /// Queues an entry for writing. `None` stands for an entry that was already evicted from memory; it counts as lost.
     pub fn add(&self, record: Option<Record>) {
         let Some(Ok(mut line)) = record.map(|record| serde_json::to_vec(&record)) else {
             self.lost.fetch_add(1, Ordering::Relaxed);
@@ -64,13 +64,13 @@ impl JournalFile {
         self.lost.load(Ordering::Relaxed) + self.queue.lost_count()
     }
 
-    /// Waits for a moment until all entries are written.
+    /// Waits, with a short timeout, until all queued entries are written.
     pub fn flush(&self) {
         // Entries that are not written by then are lost.
         let _ = self.queue.drain(FLUSH_WITHIN);
     }
 
-    /// The newest entries that a query selects, the newest first.
+    /// Up to `count_max` entries that match the query, newest first.
     pub fn find(&self, query: &Query, count_max: usize) -> Vec<Record> {
         let mut found = Vec::new();
         for number in 0..=OLD_FILES_MAX {
@@ -115,7 +115,8 @@ fn is_regular(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|metadata| metadata.is_file())
 }
 
-/// A file that is renamed when it is full. Each write must consist of whole lines, and none fails.
+/// A file that is rotated by size. Each write must consist of whole lines. Write errors are logged, and the lost lines
+/// counted.
 struct Rotating {
     path: PathBuf,
     bytes_max: u64,
@@ -128,7 +129,7 @@ impl Rotating {
         Rotating { path, bytes_max, is_failing: false, lost }
     }
 
-    /// Opens the file each time, because somebody may have deleted or renamed it. Many lines are written at once.
+    /// Reopens the file for each batch of lines, because somebody may have deleted or renamed it.
     fn append(&self, lines: &[u8]) -> io::Result<()> {
         let mut file = self.open()?;
         let size = file.metadata()?.len();
@@ -139,7 +140,7 @@ impl Rotating {
             file = self.open()?;
         }
         let size = file.metadata()?.len();
-        // Remove an incomplete line. This fails for pipes, whose readers have to skip it.
+        // After a failed write, truncate the file to remove a partial line. Readers of a pipe have to skip that line.
         (&file).write_all(lines).inspect_err(|_| _ = file.set_len(size))
     }
 
@@ -169,7 +170,7 @@ impl Rotating {
 mod tests {
     use super::*;
 
-    /// A directory that is removed at the end.
+    /// A temporary directory that is removed on drop.
     struct Dir(PathBuf);
 
     impl Dir {
@@ -192,7 +193,7 @@ mod tests {
         let path = dir.0.join("journal");
         let lost = Arc::<AtomicU64>::default();
         for number in 0..9 {
-            // Each line needs its own file. A restart continues with the last one.
+            // Each line fills a file. A new `Rotating` simulates a restart.
             let mut file = Rotating::new(path.clone(), 3, lost.clone());
             file.write_lines(format!("{number}\n").as_bytes());
         }

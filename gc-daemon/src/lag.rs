@@ -1,8 +1,8 @@
 //! Measures how far the watches are behind the server.
 //!
 //! Watch events have no precise timestamp. The lag is therefore measured with this program's own deletions: it is the
-//! time from the server's response to a DELETE until a watch has shown the deletion to the graph. It includes delays in
-//! the server, the network, the readers and the graph.
+//! time from the server's response to a DELETE until the watch event reaches the graph. It includes delays in the
+//! server, the network, the readers and the graph.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -15,10 +15,10 @@ use crate::threads::lock;
 
 /// The maximum number of deletions that are measured at the same time. This is enough for a good sample.
 const PENDING_DELETES_MAX: usize = 1_024;
-/// If no watch shows a deletion within this time, the deletion is recorded with the time that has passed.
+/// If no watch event arrives within this timeout, the time elapsed so far is recorded as the lag.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(60);
-/// The upper bounds of the histogram buckets. A watch usually takes a few milliseconds. Deletions that no watch has
-/// shown are above the last bound.
+/// The upper bounds of the histogram buckets. The usual lag is a few milliseconds. Measurements that time out are above
+/// the last bound.
 const BUCKETS_SECONDS: [f64; 13] =
     [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 
@@ -38,9 +38,9 @@ struct Delete {
 
 #[derive(Clone, Copy, Debug)]
 enum Stage {
-    /// The server has not responded yet, and no watch has shown the deletion.
+    /// Neither the response nor the watch event has arrived yet.
     Asked,
-    /// A watch has shown the deletion before the server responded, so the lag is 0.
+    /// The watch event arrived before the response, so the lag is 0.
     Shown,
     /// The server accepted the DELETE at this time.
     Answered(Instant),
@@ -84,7 +84,7 @@ impl WatchLag {
         }
     }
 
-    /// Records that a watch has shown this object as deleted, or as being deleted.
+    /// Records that a watch has reported this object as deleted or terminating.
     pub fn deletion_observed(&self, uid: &str, now: Instant) {
         let uid = Uid::new(uid);
         let mut followed = lock(&self.followed);
@@ -98,7 +98,7 @@ impl WatchLag {
         }
     }
 
-    /// Removes old entries. Call this about once per second.
+    /// Ends the measurements that have timed out. Call this about once per second.
     pub fn tick(&self, now: Instant) {
         let mut followed = lock(&self.followed);
         followed.retain(|_, delete| {

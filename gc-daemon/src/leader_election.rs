@@ -1,6 +1,7 @@
 //! Leader election (R3): one thread renews a Lease, and only the leader may write.
 //!
-//! `gc_core::leader_election` decides. This module sends its requests and tells the others who leads.
+//! `gc_core::leader_election` makes the decisions. This module sends its requests and publishes the result to the other
+//! threads.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
@@ -33,7 +34,7 @@ pub struct Leadership {
 
 #[derive(Clone, Debug, Default)]
 struct State {
-    /// `None` if another instance leads, or nobody.
+    /// When this instance's leadership expires. `None` if it is not the leader.
     leader_until: Option<Duration>,
     /// See [`LeaderElector::known_until`].
     known_until: Option<Duration>,
@@ -43,12 +44,12 @@ struct State {
     releases: String,
     /// The held cascades, from an annotation of the Lease (R5g).
     held: String,
-    /// The value of this annotation in the next renewal. `None` leaves it as it is.
+    /// The value that the next renewal writes to the held-cascades annotation. `None` leaves it unchanged.
     held_to_save: Option<String>,
 }
 
 impl Leadership {
-    /// The leadership of an instance without election: it always leads.
+    /// For an instance that runs without leader election, and is therefore always the leader.
     pub fn without_election() -> Leadership {
         Leadership::new(Some(Duration::MAX))
     }
@@ -80,7 +81,8 @@ impl Leadership {
         lock(&self.state).releases.clone()
     }
 
-    /// The cascades that another process has held. Empty once this instance has saved its own.
+    /// The held cascades that the previous leader stored in the Lease. Empty once this leader has called
+    /// `save_cascades`.
     pub fn inherited_cascades(&self) -> String {
         let state = lock(&self.state);
         if state.held_to_save.is_some() { String::new() } else { state.held.clone() }
@@ -106,14 +108,14 @@ impl Leadership {
         }
     }
 
-    /// Lets all threads in [`Leadership::wait`] check whether the program stops.
+    /// Wakes all threads in [`Leadership::wait`], so that they notice a shutdown.
     pub fn wake(&self) {
-        // With the lock, no thread can miss this between its check and its wait.
+        // Holding the lock prevents a lost wakeup between a thread's check and its wait.
         let _state = lock(&self.state);
         self.is_elected.notify_all();
     }
 
-    /// For [`Writer::with_permission`].
+    /// Allows a write only if this instance is the leader. Intended for [`Writer::with_permission`].
     ///
     /// # Errors
     ///
@@ -130,7 +132,7 @@ impl Leadership {
         lease.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
         lease.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
         if state.leader_until.is_none() {
-            // Another leader may hold other cascades meanwhile.
+            // The value becomes stale, because another leader may change the held cascades.
             state.held_to_save = None;
         }
         self.is_elected.notify_all();
@@ -153,13 +155,13 @@ impl State {
 /// The running election.
 #[derive(Debug)]
 pub struct Election {
-    /// Who may write.
+    /// Whether this instance may write.
     pub leadership: Arc<Leadership>,
-    /// Receives a message after this instance has begun or ceased to lead.
+    /// Receives a message when this instance gains or loses leadership.
     pub changes: Receiver<()>,
     namespace: String,
     name: String,
-    /// Wakes the thread after a watch has shown a change of the Lease.
+    /// Wakes the election thread when a watch reports a change to the Lease.
     lease_changed: Sender<()>,
     /// Dropped to release the Lease.
     stop: Sender<()>,
@@ -178,7 +180,7 @@ impl Election {
         (namespace, name): (&str, &str),
         timing: Timing,
     ) -> Result<Election, String> {
-        // After a timeout, there is still time for another renewal.
+        // Leaves time to retry a renewal that has timed out.
         let response_timeout = timing.renew_deadline / 2;
         let options = Options { max_in_flight: 1, qps: 0.0, response_timeout, ..options.clone() };
         let client = Client::new(config, &options).map_err(|error| error.to_string())?;
@@ -197,15 +199,15 @@ impl Election {
         Ok(Election { leadership, changes, namespace, name, lease_changed, stop, thread })
     }
 
-    /// The Lease as the object of an event, without its UID.
+    /// The Lease's coordinate, without a UID, for use as the `involvedObject` of an event.
     pub fn coordinate(&self) -> Coordinate {
         let (namespace, name) = (self.namespace.clone(), self.name.clone());
         let (api_version, kind) = ("coordination.k8s.io/v1".into(), "Lease".into());
         Coordinate { api_version, kind, namespace, name, ..Coordinate::default() }
     }
 
-    /// Looks at an event of the watch of all Leases. If the leader has released its Lease, this instance takes over at
-    /// once.
+    /// Wakes the election thread if this watch event concerns its Lease, so that a standby takes over a released Lease
+    /// immediately.
     pub fn handle_event(&self, event: &WatchEvent<MetaBatch>) {
         let (WatchEvent::Applied(leases) | WatchEvent::Deleted(leases)) = event else { return };
         leases.for_each(|lease| {
@@ -216,21 +218,22 @@ impl Election {
         });
     }
 
-    /// Releases the Lease, after the last write has ended. The thread ends after at most three requests.
+    /// Tells the election thread to release the Lease, which takes at most three requests. Call this after the last
+    /// write has finished.
     pub fn stop(self) -> JoinHandle<()> {
         drop(self.stop);
         self.thread
     }
 }
 
-/// No two processes have the same identity.
+/// A unique `holderIdentity`: the host name and a random suffix.
 fn identity() -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let host = std::env::var("HOSTNAME").ok().filter(|name| !name.is_empty()).unwrap_or(host);
     format!("{}_{:016x}", host.trim(), RandomState::new().hash_one(std::process::id()))
 }
 
-/// The thread's data.
+/// The state of the election thread.
 struct Candidate {
     elector: LeaderElector,
     lease: LeaseClient,
@@ -256,7 +259,7 @@ impl Candidate {
                 _ = self.changes.try_send(());
             }
             let Next::Wait(until) = next else { continue };
-            // Wake up at the latest when this instance may no longer write.
+            // Wake up no later than when the leadership expires.
             let until =
                 self.elector.leader_until().filter(|end| now < *end).map_or(until, |end| until.min(end));
             select! {
@@ -274,7 +277,7 @@ impl Candidate {
         let held = self.leadership.held_to_save();
         self.leadership.update(&self.elector, &self.lease);
         let mut send = |request| self.lease.send(&request, held.as_deref());
-        // Somebody may have annotated the Lease since its last renewal.
+        // Retry once after a conflict: somebody may have annotated the Lease since its last renewal.
         if send(LeaseRequest::Update(released.clone())) == LeaseReply::Conflict
             && let LeaseReply::Lease(current) = send(LeaseRequest::Read)
             && current.holder == holder
@@ -287,7 +290,7 @@ impl Candidate {
 /// Reads and writes one Lease.
 struct LeaseClient {
     client: Client,
-    /// Needs no permission: the Lease is what gives it.
+    /// Not restricted to the leader, because writing the Lease is how an instance becomes the leader.
     writer: Writer,
     namespace: String,
     name: String,
@@ -303,7 +306,7 @@ impl LeaseClient {
             self.writer.send_ok(&Request::json(method, path, self.body(lease, held).as_bytes()))
         };
         let answer = match request {
-            // The election itself tries again in time, so a 429 must not block it.
+            // The elector schedules its own retries, so do not block after a 429.
             LeaseRequest::Read => self.client.send_without_waiting(&Request::get(&path, JSON)),
             LeaseRequest::Create(lease) => write(Method::POST, &collection, lease),
             LeaseRequest::Update(lease) => write(Method::PUT, &path, lease),
@@ -339,7 +342,7 @@ impl LeaseClient {
 
     fn body(&self, lease: &Lease, held: Option<&str>) -> String {
         let mut object = with_spec(&self.last, lease, &self.namespace, &self.name);
-        // A Lease that is created again gets the annotation that the deleted one had.
+        // A recreated Lease keeps the annotation of the deleted Lease.
         let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
         let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
         match held {
@@ -351,7 +354,7 @@ impl LeaseClient {
     }
 }
 
-/// The Lease as last seen, with another spec. For a new one, the UID and the version are empty.
+/// Returns a copy of `last` with the spec of `lease`, or a new Lease object if `lease` has no UID.
 fn with_spec(last: &Value, lease: &Lease, namespace: &str, name: &str) -> Value {
     let now = format!("{:.6}", Timestamp::now());
     let mut object = last.clone();
@@ -373,7 +376,7 @@ fn with_spec(last: &Value, lease: &Lease, namespace: &str, name: &str) -> Value 
     object
 }
 
-/// `None` for a document that is no Lease.
+/// Returns `None` if the object has no UID or no resourceVersion.
 fn parse(object: &Value) -> Option<Lease> {
     let text = |value: &Value| value.as_str().map(str::to_owned);
     let number = |value: &Value| value.as_u64().unwrap_or_default();

@@ -1,7 +1,7 @@
 //! The log: which modules log what at which verbosity, and the format of the lines.
 //!
-//! Each message is one line on standard error. The verbosity (`-v`, 0 to 10) has the same meaning as in klog, and can be
-//! changed while the program runs. It sets the levels of the `log` crate for each module:
+//! Each message is one line on standard error. The verbosity (`-v`, 0 to 10) has the same meaning as in klog, and can
+//! be changed while the program runs. It sets the levels of the `log` crate for each module:
 //!
 //! | `-v` | logged | levels |
 //! |---|---|---|
@@ -11,13 +11,13 @@
 //! | 5 to 7 | each decision | and `trace` of `gc_daemon`, `gc_core`, `gc_graph` and `gc_queue` |
 //! | 8 to 10 | each request | and `trace` of `gc_client` |
 //!
-//! Libraries below `gc-client` only log warnings and errors. Their other messages may contain the head of a request, and
-//! with it a token (R2).
+//! The libraries that `gc-client` uses only log warnings and errors. Their other messages may contain request headers,
+//! including a token (R2).
 //!
 //! A slow reader of standard error never blocks the program, because lines go through a `Backlog`.
 //!
-//! An equal warning or error is printed at most once a minute, and an equal line of level info at most once a second. The
-//! next line says how often it was repeated (kubernetes/kubernetes#108373: a hundred thousand equal lines a day).
+//! Identical warnings and errors are printed at most once a minute, and identical info lines at most once a second. A
+//! later line reports the number of repeats (kubernetes/kubernetes#108373: a hundred thousand identical lines a day).
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
@@ -37,18 +37,18 @@ use crate::threads::lock;
 
 /// The verbosity of the log. There is one log for the whole process.
 static VERBOSITY: AtomicU8 = AtomicU8::new(0);
-/// An equal warning or error within this time is counted and not printed.
+/// Repeats of a warning or error within this window are counted instead of printed.
 const REPEAT_WINDOW: Duration = Duration::from_secs(60);
-/// This time is shorter for lines of level info, because they report events that can happen twice in a minute.
+/// The window for info lines. It is shorter, because they report events that can happen twice in a minute.
 const INFO_REPEAT_WINDOW: Duration = Duration::from_secs(1);
-/// The maximum number of different lines that are remembered. Further lines are always printed.
+/// The maximum number of distinct lines that are tracked for repeats. Beyond that, the oldest line is evicted.
 const REPEATS_MAX: usize = 256;
 /// A longer message is truncated. An object with a thousand owner references could fill hundreds of kilobytes.
 const MESSAGE_BYTES_MAX: usize = 8 << 10;
-/// When the program ends, it waits this long until queued lines are written. The whole stop may take 5 s (R6).
+/// The timeout for writing queued lines at shutdown. The whole shutdown may take 5 s (R6).
 const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
-/// Sets up the log for the whole process. If there is a log already, it stays.
+/// Installs the global logger, unless a logger is already installed.
 pub fn init(verbosity: u8, format: LogFormat) {
     // If the thread cannot be started, lines are written directly.
     let backlog = Backlog::start("log", write_stderr, move |count| lost(count, format)).ok();
@@ -58,7 +58,7 @@ pub fn init(verbosity: u8, format: LogFormat) {
     }
 }
 
-/// The reader may have exited, as in `gc-daemon 2>&1 | head -1`. The daemon continues without a log.
+/// Ignores errors: the reader may have exited, as in `gc-daemon 2>&1 | head -1`, and the daemon must keep running.
 fn write_stderr(lines: &[u8]) {
     let _ = io::stderr().write_all(lines);
 }
@@ -85,7 +85,7 @@ fn has_colors() -> bool {
     io::stderr().is_terminal() && !is_plain
 }
 
-/// The escape sequence of a terminal for the color of a level.
+/// The ANSI escape sequence for the color of a level.
 fn color(level: Level) -> &'static str {
     match level {
         Level::Error => "\x1b[1;31m",
@@ -96,7 +96,7 @@ fn color(level: Level) -> &'static str {
     }
 }
 
-/// The line that replaces dropped lines.
+/// The warning that reports how many lines were dropped.
 fn lost(count: u64, format: LogFormat) -> String {
     let message = format!("{count} lines of the log were lost: standard error was blocked");
     let line = Line {
@@ -144,13 +144,13 @@ impl Line<'_> {
     /// For example `2026-11-30T03:15:00.123Z INFO gc_daemon::workers deleted …`. The color applies to the level.
     fn text(&self, color: &str, reset: &str) -> String {
         let Line { timestamp, level, target, .. } = self;
-        // Otherwise the name of an object could forge a line of the log or control a terminal.
+        // Escape control characters, or an object name could forge a log line or control the terminal.
         let message = printable(&shortened(self.message));
         format!("{timestamp:.3} {color}{level}{reset} {target} {message}")
     }
 
     fn json(&self) -> String {
-        // serde_json would sort the fields by name.
+        // Formatted by hand, because serde_json would sort the fields by name.
         let quoted = |text: &str| serde_json::Value::from(text).to_string();
         format!(
             r#"{{"ts":"{:.3}","level":"{}","target":{},"msg":{}}}"#,
@@ -169,7 +169,7 @@ fn shortened(message: &str) -> Cow<'_, str> {
     format!("{}… (cut, {} bytes in all)", truncate(message, MESSAGE_BYTES_MAX), message.len()).into()
 }
 
-/// A logger that limits how often equal lines are printed.
+/// A logger that suppresses repeated lines.
 struct Logger {
     format: LogFormat,
     has_colors: bool,
@@ -187,7 +187,7 @@ impl Logger {
         }
     }
 
-    /// Prints a line, and how often it was not printed before.
+    /// Prints a line with the number of its suppressed repeats.
     fn print_repeated(&self, line: &Key, repeated: u64) {
         let Key { level, target, message } = line;
         match repeated {
@@ -207,14 +207,14 @@ impl Log for Logger {
         if !self.enabled(record.metadata()) {
             return;
         }
-        // Users who enable the other levels want to see everything.
+        // Debug and trace lines are never suppressed: users who enable them want to see everything.
         if record.level() > Level::Info {
             return self.print(record.level(), record.target(), &record.args().to_string());
         }
         let key = Key {
             level: record.level(),
             target: record.target().to_owned(),
-            // The message is stored, and may contain megabytes of metadata.
+            // Truncate the message before storing it, because it may contain megabytes of metadata.
             message: shortened(&record.args().to_string()).into_owned(),
         };
         let lines = lock(&self.repeats).seen(key, Instant::now());
@@ -251,8 +251,8 @@ struct Repeat {
 }
 
 impl Repeats {
-    /// Records a line. Returns the lines to print, each with the number of its repetitions since it was last printed: this
-    /// one unless it repeats a recent line, and repeated lines whose window has ended.
+    /// Records a line, and returns the lines to print with their numbers of suppressed repeats. The result contains the
+    /// new line unless it is a repeat, and all repeated lines whose window has expired or that were evicted.
     fn seen(&mut self, key: Key, now: Instant) -> Vec<(Key, u64)> {
         let is_over = |key: &Key, repeat: &mut Repeat| {
             let window = if key.level < Level::Info { REPEAT_WINDOW } else { INFO_REPEAT_WINDOW };
@@ -365,8 +365,8 @@ mod tests {
         "#]].assert_eq(&actual);
     }
 
-    /// The script has the time of each line in milliseconds and its message. It shows what is printed then, and how often
-    /// each line was repeated before.
+    /// Each script line has a time in milliseconds and a message. The expected output lists the printed lines with
+    /// their repeat counts.
     #[track_caller]
     fn check_repeats(level: Level, script: &Expect) {
         let (mut repeats, start) = (Repeats::default(), Instant::now());

@@ -70,7 +70,7 @@ fn run(flags: Flags) -> Result<(), String> {
     }
     let (ended_in, ended) = bounded(1);
     let body = move || {
-        // If this thread hung for too long, the main thread has already stopped receiving.
+        // Sending fails if the main thread has already timed out waiting for this thread.
         let _ = ended_in.send(daemon(&flags, &stopped));
     };
     Builder::new()
@@ -111,7 +111,7 @@ fn signals(stop: Sender<()>) -> Result<Receiver<()>, String> {
 /// Sends SIGTERM to this process when standard input closes. The signal handler must be installed before.
 fn end_with_stdin() -> Result<(), String> {
     let wait = || {
-        // If standard input cannot be read, nobody can tell whether the parent process still runs.
+        // Treat a read error like EOF, because the exit of the parent process could no longer be detected.
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         info!("stopping: standard input was closed (--exit-with-stdin)");
         // This fails only for signals that do not exist.

@@ -42,33 +42,33 @@ pub const OPEN_METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; versi
 /// The content type of [`Metrics::prometheus_text`].
 pub const PROMETHEUS_TEXT_CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;
 
-/// The data that the daemon's threads share. A scrape reads it. A clone refers to the same data.
+/// The state that the daemon's threads share and that each scrape reads. Clones refer to the same data.
 #[derive(Clone, Debug)]
 pub struct Sources {
     /// The graph and the caches.
     pub state: Arc<Mutex<State>>,
-    /// Nodes to attempt to delete.
+    /// The attempt-to-delete queue.
     pub to_delete: Queue<Uid>,
-    /// Owners to attempt to orphan.
+    /// The attempt-to-orphan queue.
     pub to_orphan: Queue<Uid>,
-    /// Owners whose dependents are searched.
+    /// Owners that wait for a search for their dependents.
     pub waiting_owners: WaitingOwners,
     /// The namespaces that are being deleted.
     pub namespaces: Queue<Uid>,
-    /// Which resources answer.
+    /// The circuit breaker for unresponsive resources.
     pub permits: Arc<Permits>,
-    /// The watch events that wait for the graph.
+    /// Metrics of the queue between the watches and the graph.
     pub changes: Arc<GraphChanges>,
-    /// The watched kinds.
+    /// The health state, including the watched kinds.
     pub health: Arc<Health>,
     /// Why objects were deleted or changed.
     pub journal: Arc<SharedJournal>,
-    /// The objects that fail again and again.
+    /// The objects whose attempts keep failing.
     pub(crate) failures: Arc<Failures>,
 }
 
 impl Sources {
-    /// The data of a daemon that starts. `workers` is the number of requests that may be in flight.
+    /// Creates the initial shared state. `workers` is the number of requests that may be in flight.
     pub fn new(state: State, workers: usize) -> Sources {
         Sources {
             state: Arc::new(Mutex::new(state)),
@@ -100,7 +100,7 @@ impl Sources {
 pub struct Metrics {
     /// Measures how far the watches are behind.
     pub watch_lag: WatchLag,
-    /// Logs deletions, and counts those that have no line of their own.
+    /// Logs deletions, and summarizes them when they exceed the rate limit.
     pub deletion_log: DeletionLog,
     /// The metrics of the TTL controllers.
     pub ttl: TtlMetrics,
@@ -194,7 +194,7 @@ impl Metrics {
     /// waits for a free connection and for the rate limit, as in client-go. `verb` must be one of a few constants.
     pub fn request(&self, verb: &'static str, code: u16, duration: Duration) {
         let code = match code {
-            // No valid response has another code. A faulty server must not create more label values.
+            // Valid status codes are in this range. A faulty server must not increase the label's cardinality.
             100..=599 => code.to_string(),
             0 => "<error>".to_owned(),
             _ => "<other>".to_owned(),
@@ -279,7 +279,7 @@ impl Collector for ScrapeCollector {
             "Start time of the process since the Unix epoch in seconds",
             &self.start_time_seconds,
         )?;
-        // Other systems than Linux do not have this file.
+        // This file exists only on Linux.
         let status = std::fs::read("/proc/self/status").unwrap_or_default();
         if let Some(bytes) = resident_bytes(&String::from_utf8_lossy(&status)) {
             gauge(&mut encoder, "process_resident_memory_bytes", "Resident memory size in bytes", &bytes)?;
@@ -446,7 +446,7 @@ mod tests {
         Sources::new(State::new(gc_core::Options::default()), 20)
     }
 
-    /// Metrics in which every event has been counted.
+    /// Metrics populated with sample values.
     fn busy() -> Metrics {
         let sources = sources();
         for uid in ["a", "b", "c"] {
@@ -496,7 +496,7 @@ mod tests {
             _ => format!("{line}\n"),
         };
         let mut lines: Vec<String> = page.lines().map(line).collect();
-        // The buckets of a histogram are in order.
+        // Histogram buckets are already ordered, so they are not sorted.
         let family = |line: &String| line.split_once('{').map(|(name, _)| name.to_owned());
         let is_unordered = |line: &String| line.contains('{') && !line.contains("{le=");
         let same = |a: &String, b: &String| is_unordered(a) && is_unordered(b) && family(a) == family(b);

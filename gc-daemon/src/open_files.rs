@@ -1,4 +1,4 @@
-//! The limit on open files (F4). Each watch needs a file descriptor all the time.
+//! The limit on open files (F4). Each watch holds a file descriptor for as long as it runs.
 //!
 //! Shells and systemd start programs with a soft limit of 1,024, or 256 on macOS, and a much higher hard limit. The
 //! program raises its soft limit at the start. If the hard limit is low, too, file descriptors are first reserved for
@@ -57,8 +57,8 @@ pub fn for_searches(limit: u64) -> u64 {
     (limit / 8).min(128)
 }
 
-/// The number of watches that a limit on open files allows, if file descriptors for this many requests in flight are
-/// reserved.
+/// The number of watches that fit into `limit`, after file descriptors are reserved for `requests_in_flight` requests,
+/// searches and all other uses.
 ///
 /// # Errors
 ///

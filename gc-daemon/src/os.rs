@@ -1,4 +1,4 @@
-//! What differs between operating systems. On Windows, this crate only runs the dry run of `kubectl gc ui`.
+//! Platform-specific code. On Windows, this crate only runs the dry run of `kubectl gc ui`.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -23,15 +23,15 @@ pub fn cpu_time() -> Option<Duration> {
     None
 }
 
-/// A clock that does not stop while the machine is suspended, since another instance can take the Lease over meanwhile.
-/// On Linux, `Instant` stops.
+/// A monotonic clock that keeps running while the machine is suspended, because the Lease can expire meanwhile. On
+/// Linux, `Instant` does not count that time.
 #[cfg(unix)]
 pub fn current_time() -> Duration {
     #[cfg(target_os = "linux")]
     const CLOCK: ClockId = ClockId::Boottime;
     #[cfg(not(target_os = "linux"))]
     const CLOCK: ClockId = ClockId::Monotonic;
-    // The clock begins with the system, so its time is never negative.
+    // The clock starts at boot, so its time is never negative.
     Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default()
 }
 

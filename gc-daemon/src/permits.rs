@@ -40,12 +40,11 @@ impl Permits {
         }
     }
 
-    /// Waits for a permit, which usually takes milliseconds, and no longer than `wait_max`.
+    /// Blocks until a permit is available, which usually takes milliseconds, or until `wait_max` has passed.
     ///
     /// # Errors
     ///
-    /// The reply with which the attempt ends, as if the server had given it: the resource does not answer, or the wait was
-    /// too long.
+    /// A synthetic reply to pass to the attempt, if the resource is unresponsive or the wait has timed out.
     #[expect(clippy::result_large_err, reason = "it is rare, and a network request is slower than any copy")]
     pub fn acquire(&self, target: &Target, wait_max: Duration) -> Result<Permit<'_>, Reply> {
         let resource = &target.resource;
@@ -79,19 +78,19 @@ impl Permits {
         }
     }
 
-    /// The reply for an item that waits for another worker's read, if this read is late.
+    /// Returns a reply that postpones an item, because another worker's read of the item's owner is taking too long.
     pub fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
         let now = self.start.elapsed();
         let (delay, should_warn) = lock(&self.breaker).postpone(resource, now);
         postpone(resource, delay, should_warn)
     }
 
-    /// Forgets how resources have answered: the connection to the server was lost, and it may be another server now.
+    /// Resets the circuit breaker after a lost connection, because a different server may be responding now.
     pub fn reset(&self) {
         lock(&self.breaker).reset();
     }
 
-    /// How many resources do not answer.
+    /// The number of unresponsive resources.
     pub fn broken_len(&self) -> usize {
         lock(&self.breaker).broken_len(self.start.elapsed())
     }
@@ -124,7 +123,7 @@ impl Drop for Permit<'_> {
 mod tests {
     use super::*;
 
-    /// The evidence for a write expires while the write waits.
+    /// Without a timeout, the evidence for a write could expire while the write waits.
     #[test]
     fn s7_waiting_for_a_permit_has_a_timeout() {
         let (group, version) = (String::new(), "v1".to_owned());

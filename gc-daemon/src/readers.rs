@@ -19,15 +19,15 @@ use crate::open_files;
 use crate::run::GraphChanges;
 use crate::threads::{self, lock};
 
-/// The maximum number of listed objects that are sent together. To wake the event loop for each object would cost more
-/// than to decode it. Larger batches need more memory and are not faster.
+/// The maximum number of listed objects in a batch. Waking the event loop for each object would cost more than decoding
+/// the object. Larger batches need more memory and are not faster.
 const BATCH_OBJECTS_MAX: usize = 128;
 /// A batch is sent when it is this large. An object may have megabytes of owner references.
 const BATCH_BYTES: usize = 64 << 10;
-/// A batch above this size is large. That happens only if an object is that large by itself.
+/// A batch above this size counts as large. Only a batch with an unusually large object can reach it.
 const LARGE_BYTES: usize = 2 * BATCH_BYTES;
-/// The maximum number of empty batches that are kept for the next lists. While a list is read, two or three batches are in
-/// use. Allocating their memory each time costs more than filling it.
+/// The maximum number of empty batches that are kept for the next lists. While a list is read, two or three batches are
+/// in use. Allocating their memory each time costs more than filling it.
 const SPARE_BATCHES_MAX: usize = 4;
 
 /// A watch that fails for longer makes the program unready. A restart of the API server takes less time.
@@ -36,10 +36,10 @@ const FAILING_MAX: Duration = Duration::from_secs(60);
 /// An event on its way from a watch to the event loop.
 #[derive(Debug)]
 pub struct Received {
-    /// When the first object of the event was decoded. For the others this is too early, which is safe: what they prove
-    /// counts as older (S7).
+    /// When the first object of the event was decoded. Later objects in the batch get the same time, which is safe:
+    /// their evidence only expires sooner (S7).
     pub at: Instant,
-    /// The watch.
+    /// The watch that produced the event.
     pub monitor: MonitorId,
     /// The event.
     pub event: WatchEvent<MetaBatch>,
@@ -62,21 +62,21 @@ impl Received {
 pub struct Readers {
     client: Client,
     sender: EventSender,
-    /// By the number of the source.
+    /// The stop channel of each reader, by source ID. Dropping the sender stops the reader.
     stops: HashMap<u16, Sender<()>>,
     threads: Vec<JoinHandle<()>>,
     /// The maximum number of readers that the limit on open files allows.
     max: usize,
     /// The sources whose reader could not be started.
     unwatched: HashSet<u16>,
-    /// Why the last unwatched source has no reader.
+    /// The most recent error from starting a reader.
     shortage: String,
-    /// Both ends of the channel that stores empty batches.
+    /// A pool of empty batches, implemented as a channel.
     spares: (Sender<MetaBatch>, Receiver<MetaBatch>),
 }
 
 impl Readers {
-    /// Creates the readers of a daemon that starts. There will be at most `max` of them.
+    /// Creates an empty set of readers, which can grow to `max`.
     pub fn new(client: Client, sender: EventSender, max: usize) -> Readers {
         Readers {
             client,
@@ -115,8 +115,8 @@ impl Readers {
         }
     }
 
-    /// The number of resources without a reader because this process has too few threads or file descriptors, and the
-    /// reason. Each discovery response, every 30 s, tries them again.
+    /// The number of resources that have no reader for lack of threads or file descriptors, and the reason. Starting
+    /// their readers is retried after each discovery, every 30 s.
     pub fn shortage(&self) -> Option<(usize, &str)> {
         let count = self.unwatched.len();
         (0 < count).then_some((count, self.shortage.as_str()))
@@ -128,9 +128,9 @@ impl Readers {
         self.unwatched.remove(&id.source.0);
     }
 
-    /// Keeps the memory of a batch for the next list.
+    /// Returns a batch to the pool, so that the next list can reuse its memory.
     pub fn reuse(&self, mut objects: MetaBatch) {
-        // Batches of a single object are too small, and those with a large object too large.
+        // Single-object batches are too small to be useful, and large batches would waste memory.
         if 1 < objects.len() && objects.bytes() <= LARGE_BYTES {
             objects.clear();
             _ = self.spares.0.try_send(objects);
@@ -150,14 +150,14 @@ impl Readers {
     }
 }
 
-/// A thread that lists and watches a resource. It ends after this is dropped, with its next event.
+/// A thread that lists and watches a resource. After the `Watch` is dropped, the thread exits at its next event.
 #[derive(Debug)]
 pub struct Watch {
-    /// Ends when the client is shut down at the latest.
+    /// The thread, which also exits when the client is shut down.
     pub thread: JoinHandle<()>,
     /// Nothing is sent on this channel. Dropping it ends the watch.
     _stop: Sender<()>,
-    /// Since when all requests have failed.
+    /// When the current series of failures began. `None` while the watch works.
     failing_since: Arc<Mutex<Option<Instant>>>,
 }
 
@@ -166,7 +166,7 @@ impl Watch {
     ///
     /// # Errors
     ///
-    /// A one-line message if the system has no more threads.
+    /// A one-line message if the thread cannot be started.
     pub fn start(
         client: &Client,
         resource: &ApiResource,
@@ -197,7 +197,7 @@ impl Watch {
         Ok(Watch { thread, _stop, failing_since })
     }
 
-    /// Whether the resource cannot be listed or watched for more than a minute.
+    /// Whether listing or watching the resource has been failing for at least a minute.
     pub fn is_failing(&self) -> bool {
         lock(&self.failing_since).is_some_and(|since| FAILING_MAX <= since.elapsed())
     }
@@ -208,15 +208,15 @@ impl Watch {
 pub struct EventSender {
     /// This channel is full if the graph is slower than the watches.
     pub sender: Sender<Received>,
-    /// Contains one message for each large event that the graph has not received. An object may have megabytes of metadata,
-    /// so a limit on the number of events would not be enough (F3).
+    /// A semaphore that holds one message for each queued large event. An object may have megabytes of metadata, so a
+    /// limit on the total number of events would not be enough (F3).
     pub large: Sender<()>,
-    /// For the metrics.
+    /// The queue metrics.
     pub changes: Arc<GraphChanges>,
 }
 
 impl EventSender {
-    /// Blocks while a channel is full. This slows down watches that are faster than the graph (S5).
+    /// Blocks while a channel is full. This applies backpressure to watches that are faster than the graph (S5).
     fn send(&self, received: Received) -> ControlFlow<()> {
         self.changes.sent.fetch_add(received.count() as u64, Ordering::Relaxed);
         let is_stopping =
@@ -239,7 +239,7 @@ struct Batcher {
 impl Batcher {
     fn handle(&mut self, event: WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
         let WatchEvent::Listed(meta) = &event else {
-            // Sending the batch may take long, but the event proves something about this moment.
+            // Take the timestamp first: sending the batch may block, and the event must not look newer than it is.
             let at = Instant::now();
             let batch = std::mem::take(&mut self.batch);
             self.send_batch(batch)?;
@@ -322,7 +322,7 @@ mod tests {
         listed.unwrap().join().unwrap();
     }
 
-    /// Tenants can create objects with a megabyte of finalizers each, and a busy graph takes none of them.
+    /// Tenants can create objects with a megabyte of finalizers each, which queue up while the event loop is busy.
     #[test]
     fn f3_number_of_queued_large_objects_is_limited() {
         const LARGE_MAX: usize = 3;

@@ -1,5 +1,5 @@
-//! Reads of owners that several workers need at the same time. The dependents of one owner are processed one after the
-//! other; one worker reads the owner, and the others wait for what it learns.
+//! Deduplicates concurrent reads of the same owner. An owner's dependents are queued together, so several workers need
+//! the owner at once: one worker reads it, and the others wait for the result.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -8,13 +8,13 @@ use gc_core::{LATE_AFTER, Postponed, Target};
 
 use crate::threads::lock;
 
-/// The minimum delay of a long attempt if another one of its namespace is running.
+/// The minimum delay of a long attempt that has to wait for other long attempts.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
-/// The interval between retries of such attempts. Each one goes through all references of its object, of which there may be
-/// tens of thousands.
+/// The spacing between retries of postponed long attempts. Each retry scans all owner references of its object, of
+/// which there may be tens of thousands.
 const LONG_ATTEMPT_STEP: Duration = Duration::from_millis(10);
 
-/// The reads of owners that are in flight; there are never more than workers.
+/// The owner reads that are in flight, at most one per worker.
 #[derive(Debug, Default)]
 pub struct Reads {
     in_flight: Mutex<Vec<(Target, Instant)>>,
@@ -24,15 +24,15 @@ pub struct Reads {
 /// Which worker reads an owner.
 #[derive(Debug)]
 pub enum Turn<'r> {
-    /// The caller does.
+    /// The caller must read the owner.
     Read(Reading<'r>),
     /// Another worker has just read it.
     Ended,
-    /// Another worker is reading it, and the answer is late.
+    /// Another worker is reading it, and waiting for that read has timed out.
     Late,
 }
 
-/// A read that other workers wait for. Drop this when the state has its result, or when the read has failed.
+/// A guard for a read that other workers wait for. Drop it once the result is in the state, or the read has failed.
 #[derive(Debug)]
 pub struct Reading<'r> {
     reads: &'r Reads,
@@ -68,8 +68,8 @@ impl Drop for Reading<'_> {
     }
 }
 
-/// Attempts that have to read many owners, which may take a minute. Each namespace runs one at a time, so that one tenant
-/// cannot occupy all workers (F2).
+/// Attempts that have to read many owners, which may take a minute. Each namespace runs one at a time, so that one
+/// tenant cannot occupy all workers (F2).
 #[derive(Debug)]
 pub struct LongAttempts {
     running: Mutex<Running>,
@@ -82,7 +82,7 @@ struct Running {
     postponed: Postponed,
 }
 
-/// A long attempt; it ends when this is dropped.
+/// A guard for a running long attempt. Dropping it frees the slot.
 #[derive(Debug)]
 pub struct LongAttempt<'l> {
     attempts: &'l LongAttempts,
@@ -95,12 +95,11 @@ impl LongAttempts {
         LongAttempts { running: Mutex::default(), max: (workers / 4).max(1) }
     }
 
-    /// Begins a long attempt of this flow.
+    /// Begins a long attempt for `flow`, which identifies a namespace. `now` is the time since any fixed moment.
     ///
     /// # Errors
     ///
-    /// The delay after which to try again, if the flow has a long attempt already or the limit is reached. `now` is the time
-    /// since any fixed moment.
+    /// The delay before a retry, if the flow already has a long attempt or the limit is reached.
     pub fn begin(&self, flow: u64, now: Duration) -> Result<LongAttempt<'_>, Duration> {
         let mut running = lock(&self.running);
         if self.max <= running.flows.len() || running.flows.contains(&flow) {

@@ -1,8 +1,8 @@
 //! Writes the recording for `--record` (R5d): a ring of files that `gc-daemon replay` reads.
 //!
-//! The lines must be in the order in which their changes were made, so they are added while the state is locked. A thread
-//! encodes and writes them. When the thread is too slow, lines are dropped, and the next file begins with a new copy of
-//! the state.
+//! The lines must be in the order of their changes, so they are queued while the state is locked. A thread encodes and
+//! writes them. If that thread falls behind, lines are dropped, and the next file begins with a new snapshot of the
+//! state.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -20,21 +20,21 @@ use log::{info, warn};
 
 use crate::threads;
 
-/// The maximum size of the lines that wait for the thread. The first lists of 200,000 objects fit.
+/// The maximum total size of the queued lines. It is enough for the initial lists of 200,000 objects.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
-/// A new file begins after this much, or after the size of the state at the start of the file if that is more. So the
-/// copies of the state never take more than half of the space.
+/// A file is rotated when the lines after its snapshot exceed both this size and the size of the snapshot. So the
+/// snapshot never takes more than half of a full file.
 const FILE_BYTES_MAX: usize = 64 << 20;
-/// The newest files, which are always kept. Older ones are deleted when all files together are larger than twice this
-/// number of full ones. Each start of the program begins a file, which may be small.
+/// The number of newest files that are always kept. Older files are deleted once the total size exceeds
+/// `2 * FILES_MIN * FILE_BYTES_MAX`. The limit is by size, because each restart begins a file, which may stay small.
 const FILES_MIN: usize = 4;
-/// Older files are also deleted if there are more than this.
+/// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
-/// The approximate size of a step of an attempt without its texts.
+/// The approximate size of a step of an attempt, excluding its strings.
 const STEP_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
-/// When the program ends, it waits this long until the last lines are written. The whole stop may take 5 s (R6).
+/// The timeout for writing queued lines at shutdown. The whole shutdown may take 5 s (R6).
 const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
 /// The queue of the thread that writes the recording.
@@ -47,7 +47,7 @@ pub struct Recording {
 
 #[derive(Debug)]
 enum Message {
-    /// A copy of the state, and how long it took.
+    /// A snapshot of the state, and how long copying took.
     Start(Box<Start>, Duration),
     /// A line and its approximate size.
     Line(Box<Line>, usize),
@@ -60,21 +60,21 @@ struct Progress {
     queued_bytes: AtomicUsize,
     /// Whether lines are recorded. If not, a new file must begin first.
     is_recording: AtomicBool,
-    /// Whether the file has reached its size.
+    /// Whether the file has reached its size limit.
     is_full: AtomicBool,
-    /// Whether the queue has the beginning of a new file.
+    /// Whether a snapshot for a new file is queued or being written.
     is_beginning: AtomicBool,
     /// A file could not be written. The thread has ended.
     has_failed: AtomicBool,
 }
 
 impl Recording {
-    /// Creates the directory and starts the thread `recording`. Nothing is recorded before [`Recording::begin_file`]. `zero` is
-    /// the zero point of the state's clock.
+    /// Creates the directory and starts the thread `recording`. Nothing is recorded before [`Recording::begin_file`].
+    /// `zero` is the instant from which the state's clock counts.
     ///
     /// # Errors
     ///
-    /// A one-line message if the directory cannot be created, or the thread not be started.
+    /// A one-line message if the directory cannot be created or the thread cannot be started.
     pub fn start(directory: &Path, zero: Instant) -> Result<Recording, String> {
         let files = Files::new(directory, FILE_BYTES_MAX)
             .map_err(|error| format!("--record {}: {error}; use another directory", directory.display()))?;
@@ -86,17 +86,18 @@ impl Recording {
         Ok(recording)
     }
 
-    /// Whether a new file must begin, because the current one is full or lines were dropped.
+    /// Whether a rotation is due, because the current file is full or lines were dropped.
     pub fn needs_file(&self) -> bool {
         let Progress { is_recording, is_full, is_beginning, has_failed, .. } = &*self.progress;
         let [is_beginning, is_recording, is_full, has_failed] =
             [is_beginning, is_recording, is_full, has_failed].map(|flag| flag.load(Ordering::Acquire));
-        // After a gap, the copy of the state would be lost again if the queue were still full.
+        // After a gap, wait until the queue has mostly drained. Otherwise lines would soon be dropped again.
         let has_room = self.progress.queued_bytes.load(Ordering::Relaxed) < QUEUE_BYTES_MAX / 8;
         !has_failed && !is_beginning && ((!is_recording && has_room) || is_full)
     }
 
-    /// Begins a file with a copy of the state, which must be locked. The copy takes as much memory as the graph.
+    /// Begins a file with a snapshot of the state, which must be locked. The snapshot takes as much memory as the
+    /// graph.
     pub fn begin_file(&self, state: &State, builder: &GraphBuilder) {
         let began = Instant::now();
         let mut start = Start::new(&self.started, state.clone(), builder.clone());
@@ -122,7 +123,7 @@ impl Recording {
         }
     }
 
-    /// Waits for a moment until all lines are written.
+    /// Waits, with a short timeout, until all queued lines are written.
     pub fn flush(&self) {
         let (written, is_written) = bounded(1);
         if self.queue.send(Message::Flush(written)).is_ok() {
@@ -147,7 +148,7 @@ fn size_of(entry: &Entry) -> usize {
                 references.map(|it| it.name.len() + REFERENCE_BYTES).chain(finalizers.map(String::len));
             STEP_BYTES + step.decision.len() + texts.sum::<usize>()
         }
-        // These have many forms, and the state is not locked for them.
+        // These entries vary too much for an estimate. Serializing them is affordable, because the state is not locked.
         Entry::Controller { .. } => STEP_BYTES + serde_json::to_vec(entry).map_or(0, |line| line.len()),
         _ => STEP_BYTES,
     }
@@ -161,7 +162,7 @@ fn write_all(messages: &Receiver<Message>, mut files: Files, progress: &Progress
                     let (path, pause) = (path.display(), copied_in.as_millis());
                     info!("recording to {path}; deletions have waited {pause} ms for a copy of the graph");
                 });
-                // In this order, so that `needs_file` does not see the state of the previous file.
+                // Clear `is_full` first, so that `needs_file` does not see its stale value and rotate again.
                 progress.is_full.store(false, Ordering::Release);
                 progress.is_beginning.store(false, Ordering::Release);
                 begun
@@ -172,7 +173,7 @@ fn write_all(messages: &Receiver<Message>, mut files: Files, progress: &Progress
             }
             Message::Flush(written) => files.flush().inspect(|()| _ = written.try_send(())),
         };
-        // After a crash, the last lines are the most interesting ones.
+        // Flush whenever the queue is empty, because the last lines matter most after a crash.
         let written = if messages.is_empty() { written.and_then(|()| files.flush()) } else { written };
         if let Err(error) = written {
             warn!("--record {}: {error}; nothing more is recorded", files.directory.display());
@@ -181,7 +182,7 @@ fn write_all(messages: &Receiver<Message>, mut files: Files, progress: &Progress
             return;
         }
         progress.is_full.store(files.is_full(), Ordering::Relaxed);
-        // A list that never ends can prevent a new file.
+        // Files are not rotated during a list. Stop recording, so that an endless list cannot fill the disk.
         if files.is_overfull() {
             progress.is_recording.store(false, Ordering::Relaxed);
         }
@@ -210,7 +211,7 @@ struct Files {
     directory: PathBuf,
     bytes_max: usize,
     file: Option<BufWriter<File>>,
-    /// The size of the state at the start of the file, and of everything after it.
+    /// The size of the file's snapshot. `bytes` is the size of everything after it.
     start_bytes: usize,
     bytes: usize,
 }

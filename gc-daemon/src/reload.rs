@@ -1,7 +1,7 @@
 //! Applies changes of the file of `--config` without a restart (R1b).
 //!
-//! A thread reads the file, because a file system can hang. It compares the contents and not the time of the last change:
-//! the kubelet replaces a mounted ConfigMap by changing a symbolic link.
+//! A separate thread polls the file, because a file system can hang. It compares the contents and not the modification
+//! time: the kubelet replaces a mounted ConfigMap by changing a symbolic link.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -17,14 +17,15 @@ use crate::{config_file, logging, os};
 
 /// The flags that can change while the program runs.
 const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
-/// How often the file is read. A change counts when two reads agree, because an editor may be writing the file.
+/// How often the file is read. A change is applied once two consecutive reads agree, because an editor may still be
+/// writing the file.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The value of each flag that is in effect.
 pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
 
-/// Starts the thread `config` if there is a configuration file. Returns a channel with the flags after each change, and a
-/// sender that ends the thread when it is dropped.
+/// Starts the thread `config` if there is a configuration file. Returns a channel with the flags after each change, and
+/// a sender that ends the thread when it is dropped.
 ///
 /// # Errors
 ///
@@ -35,7 +36,7 @@ pub fn start(
     metrics: Arc<Metrics>,
 ) -> Result<(Receiver<Box<Flags>>, Sender<()>), String> {
     let (stop, stopped) = bounded(0);
-    // A pipe can be read only once.
+    // Only regular files are polled, because a pipe can be read only once.
     let Some(file) = flags.config.clone().filter(|file| file.is_file()) else { return Ok((never(), stop)) };
     let mut has_sighup = os::watch_sighup().map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
     let (changes, reloads) = bounded(0);

@@ -1,4 +1,4 @@
-//! The command `gc-daemon replay`: repeats the decisions of a recording (R5d).
+//! The command `gc-daemon replay`, which replays the decisions in a recording (R5d).
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};

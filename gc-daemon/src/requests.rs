@@ -9,9 +9,9 @@ use gc_core::{Reply, Request, RequestEnd};
 use crate::controller::Context;
 use crate::metrics::Metrics;
 
-/// Sends one request once and waits for its answer. Writes are recorded in the journal with their reason, and deletions
-/// in the log. Reads also return the requested `fields`. Without a timeout, the client's timeout applies. Returns the
-/// reply, and what the answer says about the resource.
+/// Sends a request, without retries, and returns the reply and its classification for the circuit breaker. Writes are
+/// recorded in the journal with their reason, and deletions are logged. Reads also return the requested `fields`; if
+/// `timeout` is `None`, the client's timeout applies.
 pub fn send(
     context: &Context,
     request: &Request,
@@ -56,8 +56,8 @@ pub fn send(
     (reply, end)
 }
 
-/// What an answer says about the resource. A request that the server refuses shows that the resource answers. Otherwise a
-/// tenant could stop the requests for a whole kind with objects that cannot be read or deleted (F1).
+/// Classifies a response for the circuit breaker. A refused request still counts as answered. Otherwise a tenant could
+/// trip the breaker for a whole kind with objects that cannot be read or deleted (F1).
 pub fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
     match (error, reply) {
         (_, Reply::TooManyRequests { retry_after, .. }) => RequestEnd::Busy(*retry_after),

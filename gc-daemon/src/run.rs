@@ -37,33 +37,33 @@ use crate::ttl::Controllers;
 use crate::workers::{self, Shared};
 use crate::{cascades, discovery, similar};
 
-/// The maximum number of watch events that wait for the event loop. If the graph is slower than the watches, the watches
-/// wait (S5). A longer queue would only need more memory.
+/// The capacity of the channel for watch events. If the graph is slower than the watches, the watches block (S5). A
+/// longer queue would only need more memory.
 const EVENTS_MAX: usize = 128;
-/// How many of these may be large. Each can have several megabytes.
+/// The maximum number of large events in the channel. Each can have several megabytes.
 const LARGE_EVENTS_MAX: usize = 4;
-/// The maximum number of questions that wait for the discovery thread. Others are asked again after its next response.
+/// The maximum number of questions queued for the discovery thread. Further questions are dropped, and asked again
+/// after the next discovery.
 const QUESTIONS_MAX: usize = 16;
 /// The maximum number of findings that wait for the event loop.
 const FINDINGS_MAX: usize = 1_024;
-/// After this many objects, the event loop releases the lock on the state, so that workers get it.
+/// After this many objects, the event loop releases the state lock, so that workers are not starved.
 const OBJECTS_AT_ONCE: usize = 128;
-/// After this many effects, they are moved to the queues before the next event (F3). Each event can have one for every
-/// dependent of its object.
+/// Once this many effects are buffered, they are flushed to the queues before the next event (F3). A single event can
+/// produce an effect for every dependent of its object.
 const EFFECTS_AT_ONCE: usize = 4_096;
 /// The interval of the heartbeat and of periodic checks.
 const TICK: Duration = Duration::from_secs(1);
-/// A warning names a kind whose watch has failed for this long. After a restart of the API server, all watches fail for
-/// a moment.
+/// How long a watch must fail before a warning is logged. After a restart of the API server, all watches fail briefly.
 const UNWATCHED_WARNING_AFTER: Duration = Duration::from_secs(60);
 /// The maximum number of waiting owners, and of held cascades, that are reported per second.
 const REPORTED_WAITS_MAX: usize = 20;
-/// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers; these remain
-/// for the others if that resource suddenly stops answering (F1).
+/// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
+/// resource stops responding, the spare workers still serve the other resources (F1).
 const SPARE_WORKERS: usize = 2;
 /// The maximum number of malformed objects that `/readyz` and `/status` name. `/metrics` has their number.
 const NAMED_OBJECTS_MAX: usize = 20;
-/// The reason can quote a megabyte of metadata.
+/// The reason why an object is malformed is truncated to this size, because it can quote a megabyte of metadata.
 const MALFORMED_REASON_BYTES_MAX: usize = 500;
 /// The maximum number of kinds that a log line names. `/metrics` has all of them.
 const NAMED_KINDS_MAX: usize = 20;
@@ -77,7 +77,7 @@ enum Event {
     Finding(Finding),
     /// The discovery thread has answered.
     Answer(Answer),
-    /// This instance has begun or ceased to lead.
+    /// This instance has gained or lost leadership.
     LeadershipChanged,
     /// The configuration file has changed.
     Reloaded(Box<Flags>),
@@ -161,13 +161,13 @@ pub fn run(
             Event::Stop => break Ok(()),
         }
     };
-    // Threads that wait for the loop to receive their message notice that it has ended.
+    // Dropping the receivers unblocks the threads that are sending to the loop.
     drop((events, answers, findings));
     daemon.stop(discovery);
     outcome
 }
 
-/// The objects on their way from the watches to the graph, with the metrics of a work queue.
+/// Work queue metrics for the channel between the watches and the graph.
 #[derive(Debug, Default)]
 pub struct GraphChanges {
     /// The number of objects that were sent or are about to be.
@@ -180,14 +180,14 @@ impl GraphChanges {
     /// The metrics of the queue.
     pub fn metrics(&self) -> Snapshot {
         let mut metrics = lock(&self.received).clone();
-        // Read last, so that it is not smaller than the number of received objects.
+        // Read `sent` last, so that it is never smaller than the number of received objects.
         let received = std::mem::replace(&mut metrics.adds_total, self.sent.load(Ordering::Relaxed));
         metrics.depth = metrics.adds_total.saturating_sub(received) as usize;
         metrics
     }
 }
 
-/// Records objects that arrived together.
+/// Updates the queue metrics for a batch of `count` objects.
 fn record(received: &mut Snapshot, count: usize, waited: Duration, worked: Duration) {
     let each = worked / u32::try_from(count).unwrap_or(u32::MAX).max(1);
     received.queue_duration_seconds.observe(waited, count as u64);
@@ -204,9 +204,9 @@ struct Loop<'a> {
     questions: Sender<Question>,
     workers: Vec<JoinHandle<()>>,
     is_discovery_failing: bool,
-    /// Kinds that could not be listed and that a warning has named. When they are listed, the log says so.
+    /// Kinds for which a list or watch failure was logged as a warning. Their recovery is logged, too.
     reported_kinds: HashSet<String>,
-    /// Since when the watch of each of these kinds has failed, although they were listed before.
+    /// Kinds that were listed but whose watch is failing, and when the failures began.
     unwatched_kinds: HashMap<String, Instant>,
     /// Some of the malformed objects, and why they cannot be read.
     malformed: Vec<(Coordinate, String)>,
@@ -218,9 +218,9 @@ struct Loop<'a> {
     is_ready: bool,
     /// The watch of all Leases.
     lease_monitor: Option<MonitorId>,
-    /// Whether effects are added to the queues. Another instance processes them otherwise.
+    /// Only the leader adds effects to the queues. A standby discards them.
     is_leader: bool,
-    /// The resources in flags that the next discovery must be searched for.
+    /// Resource names from flags that still have to be validated against discovery.
     unchecked_names: Vec<(&'static str, Vec<String>)>,
     /// A message for each resource in [`Flags::named_resources`] that is not served.
     unserved: Vec<String>,
@@ -229,7 +229,7 @@ struct Loop<'a> {
 }
 
 impl Loop<'_> {
-    /// Applies an event of a watch, and others that wait, while the state is locked.
+    /// Applies a watch event and a limited number of further queued events, with one acquisition of the state lock.
     fn handle_events(&mut self, first: Received, events: &Receiver<Received>) {
         let mut state = self.shared.state();
         // A scrape of the metrics waits until these events are applied.
@@ -244,7 +244,7 @@ impl Loop<'_> {
             if Some(monitor) == self.lease_monitor && !self.is_leader {
                 self.election.iter().for_each(|election| election.handle_event(&event));
             }
-            // The source of a watch that has ended may belong to another resource now.
+            // Skip events of a stopped watch, because its source ID may have been reused for another resource.
             if self.builder.monitors().get(monitor).is_some() {
                 self.shared.context.journal.observe(&state, monitor.source, &event);
             }
@@ -261,7 +261,7 @@ impl Loop<'_> {
                 self.readers.reuse(batch);
             }
             if is_large {
-                // The reader has sent a message for this event before it.
+                // Release the semaphore slot that the reader took for this event.
                 _ = self.large_events.try_recv();
             }
             objects += count;
@@ -270,7 +270,7 @@ impl Loop<'_> {
         }
         drop(received_metrics);
         if !self.builder.is_collecting() {
-            // The state is still locked, so no worker decides on outdated data (S7).
+            // Pause before unlocking the state, so that no worker decides on stale data (S7).
             self.shared.pause();
         }
         drop(state);
@@ -319,7 +319,7 @@ impl Loop<'_> {
             }
             return;
         }
-        // Without any worker, collection has not begun.
+        // Retry the workers that failed to start. If there are no workers at all, collection has not begun.
         if !self.workers.is_empty()
             && let Err(why) = self.start_missing_workers()
         {
@@ -339,7 +339,7 @@ impl Loop<'_> {
         self.shared.context.metrics.set_leader(lease, self.is_leader);
     }
 
-    /// A new leader begins with everything that the graph shows to be unfinished, as after a restart (S6).
+    /// A new leader queues all unfinished work in the graph, as after a restart (S6).
     fn leadership_changed(&mut self) {
         self.is_leader = self.shared.context.leadership.is_leader();
         self.report_leader();
@@ -348,7 +348,7 @@ impl Loop<'_> {
             self.shared.state().unfinished(&mut self.output.effects);
             info!("this instance leads and has {} objects to check", self.output.effects.len());
             self.apply_output();
-            // Only the leader can write events, and each object is reported once.
+            // Malformed objects are reported only once, and a standby cannot post events. So post them now.
             for (object, why) in &self.malformed {
                 self.shared.context.recorder.malformed(object.clone(), why);
             }
@@ -387,7 +387,7 @@ impl Loop<'_> {
                     info!("{} resources are watched", self.builder.monitors().iter().count());
                     self.health.set_not_ready("waiting for the first lists");
                 }
-                // Whoever reads one of these log lines may look at `/readyz` at once.
+                // Update the health before logging, so that `/readyz` already agrees with the log line.
                 Notice::PausedWithoutServer => {
                     self.shared.pause();
                     self.health.set_not_ready("no API server responds");
@@ -456,8 +456,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Reports an object that cannot be read in full (S9). A tenant can create many, one after the other, so the warning
-    /// is always the same, and the log prints it once a minute.
+    /// Reports an object that cannot be read in full (S9). A tenant can create many such objects, so the warning has a
+    /// constant text, which the logger prints at most once a minute.
     fn report_malformed(&mut self, object: Coordinate, why: &str) {
         warn!(
             "an object is malformed: the garbage collector never deletes it, and its owners wait for it; see /status"
@@ -532,7 +532,7 @@ impl Loop<'_> {
         self.unserved.drain(..).for_each(|message| warn!("{message}"));
     }
 
-    /// Names the kinds that are not listed in one line. The reason of each failure was already logged.
+    /// Logs one line with all kinds that are not listed. The reason for each failure was already logged.
     fn report_missing_kinds(&mut self) {
         let monitors = self.builder.monitors();
         let unlisted = monitors.iter().filter(|monitor| !monitor.is_synced());
@@ -548,7 +548,7 @@ impl Loop<'_> {
 
     /// Reports kinds that were listed, but cannot be watched any more. One cause is a conversion webhook that fails.
     fn report_unwatched_kinds(&mut self) {
-        // While no server answers, another warning says so.
+        // Skip watches that have lost the server: an outage has its own warning.
         let monitors =
             self.builder.monitors().iter().filter(|monitor| monitor.is_synced() && !monitor.is_lost());
         let failing: BTreeMap<String, String> = monitors
@@ -621,7 +621,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Holds the cascades that the previous leader has held (R5g).
+    /// Takes over the held cascades of the previous leader (R5g).
     fn inherit_cascades(&mut self) {
         let cascades = cascades::from_annotation(&self.shared.context.leadership.inherited_cascades());
         if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
@@ -631,13 +631,13 @@ impl Loop<'_> {
         }
     }
 
-    /// Reports cascades that are too large, and continues those that were released (R5).
+    /// Reports cascades that are held because of their size, and resumes released cascades (R5).
     fn recheck_cascades(&mut self) {
         if !self.builder.is_collecting() {
             return;
         }
         self.inherit_cascades();
-        // A former leader only forgets the cascades that the new one has deleted.
+        // A former leader applies no releases. It rechecks only to drop the cascades that the new leader has deleted.
         let releases = if self.is_leader { self.shared.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
         if state.has_cascades_to_recheck() || !releases.is_empty() {
@@ -670,7 +670,7 @@ impl Loop<'_> {
         self.unchecked_names = flags.named_resources();
     }
 
-    /// Without the garbage collector, this program is ready while the other controllers see their resources.
+    /// When the garbage collector is disabled, the daemon is ready as long as the other controllers' watches work.
     fn update_readiness(&mut self) {
         let is_ready = self.ttl.are_watched();
         match (std::mem::replace(&mut self.is_ready, is_ready), is_ready) {
@@ -680,7 +680,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Begins a new file of the recording if that is necessary (R5d).
+    /// Rotates the recording file when it is due, but not during a list (R5d).
     fn continue_recording(&self) {
         if let Some(recording) = self.shared.context.recording.as_ref().filter(|it| it.needs_file()) {
             let state = self.shared.state();
@@ -691,7 +691,7 @@ impl Loop<'_> {
     }
 
     fn tick(&mut self) {
-        // If this process was suspended, the Lease can lapse and be renewed without a message.
+        // If this process was suspended, the Lease can expire and be renewed without a `LeadershipChanged` event.
         if self.is_leader != self.shared.context.leadership.is_leader() {
             self.leadership_changed();
         }
@@ -741,7 +741,7 @@ impl Loop<'_> {
     }
 }
 
-/// Records the deletions that an event shows, to measure how far the watches are behind.
+/// Records the deletions in a watch event, to measure the watch lag.
 fn record_deletions(lag: &WatchLag, event: &WatchEvent<MetaBatch>, now: Instant) {
     match event {
         WatchEvent::Deleted(objects) => objects.for_each(|meta| lag.deletion_observed(meta.uid, now)),

@@ -1,11 +1,11 @@
-//! Searches for the dependents of owners that are being orphaned (O3).
+//! Searches for the dependents of owners that are deleted with the Orphan policy (O3).
 //!
-//! A search lists every kind in the owner's namespace. Owners of the same namespace share searches, so that orphaning
-//! 1,000 owners does not need 1,000 searches: while a search runs, new owners are collected for the next one.
+//! A search lists every kind in the owner's namespace. Owners in the same namespace share searches, so that 1,000
+//! owners do not need 1,000 searches: while a search runs, new owners are batched for the next search.
 //!
-//! A search can take long if a list is large or is not answered. Therefore its owners do not occupy workers: their attempts
-//! are kept here, and the owners return to the queue when the search has ended. A search that takes longer than
-//! [`COUNTS_FOR`] does not keep others from starting (F2).
+//! A search can be slow if a list is large or hangs. Therefore its owners do not occupy workers: their attempts are
+//! parked here, and the owners are requeued when the search ends. A search that takes longer than [`COUNTS_FOR`] does
+//! not keep other searches from starting (F2).
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,34 +27,36 @@ use crate::workers::in_parallel;
 
 /// The number of kinds that a search lists in parallel. The client keeps this many connections for lists.
 const LISTS_IN_PARALLEL: usize = 4;
-/// The maximum number of searches that have just started. More would only share the server's capacity.
+/// The maximum number of running searches younger than `COUNTS_FOR`, not counting repeated searches. More would only
+/// compete for the server's capacity.
 const STARTED_MAX: usize = 8;
-/// After this time, a search does not count as just started.
+/// How long a running search counts towards `STARTED_MAX`.
 const COUNTS_FOR: Duration = Duration::from_secs(1);
 /// The maximum number of searches in total. Each takes [`LISTS_IN_PARALLEL`] threads.
 const SEARCHES_MAX: usize = 32;
 /// A search counts as repeated if its namespace was searched within this time.
 const REPEATED_WITHIN: Duration = Duration::from_secs(30);
-/// The maximum number of repeated searches that have started within [`REPEATED_COUNTS_FOR`]. Each search costs the API server
-/// a list of every kind, and a tenant can cause them in many namespaces all the time.
+/// The maximum number of repeated searches that have started within [`REPEATED_COUNTS_FOR`]. Each search costs the API
+/// server a list of every kind, and a tenant can cause them in many namespaces all the time.
 const REPEATED_MAX: usize = 2;
 const REPEATED_COUNTS_FOR: Duration = Duration::from_secs(5);
 /// The maximum number of owners in a search.
 const OWNERS_MAX: usize = 1_000;
 /// The maximum memory of the attempts in a search. An owner can have many long finalizers.
 const ATTEMPT_BYTES_MAX: usize = 1 << 20;
-/// An attempt that takes more memory than this is large. Together, large attempts may take [`LARGE_BYTES_MAX`], so that a
-/// tenant with many namespaces cannot fill the memory (F3). Usual attempts take less than a kilobyte.
+/// An attempt that takes more memory than this is large. Together, large attempts may take [`LARGE_BYTES_MAX`], so that
+/// a tenant with many namespaces cannot fill the memory (F3). Usual attempts take less than a kilobyte.
 const LARGE_ATTEMPT_BYTES: usize = 1 << 16;
 const LARGE_BYTES_MAX: usize = 16 << 20;
-/// The maximum number of dependents that a search keeps, besides one for each owner. The next search finds the others.
+/// The maximum number of dependents that a search returns, except that every owner may get at least one. The next
+/// search finds the rest.
 const DEPENDENTS_MAX: usize = 10_000;
 
-/// For how long the result of a search can be used. If workers take longer, for example because another instance has become
-/// the leader, the owner is searched again. The graph may lack newer dependents.
+/// How long the result of a search stays valid. After that, for example after a change of leader, the search is
+/// repeated, because the graph may lack dependents that were created since.
 const RESULT_VALID_FOR: Duration = Duration::from_secs(5);
 
-/// The delay of an owner whose search was not carried out.
+/// The retry delay for the owners of a search whose thread could not be started or panicked.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The result for each owner of a search.
@@ -68,7 +70,7 @@ pub struct Searches {
     waiting: WaitingOwners,
 }
 
-/// The owners that wait for a search, or for a worker after it.
+/// The owners that wait for a search, or for a worker to pick up its result.
 #[derive(Clone, Debug, Default)]
 pub struct WaitingOwners(Arc<Mutex<Schedule>>);
 
@@ -76,11 +78,11 @@ pub struct WaitingOwners(Arc<Mutex<Schedule>>);
 #[derive(Debug, Default)]
 struct Schedule {
     owners: HashMap<Uid, WaitingOwner>,
-    /// The next search of each namespace, in the order in which their first owners came.
+    /// The pending search of each namespace, oldest first.
     next: VecDeque<Search>,
     running: Vec<RunningSearch>,
-    /// The namespaces that were searched a short time ago, and when. Others come first, so that a tenant with many
-    /// namespaces does not delay them (F2).
+    /// The recently searched namespaces, with the start of their last search. Other namespaces have priority, so that a
+    /// tenant with many namespaces cannot delay them (F2).
     recent: HashMap<String, Instant>,
 }
 
@@ -92,7 +94,7 @@ struct RunningSearch {
     is_repeated: bool,
 }
 
-/// The attempt at an owner that waits.
+/// The parked attempt of a waiting owner.
 #[derive(Debug)]
 struct WaitingOwner {
     attempt: OrphanAttempt,
@@ -109,7 +111,7 @@ struct Search {
     resources: Vec<Arc<ApiResource>>,
 }
 
-/// What is known about an owner that a worker takes from the queue.
+/// The search status of an owner that a worker takes from the queue.
 #[derive(Debug)]
 pub enum Owner {
     /// It does not wait for a search.
@@ -128,8 +130,8 @@ impl WaitingOwners {
 }
 
 impl Schedule {
-    /// Adds an owner to the next search of its namespace. Returns false if the search has too many owners already, or if large
-    /// attempts take too much memory.
+    /// Adds an owner to the next search of its namespace. Returns false if the search has too many owners already, or
+    /// if large attempts take too much memory.
     fn join(&mut self, search: DependentSearch, attempt: OrphanAttempt) -> bool {
         let bytes = attempt.memory_bytes();
         if LARGE_ATTEMPT_BYTES < bytes && LARGE_BYTES_MAX < self.large_bytes() {
@@ -162,7 +164,7 @@ impl Schedule {
         bytes.filter(|bytes| LARGE_ATTEMPT_BYTES < *bytes).sum()
     }
 
-    /// The next search that may start now.
+    /// Picks the next search that may start now, and marks it as running.
     fn start(&mut self, now: Instant) -> Option<Search> {
         self.recent.retain(|_, at| now.saturating_duration_since(*at) < REPEATED_WITHIN);
         let started = |is_repeated, within| {
@@ -205,7 +207,7 @@ impl Schedule {
         }
     }
 
-    /// Returns what is known about this owner, and forgets it if its search has ended.
+    /// Returns the owner's search status, and removes the owner if its search has ended.
     fn take(&mut self, uid: &Uid, now: Instant) -> Owner {
         let Some(owner) = self.owners.get(uid) else { return Owner::New };
         let Some(searched_at) = owner.searched_at else { return Owner::Waits };
@@ -224,31 +226,33 @@ impl Searches {
         Searches { context, to_orphan: sources.to_orphan.clone(), waiting: sources.waiting_owners.clone() }
     }
 
-    /// Returns what is known about this owner.
+    /// Returns the owner's search status, with its parked attempt if the search has ended.
     pub fn take(&self, uid: &Uid) -> Owner {
         lock(&self.waiting.0).take(uid, Instant::now())
     }
 
-    /// Keeps an attempt until its search has ended. Returns false if too many owners of the namespace wait.
+    /// Parks an attempt until its search has ended. Returns false if a limit on waiting owners or their memory is
+    /// reached.
     pub fn wait(&self, search: DependentSearch, attempt: OrphanAttempt) -> bool {
         let has_joined = lock(&self.waiting.0).join(search, attempt);
         self.start_next();
         has_joined
     }
 
-    /// Starts the searches that may start now. Call it every second: slow searches stop counting without an event.
+    /// Starts all searches that the limits allow. Call it every second, because the limits also depend on the age of
+    /// running searches.
     pub fn start_next(&self) {
         loop {
             let Some(search) = lock(&self.waiting.0).start(Instant::now()) else { return };
             let running = Running { searches: self.clone(), search, found: Found::new() };
             if let Err(reason) = threads::spawn("search", move || running.run()) {
-                // The owners return to the queue.
+                // `running` was dropped, which requeued its owners.
                 warn!("{reason}");
             }
         }
     }
 
-    /// Forgets results that nobody has used in time (F3).
+    /// Drops expired search results (F3).
     pub fn drop_old_results(&self) {
         let now = Instant::now();
         let is_old = |at: Instant| RESULT_VALID_FOR < now.saturating_duration_since(at);
@@ -336,8 +340,8 @@ fn list_one(
             found.add(dependent, meta.malformed.is_some());
         }
     };
-    // This needs no permit of the circuit breaker, because a kind that does not answer in one namespace can be listed
-    // in others.
+    // Bypass the circuit breaker, because a kind whose list hangs in one namespace can still be listed in other
+    // namespaces.
     searches.context.metrics.measure("LIST", || searches.context.client.list(resource, namespace, &mut add))
 }
 
@@ -355,7 +359,7 @@ mod tests {
         schedule.join(DependentSearch { owner, namespace: namespace.into(), resources: Vec::new() }, attempt)
     }
 
-    /// An attempt at an owner with a finalizer of this length, which waits for its search.
+    /// Returns an attempt that is ready for its search. Its owner has a finalizer of `bytes` bytes.
     fn attempt_with_finalizer(uid: &str, bytes: usize) -> OrphanAttempt {
         let resource = ApiResource {
             version: "v1".into(),

@@ -35,17 +35,15 @@ use crate::{config_file, flags};
 use access::{Access, Viewer};
 use certificate::Certificate;
 
-/// The maximum number of open connections, each with a thread. If there are more, the oldest one that is not getting a
-/// page is closed, so that clients that send nothing cannot keep others away.
+/// The maximum number of open connections, each with a thread. At the limit, the oldest connection that is not being
+/// served is evicted, so that idle clients cannot lock others out.
 const CONNECTIONS_MAX: usize = 16;
-/// The maximum on the secure port, which other machines can reach.
+/// The connection limit of the secure port, which other machines can reach.
 pub const SECURE_CONNECTIONS_MAX: usize = 64;
-/// The minimum time that a client of the plain port has for its request before its connection is closed in favour of another
-/// one.
+/// The minimum time that a client of the plain port has to send its request before its connection can be evicted.
 const REQUEST_WITHIN: Duration = Duration::from_millis(250);
-/// The number of pages that are made and sent in parallel, without the health checks. This is enough for a scraper and
-/// two users. With more, several dumps of a large graph could be in memory at once, and each can have hundreds of
-/// megabytes.
+/// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
+/// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
 const PAGES_MAX: usize = 4;
 /// The maximum size of a request's head, from the first byte to the blank line. Browsers send less than 2 KiB.
 const HEAD_BYTES_MAX: usize = 8 * 1024;
@@ -57,10 +55,10 @@ const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time limit for a whole response. It stops clients that read very slowly from occupying a connection.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
-/// How much is read after the request's head, for example an unwanted body. If a connection is closed before everything
-/// is read, the client may lose the response.
+/// The maximum number of bytes that are drained after the request's head, for example an unwanted body. If a connection
+/// is closed with unread input, the client may lose the response.
 const IGNORED_BYTES_MAX: usize = 64 * 1024;
-/// The pause after a failed `accept`. The usual reason is too many open files, which takes some time to change.
+/// The back-off after a failed `accept`. The usual cause is too many open files, so an immediate retry would fail, too.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The time between two server-sent events.
 const EVENT_INTERVAL: Duration = Duration::from_secs(2);
@@ -121,7 +119,7 @@ pub struct Pages {
     pub has_reasons: bool,
 }
 
-/// What the secure port has in addition.
+/// TLS and access control for the secure port.
 pub struct Security {
     /// Its certificate.
     pub certificate: Certificate,
@@ -146,7 +144,7 @@ struct Shared {
     /// `None` for plain HTTP.
     security: Option<Security>,
     stopping: AtomicBool,
-    /// In the order in which they were accepted.
+    /// The open connections by ID, which is the order in which they were accepted.
     connections: Mutex<BTreeMap<u64, Connection>>,
     /// Notified when a connection has left the map, or its turn has ended.
     changed: Condvar,
@@ -155,12 +153,12 @@ struct Shared {
 struct Connection {
     stream: Arc<TcpStream>,
     client: IpAddr,
-    /// Whether it is one of the [`PAGES_MAX`] connections that get a page now. They are not closed for others.
+    /// Whether the connection has a turn: one of the [`PAGES_MAX`] slots for serving a page. If so, it is not evicted.
     has_turn: bool,
 }
 
 impl Server {
-    /// Binds the address and starts the thread `http`, which starts one for each connection.
+    /// Binds the address and starts the thread `http`, which spawns a thread for each connection.
     ///
     /// # Errors
     ///
@@ -216,7 +214,8 @@ impl Connection {
     }
 }
 
-/// The oldest connection without a turn of the client that has the most of them.
+/// Picks the connection to evict, ignoring connections with a turn: the oldest connection of the client that has the
+/// most.
 fn oldest_of_largest_client(connections: &BTreeMap<u64, Connection>) -> Option<(u64, &Connection)> {
     let waiting = || connections.iter().filter(|(_, it)| !it.has_turn);
     let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
@@ -224,14 +223,14 @@ fn oldest_of_largest_client(connections: &BTreeMap<u64, Connection>) -> Option<(
     Some((*id, connection))
 }
 
-/// Replaces `0.0.0.0` and `::`, which mean any address, with these.
+/// Expands a wildcard address (`0.0.0.0` or `::`) to the addresses in `any`, with the same port.
 fn specify(address: SocketAddr, any: [IpAddr; 2]) -> Vec<SocketAddr> {
     let ips = if address.ip().is_unspecified() { any.to_vec() } else { vec![address.ip()] };
     ips.into_iter().map(|ip| SocketAddr::new(ip, address.port())).collect()
 }
 
 impl Shared {
-    /// Ends when the server stops and all threads of its connections have ended.
+    /// The accept loop. Returns when the server stops and all connection threads have exited.
     fn accept_connections(&self) {
         std::thread::scope(|scope| {
             for id in 0.. {
@@ -250,17 +249,17 @@ impl Shared {
                 let thread = Builder::new().name(format!("http-{id}")).stack_size(STACK_BYTES);
                 let for_thread = Arc::clone(&stream);
                 if thread.spawn_scoped(scope, move || self.answer_connection(id, &for_thread)).is_err() {
-                    // Health checks must also work if there are too few threads.
+                    // Respond on this thread, because health checks must work even if no thread can be started.
                     self.answer_connection(id, &stream);
                 }
             }
         });
     }
 
-    /// Stores a new connection. If there are too many, closes the oldest one of the client that has the most.
+    /// Registers a new connection. At the limit, evicts another connection first.
     fn add_connection(&self, id: u64, stream: Arc<TcpStream>, client: IpAddr) {
-        // All clients of the plain port are on this machine and have the same address, so they wait for each other. On
-        // the secure port, one client could fill the listen queue in this way, and keep the kubelet away.
+        // On the plain port, all clients are local and share an address, so wait briefly for a free slot before
+        // evicting. On the secure port, waiting would let one client fill the listen queue and lock out the kubelet.
         let (max, pause) = match self.security {
             Some(_) => (SECURE_CONNECTIONS_MAX, Duration::ZERO),
             None => (CONNECTIONS_MAX, REQUEST_WITHIN / CONNECTIONS_MAX as u32),
@@ -279,7 +278,8 @@ impl Shared {
     }
 
     fn answer_connection(&self, id: u64, stream: &TcpStream) {
-        // The connection was stored before. So either `drop` shuts it down, or this check sees that the server stops.
+        // No race with shutdown: the connection is already registered, so either `drop` closes it or this check sees
+        // the flag.
         if !self.is_stopping() {
             let answered =
                 catch_unwind(AssertUnwindSafe(|| self.serve_connection(id, stream, Instant::now())));
@@ -329,8 +329,8 @@ impl Shared {
         stream.flush()
     }
 
-    /// Sends a page, or a stream of events. Each event needs a turn and a permission like a new request. Between two
-    /// events, the connection can be closed in favour of another one.
+    /// Sends a page, or a stream of events. Each event waits for a turn and is authorized like a new request. Between
+    /// two events, the connection can be evicted.
     fn send_page(&self, id: u64, head: &[u8], stream: &mut impl Write) -> io::Result<()> {
         let next = || answer(head, &self.pages, &|path, authorization| self.admit(id, path, authorization));
         let (start, first) = (Instant::now(), next());
@@ -357,7 +357,8 @@ impl Shared {
         })
     }
 
-    /// Waits until fewer than [`PAGES_MAX`] others get a page. Fails if the connection was closed in the meantime.
+    /// Blocks until fewer than [`PAGES_MAX`] pages are being served. Fails if the connection is evicted in the
+    /// meantime.
     fn wait_for_turn(&self, id: u64) -> Result<(), Answer> {
         let mut connections = lock(&self.connections);
         loop {
@@ -387,7 +388,7 @@ impl Shared {
     }
 }
 
-/// A connection with its time limits, which also apply to the TLS handshake.
+/// A connection with read and write deadlines, which also apply to the TLS handshake.
 struct Socket<'s> {
     stream: &'s TcpStream,
     /// When the connection was accepted.
@@ -414,7 +415,7 @@ impl Write for Socket<'_> {
         if ANSWER_TIMEOUT < self.start.elapsed() {
             return Err(io::ErrorKind::TimedOut.into());
         }
-        // Returns after `WRITE_TIMEOUT` at the latest, also if a part was written.
+        // Blocks for at most `WRITE_TIMEOUT`, even after a partial write.
         self.stream.write(buffer)
     }
 
@@ -423,8 +424,8 @@ impl Write for Socket<'_> {
     }
 }
 
-/// Reads the request up to the blank line that ends its head. If the client sends no more, or more than
-/// [`HEAD_BYTES_MAX`], the head is incomplete.
+/// Reads the request up to the blank line that ends its head. Returns an incomplete head at EOF, or after more than
+/// [`HEAD_BYTES_MAX`] bytes.
 fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
     let (mut head, mut buffer) = (Vec::new(), [0; 1024]);
     loop {
@@ -457,7 +458,7 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
     Ok(())
 }
 
-/// Decides whether a client gets a page that is no health check, from its path and the header `Authorization`.
+/// Authorizes a request, given its path and its `Authorization` header. It is not called for health checks.
 type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<Viewer<'a>, Answer>;
 
 /// Returns the response to a request's head.
@@ -485,16 +486,16 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
         headers.map(|header| header.value)
     };
     let is_health_check = HEALTH_CHECKS.contains(&path);
-    // A proxy for Prometheus can keep the name of its own host.
+    // A proxy that forwards Prometheus scrapes may leave its own name in the `Host` header.
     let allows_any_host = is_health_check || path == "/metrics";
-    // The secure port has its own protection.
+    // Prevent DNS rebinding on the plain port. The secure port requires a token instead.
     if pages.has_reasons && !allows_any_host && !values("host").all(is_local) {
         return Answer::error(
             403,
             "use localhost or an IP address in the URL; other names may belong to a hostile web site",
         );
     }
-    // The secure port only shows pages, so that its users cannot change anything.
+    // Only the plain port (`has_reasons`) accepts this PUT. The secure port is read-only.
     if (method, path, pages.has_reasons) == ("PUT", VERBOSITY, true) {
         return set_verbosity(&query, pages);
     }
@@ -532,8 +533,8 @@ fn set_verbosity(query: &[(String, String)], pages: &Pages) -> Answer {
     }
 }
 
-/// Whether a `Host` header names this machine. A hostile web site can let its own name point to a loopback address. Then
-/// its scripts could read the pages in the browser of a user who has forwarded the port.
+/// Whether a `Host` header is `localhost` or an IP address. This prevents DNS rebinding: a hostile web site could
+/// resolve its name to a loopback address, and read the pages through the browser of a user who has forwarded the port.
 fn is_local(host: &[u8]) -> bool {
     let host = std::str::from_utf8(host).unwrap_or_default();
     let name = host.rsplit_once(':').filter(|(_, port)| port.bytes().all(|it| it.is_ascii_digit()));
@@ -548,14 +549,14 @@ fn names(accept: &[u8], media_type: &str) -> bool {
     named.any(|named| named.eq_ignore_ascii_case(media_type))
 }
 
-/// The page with the same fields as in Kubernetes' own components.
+/// Renders `/statusz`, with the same fields as in Kubernetes' own components.
 fn statusz(uptime: Duration) -> String {
     let started = jiff::Timestamp::now().checked_sub(uptime).unwrap_or_default();
     let (seconds, version) = (uptime.as_secs(), env!("CARGO_PKG_VERSION"));
     format!("gc-daemon statusz\n\nStarted: {started:.0}\nUp: {seconds} s\nBinary version: {version}\n")
 }
 
-/// Makes the page at this path.
+/// Renders the page at this path.
 fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
     let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, has_reasons, .. } = pages;
     let status = || Status::new(&pages.sources, &pages.lease);
@@ -608,7 +609,7 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
     }
 }
 
-/// The objects that hold a terminating object, for `kubectl gc why` (X1c).
+/// The objects that block the deletion of a terminating object, for `kubectl gc why` (X1c).
 fn remaining(query: &[(String, String)], pages: &Pages) -> Option<Remaining> {
     let uid = Uid::new(&query.iter().find(|(key, _)| key == "uid")?.1);
     let state = lock(&pages.sources.state);

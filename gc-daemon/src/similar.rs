@@ -29,8 +29,8 @@ mod tests {
 
     use super::*;
 
-    /// Parses lines such as `Pod pods` or `Deployment deployments.apps deploy`: the kind, the resource with its group, and
-    /// its short name.
+    /// Parses lines such as `Pod pods` or `Deployment deployments.apps deploy`: the kind, the resource with its group,
+    /// and its short name.
     fn served(text: &str) -> Discovery {
         let mut discovery = Discovery::default();
         let parse = |(index, line): (usize, &str)| {

@@ -16,7 +16,7 @@ use crate::cascades;
 use crate::metrics::Sources;
 use crate::threads::lock;
 
-/// The maximum number of objects or kinds of one sort on the page.
+/// The maximum number of items in each section of the page.
 const NAMED_MAX: usize = 100;
 /// An object counts as failing after this many failures in a row.
 pub(crate) const FAILURES_MIN: u32 = 8;
@@ -31,21 +31,21 @@ pub(crate) struct Status {
     pub version: &'static str,
     /// Why `/readyz` fails; empty if it succeeds.
     pub not_ready: String,
-    /// Who leads; missing without leader election.
+    /// Who the leader is; `None` without leader election.
     pub leader: Option<String>,
     pub failing_kinds: Problems,
-    /// Kinds that owner references name.
+    /// Kinds that appear in owner references but are not served.
     pub unserved_kinds: Problems,
     pub failing_objects: Problems,
     pub waiting_orphaned_owners: Problems,
     pub held_cascades: Problems,
     pub malformed_objects: Problems,
-    /// Of the last week, also without `--cascade-limit`.
+    /// The large cascades of the last week. They are reported even without `--cascade-limit`.
     pub large_cascades: Problems,
     pub queues: Vec<QueueStatus>,
 }
 
-/// Some of the problems of one sort, and the number of all.
+/// One section of the page: the total number of problems, and a sample of them.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Problems {
     count: usize,
@@ -77,7 +77,7 @@ pub(crate) struct QueueStatus {
     processing: usize,
     /// How long the slowest worker has been processing its object.
     longest_seconds: f64,
-    /// How long the next objects have waited for a worker.
+    /// The longest time that an object at the head of the queue has waited for a worker.
     wait_seconds: f64,
 }
 
@@ -184,7 +184,7 @@ impl fmt::Display for Status {
     }
 }
 
-/// The current time in whole seconds, as text.
+/// The current time in RFC 3339 format, without fractional seconds.
 pub(crate) fn current_time() -> String {
     format!("{:.0}", Timestamp::now())
 }
@@ -194,13 +194,13 @@ pub(crate) fn current_time() -> String {
 pub(crate) struct Failures(Mutex<HashMap<Uid, (Instant, Problem)>>);
 
 impl Failures {
-    /// The number of these objects that still exist, up to [`NAMED_MAX`].
+    /// The number of failing objects that are still in the graph, up to [`NAMED_MAX`].
     pub fn count_in(&self, graph: &Graph) -> usize {
         lock(&self.0).keys().filter(|uid| graph.get(uid).is_some()).count()
     }
 
-    /// Records the outcome of an attempt: its error, or `None` if the object needs no other attempt. `count` is the
-    /// number of failures before it.
+    /// Records the outcome of an attempt: its error, or `None` if no retry is needed. `count` is the number of earlier
+    /// failures in a row.
     pub fn record(&self, uid: &Uid, count: u32, error: Option<&str>) {
         if count < FAILURES_MIN {
             return;
@@ -212,7 +212,7 @@ impl Failures {
         };
         let message = format!("has failed {count} times and will be tried again: {error}");
         let since = failures.remove(uid).map_or_else(current_time, |(_, before)| before.since);
-        // The object that has not failed for the longest time may no longer exist.
+        // When the map is full, evict the object whose last failure is the oldest. It may no longer exist.
         let oldest = failures.iter().min_by_key(|(_, (failed_at, _))| *failed_at).map(|(uid, _)| uid.clone());
         if let Some(oldest) = oldest.filter(|_| NAMED_MAX <= failures.len()) {
             failures.remove(&oldest);

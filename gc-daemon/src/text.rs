@@ -1,6 +1,6 @@
-//! Text for messages.
+//! Helpers that shorten lists and strings for messages.
 
-/// Joins at most `max` names with commas, and says how many others there are. `count` is the number of all of them.
+/// Joins at most `max` of the `count` names with commas, and appends "and N more" for the rest.
 pub fn list_names<T: Into<String>>(names: impl IntoIterator<Item = T>, count: usize, max: usize) -> String {
     let names: Vec<String> = names.into_iter().take(max).map(Into::into).collect();
     match count.saturating_sub(names.len()) {
@@ -9,7 +9,7 @@ pub fn list_names<T: Into<String>>(names: impl IntoIterator<Item = T>, count: us
     }
 }
 
-/// The beginning of a text, with at most this many bytes.
+/// Truncates a string to at most `bytes_max` bytes, at a character boundary.
 pub fn truncate(text: &str, bytes_max: usize) -> &str {
     let mut end = bytes_max.min(text.len());
     while !text.is_char_boundary(end) {
@@ -18,7 +18,7 @@ pub fn truncate(text: &str, bytes_max: usize) -> &str {
     text.get(..end).unwrap_or_default()
 }
 
-/// The text itself, or its beginning and `…` if it has more than this many bytes.
+/// Like `truncate`, but a truncated string ends with `…`.
 pub fn shorten(text: &str, bytes_max: usize) -> String {
     if text.len() <= bytes_max {
         return text.to_owned();

@@ -19,14 +19,14 @@ const RAISE_THE_LIMIT: &str =
 ///
 /// # Errors
 ///
-/// A one-line message if the system has no more threads.
+/// A one-line message if the thread cannot be started.
 pub fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, String> {
     let thread = Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(body);
     thread.map_err(|error| cannot_start(name, &error))
 }
 
-/// Locks a mutex, even if a thread has panicked while it held the lock. All shared data is changed in steps that leave it
-/// consistent, and the other threads have to continue.
+/// Locks a mutex and ignores poisoning. All shared data is changed in steps that leave it consistent, and the other
+/// threads have to continue after a panic.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

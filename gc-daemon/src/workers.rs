@@ -31,31 +31,31 @@ use crate::threads::lock;
 /// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
 
-/// The delay before another coordinate of an owner is tried, for each owner reference that names the owner. Each try goes
-/// through all of these references, which takes about a hundredth of this time.
+/// The delay before an owner's next coordinate is tried, per reference to that owner. Each try scans all of these
+/// references, which takes about a hundredth of the total delay.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// With fewer references, there is no such delay.
+/// Owners with fewer references get the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
 
-/// An attempt that reads more owners than this is long.
+/// An attempt that reads more owners than this counts as long, and is limited by `LongAttempts`.
 const OWNER_READS_MAX: usize = 16;
-/// A long attempt reads this many owners in parallel, in [`OWNER_READERS`] threads. A proof of absence is valid for a few
-/// seconds, which is too short to read thousands of owners one after the other.
+/// A long attempt prefetches owners in batches of this size, with [`OWNER_READERS`] threads. A proof of absence is
+/// valid for a few seconds, which is too short to read thousands of owners sequentially.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
 
-/// The delay of an owner that could not join the next search for dependents of its namespace.
+/// The retry delay for an owner that did not fit into the next search of its namespace.
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
-/// An owner returns to the queue when its search has ended, and after this time in any case.
+/// An owner is requeued when its search ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The event loop takes over the held cascades of the previous leader within this time.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
 
-/// A queue is not searched for items without an object unless it has more than this many.
+/// A queue is purged of stale items once its length exceeds twice the size of the graph by this number.
 const VOID_ITEMS_KEPT: usize = 10_000;
 
-/// The buffer for effects keeps memory for this many.
+/// The effects buffer is freed if its capacity exceeds this number.
 const EFFECTS_KEPT: usize = 4_096;
 
 /// What the event loop and the workers share.
@@ -65,14 +65,14 @@ pub struct Shared {
     pub sources: Sources,
     /// What the garbage collector shares with the other controllers.
     pub context: Arc<Context>,
-    /// For the event loop, which applies them to the graph.
+    /// Sends findings to the event loop, which applies them to the graph.
     findings: Sender<Finding>,
     reads: Reads,
     pub(crate) searches: Searches,
     /// While this is true, no worker begins an attempt.
     paused: Mutex<bool>,
     resumed: Condvar,
-    /// Calculates the flow of a namespace from its name.
+    /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
     long_attempts: LongAttempts,
     /// The number of owners whose dependents are being orphaned.
@@ -80,7 +80,7 @@ pub struct Shared {
 }
 
 impl Shared {
-    /// Workers send their findings to the event loop.
+    /// Creates the shared state. `findings` is the channel from the workers to the event loop.
     pub fn new(sources: Sources, context: Arc<Context>, findings: Sender<Finding>) -> Shared {
         Shared {
             searches: Searches::new(context.clone(), &sources),
@@ -150,7 +150,7 @@ impl Shared {
                     );
                     self.context.recorder.invalid_owner_reference(&invalid);
                 }
-                // Only the state needs these.
+                // The state has already handled this effect.
                 Effect::Absent(_) => {}
             }
         }
@@ -160,7 +160,8 @@ impl Shared {
         }
     }
 
-    /// Dependents name this owner by several coordinates, and one of them was wrong. A tenant can write thousands (F2).
+    /// Requeues an owner whose dependents refer to it by several coordinates, after one coordinate proved wrong. A
+    /// tenant can create thousands of coordinates, so the delay grows with the number of references (F2).
     fn try_other_coordinate(&self, owner: Uid, flow: u64) {
         let references =
             lock(&self.sources.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
@@ -171,7 +172,7 @@ impl Shared {
         self.sources.to_delete.add_after(owner, DELAY_PER_REFERENCE.saturating_mul(references));
     }
 
-    /// The flow of each object in the queues. Every namespace has one, and they take turns (F2).
+    /// The flow ID of each object. Every namespace is a flow, and the queues serve flows round-robin (F2).
     fn flows<'u>(&self, uids: impl Iterator<Item = Option<&'u Uid>>) -> Vec<u64> {
         let state = lock(&self.sources.state);
         let namespace = |uid| state.graph().get(uid).map(Node::namespace);
@@ -179,8 +180,8 @@ impl Shared {
             .collect()
     }
 
-    /// Drops queue items whose objects have left the graph, once they are the majority (F3). Otherwise an object that is
-    /// rewritten again and again with other owners would leave items behind until their turn comes.
+    /// Drops queue items whose objects have left the graph, once they are the majority (F3). Otherwise an object whose
+    /// owner references keep changing would fill the queue with stale items.
     pub fn drop_void_items(&self) {
         for queue in [&self.sources.to_delete, &self.sources.to_orphan] {
             let state = lock(&self.sources.state);
@@ -225,14 +226,14 @@ impl Shared {
         self.sources.journal.now()
     }
 
-    /// Converts a moment to the time that `gc_core` expects.
+    /// Converts an `Instant` to the time since the daemon started, as `gc_core` expects it.
     pub fn time(&self, moment: Instant) -> Duration {
         moment.saturating_duration_since(self.sources.journal.start())
     }
 
     fn send(&self, request: &Request, reason: Reason<'_>) -> Reply {
-        // The evidence for a write is valid for a few seconds (S7). A write that would have to wait, or that was decided
-        // before a pause, is decided again.
+        // The evidence for a write is valid for a few seconds (S7). If a write waits too long for a permit, or
+        // collection was paused meanwhile, the write is dropped and decided again later.
         let is_write = !matches!(request, Request::Read(_));
         let wait_max = if is_write { LATE_AFTER } else { Duration::MAX };
         let permit = match self.sources.permits.acquire(request.target(), wait_max) {
@@ -264,7 +265,7 @@ impl Shared {
     }
 }
 
-/// Starts the workers that are missing, in turn for each of the two queues. Call it again if it fails.
+/// Starts workers until there are `wanted`, alternating between the two queues. Can be retried after an error.
 ///
 /// # Errors
 ///
@@ -290,13 +291,13 @@ fn orphan_worker(shared: &Shared) {
     work(shared, &shared.sources.to_orphan, attempt_to_orphan);
 }
 
-/// An attempt returns `None` if the program stops before it has an outcome.
+/// The worker loop. `attempt` returns `None` if the program stops before there is an outcome.
 fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Option<Outcome>) {
     // The first workers start before everything is listed.
     shared.wait_while_paused();
     shared.context.run_worker(queue, |item| {
         if shared.is_paused() {
-            // In the queue, the item does not count as being processed.
+            // Requeue the item, so that it does not count as being processed during the pause.
             item.requeue_after(Duration::ZERO);
             return shared.wait_while_paused();
         }
@@ -344,7 +345,7 @@ fn settle(shared: &Shared, outcome: Outcome) {
 }
 
 fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
-    // An instance that leads again can still have items in its queue (R5g).
+    // A re-elected leader can still have queued items. They must wait until it has inherited the held cascades (R5g).
     if !shared.context.leadership.inherited_cascades().is_empty() {
         return Some(Outcome::RetryAfter(INHERIT_DELAY, "the held cascades are not known yet".into()));
     }
@@ -357,21 +358,22 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         let now = shared.now();
         let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
         recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
-        // Workers that wait for this read find its result in the state now.
+        // The result of the read is in the state now, so wake the workers that wait for it.
         drop(reading.take());
         let request = match step {
             Step::Done(outcome) => return Some(outcome),
             Step::Call(_) if shared.context.is_stopping() => return None,
             Step::Call(request) => request,
         };
-        // If the read of another worker was not sufficient, this one reads the owner itself.
+        // If this worker has already waited for another worker's read and still needs the owner, it reads the owner
+        // itself.
         if let Request::Read(owner) = &request
             && attempt.reads_owner()
             && !std::mem::take(&mut has_waited)
         {
             owner_reads += 1;
             if owner_reads == 1 {
-                // A long attempt that has to wait for another one sends no request.
+                // Count the reads in advance, so that a long attempt is postponed before it reads any owner.
                 let reads = attempt.next_owner_reads(&mut shared.state(), OWNER_READS_MAX + 1).len();
                 owner_reads = if OWNER_READS_MAX < reads { reads } else { 1 };
             }
@@ -424,7 +426,7 @@ fn read_all(shared: &Shared, owners: &[Target]) -> HashMap<Target, (Duration, Re
     in_parallel(owners, OWNER_READERS, "owner", read).into_iter().collect()
 }
 
-/// Calls `work` for all items, in at most this many threads including the current one.
+/// Maps `work` over the items on at most `threads` threads, including the caller's. The results are unordered.
 pub(crate) fn in_parallel<T: Sync, R: Send>(
     items: &[T],
     threads: usize,
@@ -487,10 +489,11 @@ fn wait_for_search() -> Outcome {
     Outcome::RetryAfter(SEARCH_TIME_MAX, "its dependents are being searched".into())
 }
 
-/// Releases the dependents in parallel (O1). If the program stops, the rest is retried after its restart.
+/// Orphans the dependents in parallel (O1). If the program stops, the remaining dependents are retried after the
+/// restart.
 fn release_all(shared: &Shared, releases: &[ReleaseAttempt]) -> Vec<(Uid, Outcome)> {
     let release = |release: &ReleaseAttempt| (release.uid().clone(), run_release(shared, release.clone()));
-    // Owners share the maximum, so that one tenant cannot occupy all connections for a resource (F2).
+    // All owners share the concurrency limit, so that one tenant cannot occupy all connections for a resource (F2).
     let owners = shared.releasing_owners.fetch_add(1, Ordering::Relaxed) + 1;
     let outcomes = in_parallel(releases, (RELEASES_IN_PARALLEL / owners).max(1), "orphan", release);
     shared.releasing_owners.fetch_sub(1, Ordering::Relaxed);

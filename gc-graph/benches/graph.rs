@@ -10,7 +10,7 @@ use objects::{Object, objects, shuffled, under_one_owner};
 
 mod objects;
 
-/// The fastest run counts, because the others were interrupted by other programs.
+/// The number of runs. The fastest is reported, because it has the least noise from other processes.
 const RUNS: usize = 5;
 
 fn main() {
@@ -28,13 +28,13 @@ fn main() {
         measure("first list in random order", &empty, &random, observe("1000"));
         measure("updates", &filled, &listed, observe("1001"));
         measure("updates in random order", &filled, &random, observe("1001"));
-        // Each of these makes two changes, but counts as one.
+        // Each deletion and the following observation count as a single change.
         measure("deleted and observed again in random order", &filled, &random, |object, graph, effects| {
             object.delete(graph, effects);
             object.observe("1002", graph, effects);
         });
         measure("all deleted in random order", &filled, &random, Object::delete);
-        // Compare these with the others to see the cost of an owner with many dependents.
+        // Compare the next two results with the results above to see the cost of an owner with many dependents.
         let dependents = under_one_owner(&random);
         measure("first list under one owner", &empty, &dependents, observe("1000"));
         let filled = graph_of(&under_one_owner(&listed));

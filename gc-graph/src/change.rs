@@ -34,7 +34,7 @@ pub struct Coordinate {
 }
 
 impl Coordinate {
-    /// Whether both name the same object, perhaps in different versions of its API group.
+    /// Whether both coordinates identify the same object, ignoring the version of its API group.
     pub fn is_same_object(&self, other: &Coordinate) -> bool {
         self.uid == other.uid
             && self.kind == other.kind
@@ -54,25 +54,25 @@ impl fmt::Display for Coordinate {
     }
 }
 
-/// An owner that owner references name, and that no watch shows.
+/// An owner that appears in owner references, but that no watch currently reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "camelCase"))]
 pub struct Unobserved {
-    /// The coordinate by which dependents name it.
+    /// The coordinate by which dependents refer to the owner.
     pub coordinate: Coordinate,
     /// The time of the last proof that it is absent, as in [`Graph::set_proof_time`](crate::Graph::set_proof_time).
     pub proof_time: u32,
     /// Whether it is still proved absent.
     pub is_absent: bool,
-    /// Whether a watch has shown it before.
+    /// Whether a watch has reported the owner in the past.
     pub was_observed: bool,
 }
 
 /// An owner reference from the `metadata.ownerReferences` of a dependent.
 ///
-/// `None` has the same meaning as `false`. The difference is kept, because a patch has to write back the original
-/// value.
+/// For both flags, `None` means the same as `Some(false)`. The difference is kept, because a patch has to write back
+/// the original value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(default, rename_all = "camelCase"))]
@@ -83,7 +83,7 @@ pub struct OwnerReference<T = String> {
     pub kind: T,
     /// The owner's name.
     pub name: T,
-    /// The owner's UID. A user may have written any text.
+    /// The owner's UID. It can be any string, not only a UUID.
     pub uid: T,
     /// Whether the owner is the managing controller.
     #[cfg_attr(feature = "serde", serde(skip_serializing_if = "Option::is_none"))]
@@ -97,7 +97,8 @@ pub struct OwnerReference<T = String> {
 pub type OwnerReferenceRef<'a> = OwnerReference<&'a str>;
 
 impl OwnerReference {
-    /// The coordinate of the owner, if it is in this namespace. The namespace is empty for a cluster-scoped owner.
+    /// The coordinate of the owner, assuming that it is in `namespace`. Pass an empty namespace for a cluster-scoped
+    /// owner.
     pub fn coordinate_in(&self, namespace: &str) -> Coordinate {
         Coordinate {
             kind: self.kind.clone(),
@@ -127,7 +128,7 @@ impl<T> OwnerReference<T> {
         self.block_owner_deletion == Some(true)
     }
 
-    /// Converts the four texts, in the order of the fields.
+    /// Converts the four string fields, in declaration order.
     #[inline]
     pub fn map<'a, U>(&'a self, mut convert: impl FnMut(&'a T) -> U) -> OwnerReference<U> {
         OwnerReference {
@@ -141,14 +142,14 @@ impl<T> OwnerReference<T> {
     }
 }
 
-/// An object as a list or watch has shown it. All data is borrowed, so a list needs no allocations.
+/// An object as reported by a list or watch. All data is borrowed, so a list needs no allocations.
 #[derive(Clone, Copy, Debug)]
 pub struct Observation<'a> {
-    /// The watch that has shown the object.
+    /// The watch that reported the object.
     pub source: SourceId,
-    /// The group and version under which the object was shown.
+    /// The group and version under which the object was observed.
     pub api_version: &'a str,
-    /// The kind under which the object was shown.
+    /// The kind under which the object was observed.
     pub kind: &'a str,
     /// The namespace; empty for a cluster-scoped object.
     pub namespace: &'a str,

@@ -4,8 +4,8 @@ use crate::store::{ABSENT, NONE, Store};
 
 /// The strongly connected components with more than one node, and the nodes that own themselves.
 ///
-/// This is Kosaraju's algorithm: the first search follows the owners and notes the order in which it leaves the nodes.
-/// The second one follows the dependents, beginning with the node that was left last.
+/// This is Kosaraju's algorithm. The first pass is a depth-first search along owner references that records the nodes
+/// in post-order. The second pass follows the dependents, starting from each node in reverse post-order.
 pub(crate) fn strong_components(store: &Store) -> Vec<Vec<u32>> {
     let is_present = |index: u32| index != NONE && !store.is(index, ABSENT);
     let mut entered = vec![false; store.nodes.slots.len()];
@@ -29,7 +29,7 @@ pub(crate) fn strong_components(store: &Store) -> Vec<Vec<u32>> {
             }
         }
     }
-    // From now on, a node is marked as entered until it belongs to a component.
+    // The second pass reuses `entered`: true now means that the node has no component yet.
     let mut components = Vec::new();
     for &root in left.iter().rev() {
         let mut component = Vec::new();

@@ -10,9 +10,9 @@ use crate::store::{ABSENT, BEING_DELETED, IN_FOREGROUND_DELETION, MALFORMED, NON
 use crate::uid::Uid;
 
 impl Graph {
-    /// The graph in the DOT language. Edges go from dependents to owners. Without UIDs, it contains all nodes that have
-    /// owners or dependents. With UIDs, it contains the nodes that are connected with them, directly or not, as owners
-    /// or dependents. Absent owners are included, with the attribute `missing`.
+    /// The graph in the DOT language, with edges from dependents to owners and without isolated nodes. Unless `around`
+    /// is empty, only the connected components of these UIDs are drawn. Absent owners are included, with the attribute
+    /// `missing`.
     pub fn dot(&self, around: &[Uid]) -> String {
         let mut indexes: Vec<u32> =
             if around.is_empty() { self.store.indexes().collect() } else { self.connected(around) };

@@ -76,7 +76,7 @@ const KINDS: &[(&str, &str, &str)] = &[
     ("widget", "example.com/v1", "Widget"),
 ];
 
-/// A graph, together with the numbers of sources and the UIDs of objects from earlier texts.
+/// A graph, together with the source IDs and UIDs that earlier fixture texts have assigned.
 #[derive(Debug, Default)]
 pub struct Fixture {
     /// The graph that the changes are applied to.
@@ -85,7 +85,7 @@ pub struct Fixture {
     uids: Vec<Coordinate>,
 }
 
-/// One line of a text.
+/// One parsed line of a fixture text.
 #[derive(Clone, Debug)]
 pub struct Step {
     /// The line as written.
@@ -115,12 +115,12 @@ pub enum Change {
     ForgetAbsent,
 }
 
-/// An owned object, as described in the text format.
+/// An object parsed from the text format. Unlike `Observation`, it owns its data.
 #[derive(Clone, Debug)]
 pub struct Object {
     /// The coordinates of the object.
     pub coordinate: Coordinate,
-    /// The watch that shows the object.
+    /// The watch that reports the object.
     pub source: SourceId,
     /// Its resourceVersion.
     pub resource_version: String,
@@ -459,7 +459,7 @@ fn parse_kind(text: &str) -> Result<(String, String), String> {
     Ok((api_version, known(kind).map_or(kind, |(_, _, kind)| kind).to_owned()))
 }
 
-/// All permutations of the numbers below `len`. Tests of small worlds use them.
+/// All permutations of `0..len`, for exhaustive tests.
 pub fn permutations(len: usize) -> Vec<Vec<usize>> {
     if len == 0 {
         return vec![Vec::new()];

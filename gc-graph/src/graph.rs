@@ -29,7 +29,8 @@ pub struct Graph {
     queued: HashSet<u32>,
 }
 
-/// Longer texts of an invalid owner reference are cut in its report. Few objects have longer names.
+/// The apiVersion, kind and name in the report of an invalid owner reference are truncated to this length. Few objects
+/// have longer names.
 const REPORTED_CHARS_MAX: usize = 253;
 
 /// If [`Graph::queued`] has grown beyond this number of nodes, its memory is freed after the change.
@@ -40,7 +41,7 @@ const QUEUED_KEPT_MAX: usize = 4_096;
 pub(crate) struct Source {
     /// Number of nodes that belong to this watch.
     pub(crate) nodes: u32,
-    /// Number of its nodes that the current list has shown, or the last list if none is in progress.
+    /// Number of those nodes that were seen since the current list began. Equals `nodes` if no list is in progress.
     pub(crate) seen: u32,
     pub(crate) parity: bool,
     pub(crate) listing: bool,
@@ -56,13 +57,13 @@ impl Graph {
     /// An object was added or updated (G3 to G7). The effects have this order:
     ///
     /// 1. the dependents whose owner references do not match the object, each after its report of an invalid reference
-    /// 2. the owners that are new to the graph and the report about the object's own references, in their order
+    /// 2. the new virtual owners and the report about the object's own references, in the order of the references
     /// 3. the owners that the object no longer blocks
     /// 4. the dependents, if the object enters foreground deletion
     /// 5. the object itself
     ///
     /// An object without a UID, or for which the graph has no room, is refused: the graph does not change, and
-    /// [`Graph::refused`] counts the object. It is never stored in part, because decisions are based on its owner
+    /// [`Graph::refused`] counts the object. It is never stored partially, because decisions are based on its owner
     /// references.
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         let uid = UidRef::new(seen.uid);
@@ -94,8 +95,8 @@ impl Graph {
         self.end_change();
     }
 
-    /// A watch has shown the deletion of an object (G8). Its dependents are added to the attempt-to-delete queue, then
-    /// its owners that are in foreground deletion. A UID that is not in the graph changes nothing.
+    /// Applies a deletion event from a watch (G8). Its dependents are added to the attempt-to-delete queue, then its
+    /// owners that are in foreground deletion. A UID that is not in the graph changes nothing.
     pub fn delete(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(UidRef::new(seen.uid)) else {
             return;
@@ -109,8 +110,8 @@ impl Graph {
         self.end_change();
     }
 
-    /// A worker found that no object has this coordinate (G9). A virtual node stays while dependents name it by other
-    /// coordinates ([`Node::coordinates`]). The caller then chooses the next one to check.
+    /// A worker found that no object has this coordinate (G9). A virtual node stays while dependents refer to it by
+    /// other coordinates ([`Node::coordinates`]). The caller then chooses the next coordinate to check.
     pub fn virtual_delete(&mut self, absent: &Coordinate, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(absent.uid.as_ref()) else {
             return;
@@ -161,8 +162,8 @@ impl Graph {
         }
     }
 
-    /// Removes a virtual node as in G8, because every coordinate by which dependents name it was found absent, one
-    /// after the other. There is nothing left to read until an owner reference changes.
+    /// Removes a virtual node as in G8, after each coordinate that its dependents use was found absent. There is
+    /// nothing left to read until an owner reference changes.
     pub fn virtual_delete_all(&mut self, uid: &Uid, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(uid.as_ref()) else {
             return;
@@ -183,9 +184,9 @@ impl Graph {
     /// backup and deleted objects may exist again (S7). Absent owners become virtual and are added to the
     /// attempt-to-delete queue.
     ///
-    /// The same queue gets all other nodes whose last decision depended on a read: virtual nodes, objects whose owner
+    /// All other nodes whose last decision depended on a read are queued too: virtual nodes, objects whose owner
     /// references do not match the graph, and dependents of owners in foreground deletion. The restore may have undone
-    /// a write before any watch has shown it. The new list then shows the object unchanged, so no event would lead to a
+    /// a write before any watch reported it. The relist then returns the object unchanged, so no event would lead to a
     /// new decision.
     pub fn forget_absent(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
         let indexes: Vec<u32> = self.store.indexes().collect();
@@ -286,7 +287,7 @@ impl Graph {
         self.move_to(index, seen);
     }
 
-    /// Gives an observed node the coordinate and the watch of an observation.
+    /// Updates the coordinate and the source of an observed node.
     fn move_to(&mut self, index: u32, seen: &Observation<'_>) {
         self.leave_source(index);
         self.join(index, seen.source);
@@ -342,7 +343,8 @@ impl Graph {
         }
     }
 
-    /// Sets the flags of the node. They depend only on the last observation (G7).
+    /// Sets the node's flags from this observation alone (G7), and queues the attempts that follow from them. With
+    /// `check`, the node is always added to the attempt-to-delete queue.
     fn set_deletion(&mut self, index: u32, seen: &Observation<'_>, check: bool, effects: &mut Vec<Effect>) {
         let before = self.store.node(index).flags;
         let mut flags =
@@ -377,8 +379,8 @@ impl Graph {
         let needs_attempt = enters_foreground
             || flags & IN_FOREGROUND_DELETION != 0
                 && (self.source_mut(seen.source).listing || self.store.should_queue_owner(index));
-        // An object that was being deleted and no longer is was restored from a backup, and may have to be deleted
-        // again (S7). A malformed object has never been checked, so it is checked once it has been repaired.
+        // If an object loses its deletion timestamp, it was restored from a backup, and may have to be deleted again
+        // (S7). A malformed object has never been checked, so it is checked once it has been repaired.
         let needs_new_check = before & !flags & (BEING_DELETED | MALFORMED) != 0
             && self.store.node(index).first_reference != NONE;
         if check || needs_new_check || needs_attempt {
@@ -477,7 +479,8 @@ impl Graph {
                 continue;
             }
             touched.push(owner);
-            // No other owner waits for its dependents. The node itself is checked later, with its new state.
+            // Only owners in foreground deletion wait for their dependents. A node that owns itself is checked later,
+            // in `set_deletion`.
             let is_waiting = owner != index && self.store.is(owner, IN_FOREGROUND_DELETION);
             if freed && is_waiting && self.store.should_queue_owner(owner) {
                 self.queue(owner, effects);
@@ -505,14 +508,15 @@ impl Graph {
             if is_new {
                 self.queue(owner, effects);
             } else if self.store.is(owner, ABSENT) {
-                // The removed references may have been the reason to keep the object.
+                // A removed reference may have pointed to the last live owner, so check the object again.
                 check = true;
             } else {
                 // When an owner enters foreground deletion, its known dependents are queued. A dependent that is
                 // observed later must be queued too, because the order of observations must not matter.
                 check |= owner != index && self.store.is(owner, IN_FOREGROUND_DELETION);
                 check |= if known.references.contains(&(owner, self.store.edge(edge).alias())) {
-                    // The last check may have ended at a reference that has been removed since.
+                    // Check a known mismatch again: the last attempt may have stopped early, at a reference that has
+                    // since been removed.
                     self.is_mismatched(edge)
                 } else {
                     self.needs_check(edge, &mut reported, effects)
@@ -522,8 +526,8 @@ impl Graph {
         check
     }
 
-    /// The owner that a reference names, and whether it is new to the graph. A new owner becomes a virtual node (G3).
-    /// An absent owner stays absent if the node named it before.
+    /// Returns the owner that a reference points to, and whether it is new to the graph. A new owner becomes a virtual
+    /// node (G3). An absent owner stays absent if the node already referred to it.
     ///
     /// A reference without a UID has no owner. No object has an empty UID, and a shared node for all such references
     /// would connect unrelated objects.
@@ -552,8 +556,8 @@ impl Graph {
         }
     }
 
-    /// Turns an absent node into a virtual one. It keeps its proof, which other dependents need if the owner's kind is
-    /// no longer served.
+    /// Turns an absent node into a virtual one. It keeps its proof of absence, which other dependents need if the
+    /// owner's kind is no longer served.
     fn make_virtual(&mut self, index: u32) {
         let node = self.store.node_mut(index);
         node.flags = node.flags & !ABSENT | VIRTUAL;
@@ -586,7 +590,7 @@ impl Graph {
             || !same_namespace && self.store.is(owner, VIRTUAL)
     }
 
-    /// A virtual or absent node is needed only while owner references name it.
+    /// A virtual or absent node is needed only while owner references point to it.
     fn is_unreferenced(&self, index: u32) -> bool {
         self.store.is(index, VIRTUAL | ABSENT) && self.store.node(index).first_dependent == NONE
     }
@@ -609,9 +613,9 @@ impl Graph {
 /// Absent objects.
 impl Graph {
     /// Removes nodes that were deleted together (G8), or whose resource is no longer served (S2). Only the former
-    /// proves that the objects are absent (`is_proved`). All references of these nodes are removed first, so none of
-    /// them keeps the node of another. A node with other dependents stays: as absent if this is proved, otherwise as
-    /// virtual.
+    /// proves that the objects are absent (`is_proved`). Their owner references are removed first, so references among
+    /// these nodes keep none of them in the graph. A node with other dependents stays: as absent if this is proved,
+    /// otherwise as virtual.
     pub(crate) fn remove(&mut self, indexes: &[u32], is_proved: bool, effects: &mut Vec<Effect>) {
         let owners = self.remove_references(indexes);
         for &index in indexes {
@@ -680,7 +684,7 @@ impl Graph {
         is_in_reach && name_in_reference == name && kind_in_reference.is(api_version, kind)
     }
 
-    /// Reports `absent` as absent, and queues the dependents that name it. The node stays.
+    /// Reports that no object has this coordinate, and queues the dependents that refer to it. The node stays.
     fn report_absent(&mut self, index: u32, absent: &Coordinate, effects: &mut Vec<Effect>) {
         let names_absent = |first: &u32| self.store.group(*first).any(|edge| self.names(edge, absent));
         let matching: Vec<u32> = self.store.dependents(index).filter(names_absent).collect();
@@ -697,19 +701,19 @@ impl Graph {
 #[derive(Default)]
 struct Known {
     owners: HashSet<u32>,
-    /// The owner, and the ID of its coordinates in the reference.
+    /// The owner's index and the alias ID of each reference.
     references: HashSet<(u32, u32)>,
 }
 
 /// Lists and watches.
 impl Graph {
-    /// The number of objects that this source shows.
+    /// The number of observed nodes that belong to this source.
     pub fn source_len(&self, source: SourceId) -> usize {
         self.sources.get(usize::from(source.0)).map_or(0, |state| state.nodes as usize)
     }
 
-    /// A new list of a source begins (S5). Objects that it does not show until [`Graph::end_list`] count as deleted. If
-    /// the previous list has not ended, the new list replaces it.
+    /// Begins a list or relist of a source (S5). Its objects that are not observed again before [`Graph::end_list`]
+    /// count as deleted. If the previous list has not ended, the new list replaces it.
     pub fn begin_list(&mut self, source: SourceId) {
         let state = self.source_mut(source);
         if std::mem::replace(&mut state.listing, true) {
@@ -758,7 +762,7 @@ impl Graph {
         self.end_change();
     }
 
-    /// Marks every node of the source as not seen. This goes through the whole arena, but only after an interrupted
+    /// Marks every node of the source as not seen. This scans the whole arena, but is needed only after an interrupted
     /// list.
     fn mark_all_unseen(&mut self, source: SourceId) {
         let state = self.source_mut(source);

@@ -1,5 +1,5 @@
-//! Values that many objects share. Each is stored once, with a count of its uses, and removed when it is no longer
-//! used.
+//! Interns values that many objects share. Each value is stored once, reference-counted, and removed when it is no
+//! longer used.
 
 use hashbrown::HashTable;
 
@@ -10,14 +10,14 @@ use crate::store::Slab;
 pub(crate) struct Interner<T> {
     entries: Slab<Entry<T>>,
     table: HashTable<u32>,
-    /// The ID that was returned last. Neighbours in a list often have the same kind and namespace.
+    /// Caches the most recently interned ID. Consecutive objects in a list often have the same kind and namespace.
     last: u32,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Entry<T> {
     hash: u64,
-    /// 64 bits, because nodes and references together can exceed 32 bits.
+    /// The reference count. It has 64 bits, because the number of nodes plus edges can overflow a `u32`.
     count: u64,
     value: T,
 }
@@ -39,7 +39,7 @@ impl<T: Default> Interner<T> {
         self.table.find(hash(), |&id| is(&entries[id as usize].value)).copied()
     }
 
-    /// Adds one use of a value, and returns its ID. The value is created if it is not stored yet.
+    /// Returns the ID of a value and increments its reference count. Creates the value if it is not interned yet.
     pub(crate) fn intern(
         &mut self,
         hash: impl Fn() -> u64,
@@ -64,7 +64,7 @@ impl<T: Default> Interner<T> {
         self.entries.slots[id as usize].count += 1;
     }
 
-    /// Removes one use of a value. Returns the value if this was the last use.
+    /// Decrements the reference count of a value. If the count reaches zero, removes and returns the value.
     pub(crate) fn release(&mut self, id: u32) -> Option<T> {
         let entry = &mut self.entries.slots[id as usize];
         entry.count -= 1;
@@ -88,7 +88,7 @@ impl<T: Default> Interner<T> {
         self.entries.slots[id as usize].count
     }
 
-    /// Number of IDs, including free ones. For the check of invariants.
+    /// Number of IDs, including free ones. Used by `check_invariants`.
     #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn slots(&self) -> usize {
         self.entries.slots.len()
@@ -106,7 +106,8 @@ impl<T: Default> Interner<T> {
         moved
     }
 
-    /// Changes the values after [`Interner::compact`], if they contain IDs that have changed too.
+    /// Rewrites and rehashes the values after [`Interner::compact`]. This is needed if they contain IDs from another
+    /// interner that was also compacted.
     pub(crate) fn update(&mut self, mut change: impl FnMut(&mut T), hash: impl Fn(&T) -> u64) {
         for entry in &mut self.entries.slots {
             change(&mut entry.value);

@@ -2,11 +2,11 @@
 //!
 //! # Behaviour
 //!
-//! The graph has one node for each UID. A node is *observed* if a watch has shown its object. It is *virtual* if only
-//! owner references name it. Only these methods change the graph:
+//! The graph has one node for each UID. A node is *observed* if a watch has reported its object. It is *virtual* if it
+//! is known only from owner references. Only these methods change the graph:
 //!
 //! - [`Graph::observe`]: an object was added or updated.
-//! - [`Graph::delete`]: a watch has shown the deletion of an object.
+//! - [`Graph::delete`]: a watch has reported the deletion of an object.
 //! - [`Graph::virtual_delete`]: a worker found that an object does not exist.
 //! - [`Graph::choose_coordinate`]: the caller chooses which coordinate of a virtual node is checked next.
 //! - [`Graph::begin_list`] and [`Graph::end_list`]: objects that are missing in a new list are deleted. The caller
@@ -19,12 +19,12 @@
 //!
 //! - The flags of a node (being deleted, in foreground deletion, orphaning) are level-triggered: they depend only on
 //!   the last observation (kubernetes#77081, #89503). If an owner is already in foreground deletion, its new dependents
-//!   are queued like its old ones. So it does not matter which of the two a watch shows first.
+//!   are queued like its old ones. So it does not matter whether the owner or the dependent is observed first.
 //! - An owner in foreground deletion is added to the attempt-to-delete queue when a dependent is gone or no longer
-//!   blocks it. If some blocking dependents are not being deleted yet, the worker has to go through all of them. In
-//!   this case the owner is queued only after an eighth of its dependents has gone, or after each one if there are
-//!   fewer than eight. So the total work is linear in the number of dependents. [`Node::is_blocked`] does not go
-//!   through them.
+//!   blocks it. If some blocking dependents are not being deleted yet, the worker has to iterate over all of them. In
+//!   this case the owner is queued only after an eighth of its dependents has been removed, or after each removal if
+//!   there are fewer than eight. So the total work is linear in the number of dependents. [`Node::is_blocked`] takes
+//!   constant time for such an owner.
 //! - A virtual node is removed together with the last owner reference that names it.
 //! - The node of an absent object stays until no owner reference names it, and [`Node::owner_states`] reports it as
 //!   absent. A cache of limited size could lose this proof when thousands of owners are deleted at once. If the object
@@ -34,7 +34,7 @@
 //! - If the coordinates in an owner reference change but its UID does not, the reference is checked like a new one.
 //! - A reference to an owner in a wrong namespace is reported, whichever of the two objects was observed first
 //!   (kubernetes#92743).
-//! - If two watches show the same object as two kinds, its node keeps the kind that was observed first.
+//! - If two watches report the same object as two kinds, its node keeps the kind that was observed first.
 //! - An owner reference with an empty UID has no owner. An object with an empty UID is refused.
 //!
 //! # Memory
@@ -49,22 +49,22 @@
 //! | 4 + 4 | the IDs of the namespace and of the kind with its apiVersion; both are interned |
 //! | 4 | the first owner reference |
 //! | 4 | the first owner reference that names this node, which starts the list of dependents |
-//! | 2 | the watch that has shown the object |
+//! | 2 | the watch that reported the object |
 //! | 2 | flags |
 //!
 //! An owner reference takes 24 bytes: its dependent, its owner, the next reference of the dependent, the next and the
-//! previous one in the owner's list, and the flags. If the coordinates in the reference differ from the owner's, the
-//! last field also has their ID. A name takes its length, rounded up to a multiple of 8 bytes. An entry in the table of
-//! UIDs takes 6 to 12 bytes. An object with one owner and a name of 24 characters takes about 116 bytes in total. The
-//! resident memory of a process with a million such objects grows by 110 bytes for each, because spare capacity is not
-//! resident yet. For a node in foreground deletion, the references to it are counted, which takes
-//! 24 bytes more.
+//! previous reference in the owner's list, and the flags. If the coordinates in the reference differ from the owner's,
+//! the last field also holds the ID under which they are interned. A name takes its length, rounded up to a multiple of
+//! 8 bytes. An entry in the table of UIDs takes 6 to 12 bytes. An object with one owner and a name of 24 characters
+//! takes about 116 bytes in total. The resident memory of a process with a million such objects grows by 110 bytes for
+//! each, because spare capacity is not resident yet. For a node in foreground deletion, the references to it are
+//! counted, which takes 24 bytes more.
 //!
 //! Adding or removing a dependent takes constant time, however many dependents the owner has. Freed memory is reused.
-//! When less than half of the memory is in use, the arena is rebuilt without gaps; the cost for each change is constant
-//! on average. Vectors grow by an eighth. After 99 % of a million objects are deleted, 2.5 MB of 110 MB remain with
-//! musl, and with glibc if `MALLOC_TRIM_THRESHOLD_=131072` is set. Otherwise glibc keeps up to 64 MB of the freed
-//! memory for later use.
+//! When less than half of the memory is in use, the arena is rebuilt without gaps; the amortized cost of a change is
+//! constant. Vectors grow by an eighth. After 99 % of a million objects are deleted, 2.5 MB of 110 MB remain with musl,
+//! and with glibc if `MALLOC_TRIM_THRESHOLD_=131072` is set. Otherwise glibc keeps up to 64 MB of the freed memory for
+//! later use.
 //!
 //! # Speed
 //!
@@ -81,18 +81,18 @@
 //! | deletions in random order | 2.7 million | 1.1 million |
 //! | deletions in random order, all with one owner | 4 million | 1.4 million |
 //!
-//! With a million objects in random order, memory access is the limit. An update compares an entry of the table, the
-//! node, its name, its owner reference, the owner's node and the owner's name, because any of them may have changed.
-//! These six loads miss the CPU caches, since the graph has 116 MB, and they take nine tenths of the time. In the first
-//! list, the kernel needs a seventh of the time to provide memory pages. A watch sends only some thousand changes per
-//! second. Changes to a node with a million dependents are as fast as to any other.
+//! With a million objects in random order, memory access is the bottleneck. An update compares an entry of the table,
+//! the node, its name, its owner reference, the owner's node and the owner's name, because any of them may have
+//! changed. These six loads miss the CPU caches, since the graph takes 116 MB, and they take nine tenths of the time.
+//! In the first list, page faults take a seventh of the time. A watch sends only a few thousand changes per second.
+//! Changes to a node with a million dependents are as fast as to any other.
 //!
 //! # Limits
 //!
 //! Indexes have 32 bits. The limits are about 4 billion nodes, 4 billion owner references, 32 GiB of names, and a
 //! billion different coordinates in references that do not match their owners. An object that does not fit is refused
-//! completely: the graph does not change, and [`Graph::refused`] counts the object. An object that is not in the graph
-//! is never deleted because of the graph. No function is recursive, and none takes more than linear time in the size of
+//! completely: the graph does not change, and [`Graph::refused`] counts the object. The graph never causes the deletion
+//! of an object that it does not contain. No function is recursive, and none takes more than linear time in the size of
 //! its input or of the nodes that it visits.
 //!
 //! # Features

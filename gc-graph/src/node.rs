@@ -37,9 +37,9 @@ impl fmt::Debug for Node<'_> {
 /// What the graph knows about the owner in an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OwnerState<'g> {
-    /// A watch has shown an object with this UID. Its coordinate may differ from the one in the reference.
+    /// An object with this UID has been observed. Its coordinate may differ from the one in the reference.
     Observed(Node<'g>),
-    /// No watch has shown an object with this UID yet.
+    /// The owner is known only from owner references.
     Virtual(Node<'g>),
     /// The owner is proved absent under the coordinate in the reference (D15). The graph keeps this proof as long as
     /// the reference exists.
@@ -82,7 +82,7 @@ impl<'g> Node<'g> {
         self.graph.store.name(self.index)
     }
 
-    /// The coordinate. For a virtual node, this is the one that the next read checks.
+    /// The coordinate. For a virtual node, it says where the next read looks for the object.
     pub fn coordinate(self) -> Coordinate {
         Coordinate {
             kind: self.kind().to_owned(),
@@ -98,7 +98,7 @@ impl<'g> Node<'g> {
         self.graph.store.version(self.index)
     }
 
-    /// Whether only owner references name it, and no watch has shown it.
+    /// Whether the object is known only from owner references, not from a watch.
     pub fn is_virtual(self) -> bool {
         self.graph.store.is(self.index, VIRTUAL)
     }
@@ -124,23 +124,24 @@ impl<'g> Node<'g> {
         self.graph.store.is(self.index, HAS_POLICY_FINALIZER)
     }
 
-    /// Whether two watches show it under two kinds, like an OpenShift Namespace, which is also a Project. The node then
-    /// has the state of the last event of either watch.
+    /// Whether two watches report the object under two kinds, like an OpenShift Namespace, which is also a Project. The
+    /// node then has the state of the last event of either watch.
     pub fn has_two_kinds(self) -> bool {
         self.graph.store.is(self.index, TWO_KINDS)
     }
 
-    /// Whether some of its metadata could not be read (S9). It blocks its owners, and must not be deleted or changed.
+    /// Whether some of its metadata could not be read (S9). Such an object can still block the deletion of its owners,
+    /// but must not be deleted or changed.
     pub fn is_malformed(self) -> bool {
         self.graph.store.is(self.index, MALFORMED)
     }
 
-    /// The watch that has shown it last; `None` for a virtual node.
+    /// The watch that the node belongs to; `None` for a virtual node.
     pub fn source(self) -> Option<SourceId> {
         if self.is_virtual() { None } else { Some(SourceId(self.graph.store.node(self.index).source)) }
     }
 
-    /// The owner references as they were observed, in their order and with repeated UIDs.
+    /// The owner references as they were observed, in order and including duplicates.
     pub fn owner_references(self) -> impl Iterator<Item = OwnerReference> + 'g {
         let graph = self.graph;
         graph.store.references(self.index).map(move |edge| graph.owner_reference(edge))
@@ -189,8 +190,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// The owner that each reference blocks, if the owner is in foreground deletion. Other references return `None`, so
-    /// that the caller can limit the number of references that it looks at.
+    /// Yields one item per owner reference: the owner if it is in foreground deletion and the reference blocks it,
+    /// otherwise `None`. This lets the caller limit the number of references that it examines.
     pub fn blocked_owners(self) -> impl Iterator<Item = Option<Node<'g>>> + 'g {
         let store = &self.graph.store;
         store.references(self.index).map(move |edge| {
@@ -201,7 +202,7 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// Whether an owner reference with this apiVersion, kind and name leads to this object from this namespace. The
+    /// Whether an owner reference with this apiVersion, kind and name resolves to this object from this namespace. The
     /// reference may name another version of its API group.
     pub fn is_found_by(self, [api_version, kind, name]: [&str; 3], namespace: &str) -> bool {
         self.kind() == kind
@@ -221,7 +222,7 @@ impl<'g> Node<'g> {
         graph.store.dependents(self.index).map(move |edge| Node::new(graph, graph.store.edge(edge).dependent))
     }
 
-    /// The number of owner references that name it. A dependent can have several.
+    /// The number of owner references that point to this node. One dependent can have several.
     pub fn incoming_references_len(self) -> usize {
         self.graph.store.references_to(self.index).count()
     }
@@ -236,7 +237,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// The references to a virtual node. If all dependents name it by its own coordinate, only the first one.
+    /// The references to a virtual node, or only the first reference if all dependents use the node's own coordinate.
+    /// Empty for an observed node.
     fn references_to_check(self) -> impl Iterator<Item = u32> + 'g {
         let store = &self.graph.store;
         let count = match (self.is_virtual(), store.is_ambiguous(self.index)) {
@@ -247,8 +249,8 @@ impl<'g> Node<'g> {
         store.references_to(self.index).take(count)
     }
 
-    /// The coordinates by which dependents name a virtual node, each once (G9). Thousands of references may share a few
-    /// coordinates. An observed node has none.
+    /// The distinct coordinates by which dependents refer to a virtual node (G9). Thousands of references may share a
+    /// few coordinates. An observed node has none.
     pub fn coordinates(self) -> impl Iterator<Item = Coordinate> + 'g {
         let graph = self.graph;
         let mut found = HashSet::new();
@@ -270,7 +272,8 @@ impl<'g> Node<'g> {
         }
     }
 
-    /// Whether any dependent that blocks its deletion is not being deleted itself. This takes constant time, too.
+    /// Whether any dependent that blocks its deletion is not being deleted itself. For a node in foreground deletion,
+    /// this takes constant time.
     pub fn has_idle_blocking_dependents(self) -> bool {
         match self.graph.store.reference_counts(self.index) {
             Some(counts) => counts.idle > 0,

@@ -1,9 +1,8 @@
-//! Texts that tenants choose, as they appear in messages.
+//! Escaping and quoting of tenant-controlled strings in messages.
 
 use std::borrow::Cow;
 
-/// Escapes characters that are not visible, such as line breaks, commands for the terminal, and marks that change the
-/// direction of the text.
+/// Escapes non-printable characters, such as line breaks, terminal control codes and bidirectional text marks.
 pub fn printable(text: &str) -> String {
     let mut line = String::with_capacity(text.len());
     for c in text.chars() {
@@ -13,8 +12,8 @@ pub fn printable(text: &str) -> String {
     line
 }
 
-/// Puts a text in quotes, unless it is one word. An owner reference can contain whole sentences, which would look like
-/// advice of this program.
+/// Quotes a string if it contains whitespace. An owner reference can contain whole sentences, which could otherwise be
+/// mistaken for advice from this program.
 pub fn quoted(text: &str) -> Cow<'_, str> {
     if text.contains(char::is_whitespace) { format!("{text:?}").into() } else { text.into() }
 }

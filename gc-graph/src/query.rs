@@ -27,7 +27,7 @@ pub struct BlockingChain<'g> {
 pub struct BlockingStep<'g> {
     /// The node.
     pub node: Node<'g>,
-    /// The step of the owner that this node blocks. `None` for the stuck node.
+    /// The index in `steps` of the owner that this node blocks. `None` for the stuck node.
     pub holds: Option<usize>,
     /// Whether the chain ends here. This node does not wait for dependents, so it blocks all nodes above it.
     pub is_end: bool,
@@ -96,8 +96,8 @@ impl Graph {
         Some(self.store.proof_time_of(index)).filter(|time| is_same && *time != 0)
     }
 
-    /// The owners that no watch shows. Together with the observed objects, they are enough to build the same graph again;
-    /// see [`Graph::restore_unobserved`].
+    /// The virtual and absent owners. Together with the observed objects, they are enough to rebuild the graph; see
+    /// [`Graph::restore_unobserved`].
     pub fn unobserved(&self) -> impl Iterator<Item = Unobserved> {
         let unobserved = self.store.indexes().filter(|index| self.store.is(*index, VIRTUAL | ABSENT));
         unobserved.map(|index| Unobserved {
@@ -108,8 +108,8 @@ impl Graph {
         })
     }
 
-    /// Whether no watch has shown this owner since an owner reference first named it. If it does not exist, it was gone
-    /// before its dependents appeared.
+    /// Whether this owner has not been observed since an owner reference first named it. If it does not exist, it was
+    /// gone before its dependents appeared.
     pub fn was_never_observed(&self, owner: &Uid) -> bool {
         self.store.find(owner.as_ref()).is_some_and(|index| self.store.is(index, NEVER_OBSERVED))
     }
@@ -173,8 +173,9 @@ impl Graph {
     }
 
     /// Calls `visit` for each object that is deleted with an owner that is absent or in foreground deletion: its
-    /// dependents, their dependents, and so on, without those that another owner keeps. A virtual owner keeps nothing.
-    /// Returns false if the search has ended early because it has read more than `references_max` owner references.
+    /// dependents, their dependents, and so on, except objects that have another live owner. A virtual owner does not
+    /// count as live. Returns false if the search has ended early because it has read more than `references_max` owner
+    /// references.
     ///
     /// With a `namespace`, only dependents of the owner in this namespace count. References from other namespaces cannot
     /// be resolved.
@@ -193,7 +194,8 @@ impl Graph {
     /// Like [`Graph::cascade`], for the objects in `namespace` with an owner that is proved absent and was never observed.
     /// An empty namespace means cluster-scoped objects. Reads all nodes.
     ///
-    /// `is_absent` decides about virtual owners. An absent owner stays virtual if another object names it wrongly.
+    /// `is_absent` says whether a virtual owner counts as absent. An absent owner stays virtual if another object
+    /// refers to it by a wrong coordinate.
     pub fn cascade_of_never_observed<'g>(
         &'g self,
         namespace: &str,
@@ -222,7 +224,7 @@ impl Graph {
         self.cascade_of(&roots, roots.iter().copied().collect(), |_| true, references_max, visit)
     }
 
-    /// `roots` are in ascending order. Only their direct dependents have to meet `is_possible`. The nodes in `visited` count as
+    /// `roots` must be sorted. `is_possible` filters only their direct dependents. The nodes in `visited` count as
     /// deleted.
     fn cascade_of<'g>(
         &'g self,

@@ -1,4 +1,4 @@
-//! The memory of the graph: nodes, edges, names and the table of UIDs. The rules of garbage collection are not here.
+//! The graph's storage: nodes, edges, names and the table of UIDs. The rules of garbage collection are not here.
 
 use std::hash::BuildHasher;
 
@@ -14,24 +14,26 @@ pub(crate) const NONE: u32 = u32::MAX;
 /// The ID of the empty namespace. It is never released.
 pub(crate) const CLUSTER_SCOPED: u32 = 0;
 
-/// The object has never been observed.
+/// The object is known only from owner references, and is not currently considered absent.
 pub(crate) const VIRTUAL: u16 = 1;
 /// The object is proved absent. The node is kept only while owner references name it, and callers do not see it.
 pub(crate) const ABSENT: u16 = 1 << 1;
 pub(crate) const BEING_DELETED: u16 = 1 << 2;
 pub(crate) const IN_FOREGROUND_DELETION: u16 = 1 << 3;
 pub(crate) const ORPHANING: u16 = 1 << 4;
-/// Which of the last two lists of its source has shown the node.
+/// Equals the `parity` of the node's source if the node was seen since the latest list began.
 pub(crate) const PARITY: u16 = 1 << 5;
-/// The UID is not canonical. Its first eight bytes are a [`TextRef`].
+/// The UID is not canonical. The first eight bytes of the `uid` field hold a [`TextRef`].
 const UID_IS_TEXT: u16 = 1 << 6;
 /// The object has the finalizer `orphan` or `foregroundDeletion`, but is not being deleted.
 pub(crate) const HAS_POLICY_FINALIZER: u16 = 1 << 8;
-/// Another watch shows the object as another kind, perhaps in another state. The flag is never removed from the node.
+/// Another watch reports the object as another kind, perhaps in another state. Later observations do not clear this
+/// flag.
 pub(crate) const TWO_KINDS: u16 = 1 << 9;
 /// Some of the metadata could not be read at the last observation (S9).
 pub(crate) const MALFORMED: u16 = 1 << 10;
-/// No watch has shown the object since an owner reference first named it. Only virtual and absent nodes have this flag.
+/// The object has not been observed since an owner reference first named it. Only virtual and absent nodes have this
+/// flag.
 pub(crate) const NEVER_OBSERVED: u16 = 1 << 11;
 /// Flags that only observed nodes have. Virtual and absent nodes have none of them.
 pub(crate) const OBSERVED: u16 = BEING_DELETED
@@ -76,7 +78,7 @@ pub(crate) struct Edge {
     pub(crate) owner: u32,
     pub(crate) next_reference: u32,
     pub(crate) next_dependent: u32,
-    /// In the first edge of a list, this is the last edge.
+    /// The previous edge in the owner's list. The first edge points to the last edge.
     pub(crate) previous_dependent: u32,
     /// The low bits are flags. The others are the ID of an [`Alias`], or [`NO_ALIAS`].
     alias_and_flags: u32,
@@ -131,12 +133,12 @@ pub(crate) struct ReferenceCounts {
     pub(crate) blocking: u32,
     /// Blocking references of dependents that are not being deleted.
     pub(crate) idle: u32,
-    /// References that were removed, or stopped blocking, since the node was last queued.
+    /// Number of changes to the node or its dependents since `should_queue_owner` last returned true.
     pub(crate) gone: u32,
 }
 
 impl ReferenceCounts {
-    /// Each count, and whether this edge belongs to it.
+    /// Pairs each counter with whether this edge contributes to it.
     fn of(&mut self, edge: &Edge, is_idle: bool) -> [(&mut u32, bool); 3] {
         let blocks = edge.has(BLOCKS);
         [(&mut self.references, true), (&mut self.blocking, blocks), (&mut self.idle, blocks && is_idle)]
@@ -151,7 +153,7 @@ impl ReferenceCounts {
     }
 }
 
-/// An array of slots with a list of free ones. An index is the ID of a value.
+/// An array of slots with a free list. A value's index is its ID.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Slab<T> {
     pub(crate) slots: Vec<T>,
@@ -302,7 +304,8 @@ impl Store {
         chain(self.node(index).first_reference, |edge| self.edge(edge).next_reference)
     }
 
-    /// All references to a node. Those of one dependent follow each other, because they are always added together.
+    /// All references to a node. References from the same dependent are adjacent, because they are always added
+    /// together.
     pub(crate) fn references_to(&self, index: u32) -> impl Iterator<Item = u32> + '_ {
         chain(self.node(index).first_dependent, |edge| self.edge(edge).next_dependent)
     }
@@ -371,7 +374,7 @@ impl Store {
         self.texts.get_str(self.node(index).name)
     }
 
-    /// Faster than [`Store::name`], which validates the whole name.
+    /// Faster than a comparison with [`Store::name`], which validates the name as UTF-8.
     pub(crate) fn has_name(&self, index: u32, name: &str) -> bool {
         self.texts.get(self.node(index).name) == name.as_bytes()
     }
@@ -492,7 +495,8 @@ impl Store {
         self.node_mut(index).version = halves;
     }
 
-    /// Removes the version. The field then has the flag of [`Store::set_ambiguous`], which is not set.
+    /// Zeroes the `version` field. For a virtual or absent node, this clears the proof time and the flag of
+    /// [`Store::set_ambiguous`].
     pub(crate) fn clear_version(&mut self, index: u32) {
         self.node_mut(index).version = [0; 2];
     }
@@ -529,7 +533,7 @@ impl Store {
             return;
         }
         if self.is(index, VIRTUAL | ABSENT) {
-            // The proof is about the old coordinates.
+            // The proof of absence applies only to the old coordinates.
             self.set_proof_time(index, 0);
         }
         let namespace = self.intern_namespace(namespace);
@@ -589,7 +593,7 @@ impl Store {
     }
 
     fn intern_alias(&mut self, api_version: &str, kind: &str, name: &str) -> u32 {
-        // Each entry counts as one use of its kind.
+        // An alias holds one reference count on its kind, however many edges use the alias.
         let kind = self.intern_kind(api_version, kind);
         let hash = || self.hasher.hash_one((kind, name));
         let is = |held: &Alias| held.kind == kind && *held.name == *name;
@@ -609,8 +613,8 @@ impl Store {
 
 /// Edges.
 impl Store {
-    /// Adds an edge after `previous` to the dependent's references, or as the first if `previous` is [`NONE`], and at the
-    /// end of the owner's list. `owner` is [`NONE`] if the reference has no UID.
+    /// Inserts an edge into the dependent's references after `previous` (at the head if it is [`NONE`]), and appends
+    /// the edge to the owner's list. `owner` is [`NONE`] if the reference has no UID.
     pub(crate) fn insert_edge(
         &mut self,
         dependent: u32,
@@ -652,7 +656,7 @@ impl Store {
             self.node_mut(owner).first_dependent = edge;
             edge
         } else {
-            // The first edge has the link to the last one.
+            // The head's back link points to the tail.
             let last = std::mem::replace(&mut self.edge_mut(first).previous_dependent, edge);
             self.edge_mut(last).next_dependent = edge;
             last
@@ -668,7 +672,7 @@ impl Store {
         } else {
             self.edge_mut(previous).next_dependent = next;
         }
-        // The next edge gets the link to the previous one. If the last edge is removed, the first edge gets the link.
+        // Update the back link of the next edge, or of the head if the tail was removed.
         let follower = if next != NONE { next } else { self.node(owner).first_dependent };
         if follower != NONE {
             self.edge_mut(follower).previous_dependent = previous;
@@ -717,7 +721,8 @@ impl Store {
         if self.is(index, IN_FOREGROUND_DELETION) { self.reference_counts.get(&index) } else { None }
     }
 
-    /// Updates the counts of a node's owners. Call this before the node enters deletion, or leaves it after a restore.
+    /// Updates the `idle` counts of a node's owners. Call this when the node gets a deletion timestamp, or loses it
+    /// after a restore.
     pub(crate) fn update_owner_counts(&mut self, index: u32, is_being_deleted: bool) {
         let mut at = self.node(index).first_reference;
         while at != NONE {
@@ -744,10 +749,10 @@ impl Store {
         }
     }
 
-    /// Whether to queue an owner in foreground deletion after it has changed, or after a dependent was removed or stopped
-    /// blocking it. If some dependents are not being deleted yet, each attempt at the owner goes through all of them.
-    /// Such an owner is queued only after as many changes as an eighth of its dependents, or after each one if there are
-    /// fewer than eight. So all attempts together take linear time.
+    /// Whether to queue an owner in foreground deletion after it has changed, or after a dependent was removed or
+    /// stopped blocking it. If some dependents are not being deleted yet, each attempt for the owner iterates over all
+    /// of them. Such an owner is queued only when the number of changes exceeds an eighth of the references to it, so
+    /// all attempts together take linear time.
     pub(crate) fn should_queue_owner(&mut self, owner: u32) -> bool {
         let Some(counts) = self.reference_counts.get_mut(&owner) else { return true };
         counts.gone += 1;
@@ -758,7 +763,7 @@ impl Store {
         should_queue
     }
 
-    /// The stored counts, and the counts as calculated now. For the check of invariants.
+    /// The stored counts and the recomputed counts, for `check_invariants`.
     #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn count_again(&self, index: u32) -> (Option<ReferenceCounts>, Option<ReferenceCounts>) {
         let held = self.reference_counts.get(&index).copied();
@@ -767,7 +772,7 @@ impl Store {
         (held, is_waiting.then_some(again))
     }
 
-    /// Number of nodes with counts. For the check of invariants.
+    /// Number of nodes with counts. Used by `check_invariants`.
     #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn reference_counts_len(&self) -> usize {
         self.reference_counts.len()
@@ -806,10 +811,9 @@ impl Store {
             + self.reference_counts.allocation_size()
     }
 
-    /// Frees memory when less than half of it is in use. Below 256 KiB this is not worth the work. A rebuild takes time
-    /// in proportion to the used memory, and at least as many changes come before it, so the cost for each change is
-    /// constant. Kinds, namespaces and coordinates in references are not counted, because nodes and edges are at least
-    /// as many and take more memory.
+    /// Compacts the store when less than half of its memory is in use, unless it is smaller than 256 KiB. The amortized
+    /// cost per change is constant. Interned values are not counted, because nodes and edges are at least as numerous
+    /// and take more memory.
     pub(crate) fn shrink_if_sparse(&mut self) {
         const SMALL_BYTES: usize = 256 << 10;
         let (node, edge) = (size_of::<NodeSlot>(), size_of::<Edge>());
@@ -865,7 +869,7 @@ impl Store {
         self.rebuild_table();
     }
 
-    /// Size of the texts of a node, for the check of invariants.
+    /// The bytes that a node's strings occupy, for `check_invariants`.
     #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn text_bytes(&self, index: u32) -> usize {
         let node = self.node(index);

@@ -7,16 +7,17 @@ pub(crate) struct TextRef {
     pub(crate) len: u32,
 }
 
-/// Texts take whole units. So a freed place fits another text of similar length, and 32 bits can address 32 GiB.
+/// Texts are allocated in units of this many bytes, so a freed block fits another text of similar length, and 32 bits
+/// can address 32 GiB.
 const UNIT: usize = 8;
-/// Up to this many units, each length has its own list of free places. Above, there are eight lists between two powers
-/// of two, so that a place is at most an eighth too large.
+/// Up to this many units, each length has its own size class. Above that, there are eight classes per power of two, so
+/// that a block is at most an eighth too large.
 const EXACT_CLASSES: usize = 32;
-/// A length has at most 32 bits, so it is below 24 powers of two.
+/// The number of size classes. With 32-bit lengths, there are 24 powers of two above the exact classes.
 const CLASSES: usize = EXACT_CLASSES + 8 * 24;
 const NONE: u32 = u32::MAX;
 
-/// A buffer of texts with a list of free places for each size. The lists are stored in the free places. If objects are
+/// A buffer of texts with a free list for each size class. The links are stored in the free blocks. If objects are
 /// created and deleted at the same rate, the buffer neither grows nor needs compaction.
 #[derive(Clone, Debug)]
 pub(crate) struct Texts {
@@ -77,7 +78,7 @@ impl Texts {
         self.free[class] = text.at;
     }
 
-    /// Size of the buffer in units, including free places.
+    /// Size of the buffer in units, including free blocks.
     pub(crate) fn units(&self) -> usize {
         self.bytes.len() / UNIT
     }
@@ -135,7 +136,7 @@ mod tests {
         assert_eq!(texts.used_bytes(), 0);
     }
 
-    /// A free place is never used for a text that is longer than the place.
+    /// A free block is never reused for a text that does not fit into it.
     #[test]
     fn texts_do_not_overwrite_each_other() {
         let lengths: Vec<usize> =

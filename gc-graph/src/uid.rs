@@ -9,7 +9,7 @@ use std::fmt;
 /// so any other spelling is a different UID and is stored as text. Users write the UIDs in owner references, so these
 /// can contain any text.
 ///
-/// UIDs are ordered like their texts.
+/// UIDs are ordered by their string form.
 ///
 /// ```
 /// use gc_graph::Uid;

@@ -1,7 +1,7 @@
-//! Measures nanoseconds per item. `cargo xtask bench --rows queue` compares them with those of client-go's queue.
+//! Measures nanoseconds per item. `cargo xtask bench --rows queue` compares the results with client-go's queue.
 //!
-//! `cargo run --release -p gc-queue --example speed -- alone` runs only the work `alone`. With the prefix `bare-`, the
-//! queue measures no times for its metrics.
+//! `cargo run --release -p gc-queue --example speed -- alone` runs only the workload `alone`. With the prefix `bare-`,
+//! the queue records no timing metrics.
 
 #![expect(clippy::cast_precision_loss, reason = "figures for people")]
 

@@ -6,10 +6,10 @@ use hashbrown::HashMap;
 
 use crate::rate_limiter::RateLimiter;
 
-/// The flow of items that are added without one.
+/// The flow of items that are added without a flow key.
 pub(crate) const DEFAULT: u64 = 0;
 
-/// When the last flow is removed, memory for more flows than this is freed.
+/// The capacity that is kept when only the default flow remains.
 const FLOWS_KEPT: usize = 64;
 
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ impl Flows {
         flows
     }
 
-    /// Adds one to the number of items in the flow with this key, and returns the flow's index.
+    /// Increments the item count of the flow with this key, creating the flow if needed. Returns the flow's index.
     pub(crate) fn join(&mut self, key: u64) -> u32 {
         if key == DEFAULT {
             return 0;
@@ -55,7 +55,7 @@ impl Flows {
         flow
     }
 
-    /// Subtracts one from the number of items in the flow. A flow without items is removed.
+    /// Decrements the flow's item count, and removes the flow when the count reaches zero.
     pub(crate) fn leave(&mut self, flow: u32) {
         if flow == 0 {
             return;

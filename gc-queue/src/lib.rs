@@ -1,7 +1,7 @@
 //! A work queue that behaves like client-go's: deduplication, delays, rate limits and draining.
 //!
 //! It holds *items that need to be processed*, not events about them. An item is a small key. It is handed out once,
-//! however often it was added. The worker then processes the current state of what the key stands for.
+//! however often it was added. The worker then processes the current state of the object that the key identifies.
 //!
 //! # Hello, world
 //!
@@ -46,8 +46,8 @@
 //!
 //! # Failures and rate limits
 //!
-//! [`Guard::retry`] adds the item again. The delay grows with each failure, until [`Guard::finish_ok`] resets their
-//! number. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
+//! [`Guard::retry`] adds the item again. The delay grows with each failure, until [`Guard::finish_ok`] resets the
+//! failure count. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
 //!
 //! ```
 //! use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
@@ -73,13 +73,13 @@
 //! assert_eq!(queue.num_requeues(&"flaky"), 0);
 //! ```
 //!
-//! The memory for numbers of requeues is limited. Items in the queue store their own number. If an item leaves the
-//! queue without being forgotten, its number is kept for an hour, for up to [`MAX_REMEMBERED_ITEMS`] items.
+//! Requeue counts use bounded memory. An item in the queue stores its own count. If an item leaves the queue without
+//! being forgotten, its count is kept for an hour, for up to [`MAX_REMEMBERED_ITEMS`] items.
 //!
 //! # Flows
 //!
-//! In a plain queue, a tenant with a million items delays those of all others. [`add_to_flow`](Queue::add_to_flow)
-//! gives each tenant a flow of its own, and the flows take turns (fair queuing):
+//! In a plain queue, a tenant with a million items delays all other tenants. [`add_to_flow`](Queue::add_to_flow) gives
+//! each tenant a flow of its own, and the flows take turns (fair queuing):
 //!
 //! ```
 //! let queue = gc_queue::Queue::default();
@@ -136,7 +136,7 @@
 //! ```
 //!
 //! A simulation in a single thread can use the inner [`WorkQueue`] instead. It is plain data, without locks, threads or
-//! a clock. The caller passes the time and asks when the next item is due, so each run is the same.
+//! a clock. The caller passes the time and asks when the next item is due, so runs are deterministic.
 //!
 //! ```
 //! use gc_queue::WorkQueue;
@@ -181,29 +181,30 @@
 //! # Speed
 //!
 //! `cargo run --release -p gc-queue --example speed` measures the speed. `cargo xtask bench --rows queue` compares it
-//! with client-go's queue, which does the same work on the same machine, in turns.
+//! with client-go's queue, which runs the same workloads on the same machine, in alternating runs.
 //!
-//! - This queue takes a third to half of the time of client-go's, with metrics as both garbage collectors use them, and
-//!   without. For delayed items it takes as little as a sixth.
+//! - This queue takes a third to half of the time of client-go's, both without metrics and with the metrics that the
+//!   garbage collectors use. For delayed items it takes as little as a sixth.
 //! - The difference is smallest for items that are added many times before they are handed out. Each add checks whether
 //!   the item is already in the queue, and reads the clock only if it is not.
 //! - With metrics, half of the time for an item is spent on reading the clock: when the item is added, handed out, and
 //!   done.
-//! - Threads that find the lock taken wait longer each time. With many threads, an item therefore takes only a quarter
-//!   more time than with one.
+//! - Threads back off exponentially when the lock is contended. With many threads, an item therefore takes only a
+//!   quarter more time than with one.
 //!
 //! # Differences from client-go
 //!
 //! - Items can belong to flows that take turns. In client-go, all items share one order and one rate limiter.
 //! - An immediate add cancels the delay of the same item. In client-go, the item is handed out for both.
-//! - A token of a bucket is taken only if the item really waits for it, and is given back if an add or a rescheduling
-//!   cancels the delay. In client-go, each call takes a token, so a key that is added faster than the rate collects
+//! - A rate-limit token is taken only if the item really waits for it, and is given back if an add or a rescheduling
+//!   cancels the delay. In client-go, each call takes a token, so a key that is added faster than the rate accumulates
 //!   hours of delay (controller-runtime#1594). As in client-go, each call counts as a requeue.
 //! - Draining also waits for ready items, not only for those that are being processed. It wakes every thread that
 //!   drains, and can have a timeout.
 //! - The depth counts only ready items (see [`Snapshot::depth`]).
-//! - If a worker panics, its item is retried. In client-go, the item is done, if the worker defers that.
-//! - The numbers of failures need limited memory, even if the caller never forgets an item.
+//! - If a worker panics, its item is retried. In client-go, the item is only marked as done, provided that the worker
+//!   defers `Done`.
+//! - Requeue counts use bounded memory, even if the caller never forgets an item.
 #![forbid(unsafe_code)]
 
 mod flows;

@@ -23,7 +23,7 @@ pub struct Snapshot {
     pub waiting: usize,
     /// Items that workers are processing.
     pub processing: usize,
-    /// Items outside the queue whose number of requeues is still stored; see
+    /// Items outside the queue whose requeue count is still stored; see
     /// [`MAX_REMEMBERED_ITEMS`](crate::MAX_REMEMBERED_ITEMS).
     pub remembered: usize,
     /// Number of times that an item became ready, or pending again while being processed. An add is not counted if the
@@ -35,11 +35,12 @@ pub struct Snapshot {
     pub queue_duration_seconds: Histogram,
     /// Seconds from the time at which a worker got an item until it was done.
     pub work_duration_seconds: Histogram,
-    /// Total seconds that the current items have been processed so far. If workers are stuck, this value keeps growing.
+    /// Total seconds spent so far on the items in progress. If workers are stuck, this value keeps growing.
     pub unfinished_work_seconds: f64,
     /// Seconds that the longest-running worker has spent on its current item.
     pub longest_running_processor_seconds: f64,
-    /// Seconds that the items at the front of the queue have waited for a worker, at most. client-go has no such metric.
+    /// The longest time, in seconds, that an item at the front of a flow has been waiting for a worker. client-go has
+    /// no such metric.
     pub longest_wait_seconds: f64,
 }
 

@@ -1,4 +1,5 @@
-//! The queue for threads: a [`WorkQueue`] with a lock, and getters that sleep until an item is ready.
+//! The thread-safe queue: a [`WorkQueue`] behind a lock. *Getters* (threads that call `get`) block until an item is
+//! ready.
 //!
 //! # How getters sleep
 //!
@@ -7,9 +8,10 @@
 //! a due item wakes only one thread. If no getter is idle, nothing has to be woken, because each getter reads the clock
 //! when it starts.
 //!
-//! Whoever changes the queue calls [`State::wake`] once before unlocking. It chooses the sleeper to wake, if an item is
-//! ready, if the earliest due time has moved forward, or if the timekeeper has left and needs a successor. A getter
-//! that leaves with an item does the same. So each change wakes at most one thread, and that thread wakes the next one.
+//! A thread that changes the queue calls [`State::wake`] once before unlocking. It chooses a sleeping getter to wake if
+//! an item is ready, if the earliest due time is now sooner, or if the timekeeper has left and needs a successor. A
+//! getter that leaves with an item does the same. So each change wakes at most one thread, and that thread wakes the
+//! next one.
 
 use std::fmt;
 use std::hash::Hash;
@@ -89,7 +91,7 @@ pub struct Guard<'queue, T: Eq + Hash + Clone> {
     queue: &'queue Queue<T>,
     slot: u32,
     item: T,
-    /// What to do besides `done` when the guard is dropped.
+    /// What to do when the guard is dropped, before the item is marked as done.
     last_step: LastStep,
 }
 
@@ -101,15 +103,14 @@ enum LastStep {
     AddRateLimited,
 }
 
-/// How often a thread tries to get a taken lock before it sleeps. Before each try, it yields to other threads twice as
-/// often as before the last one. Otherwise the waiting threads would take turns with the working one, and each turn
-/// moves the locked data to another processor, which costs more than everything else. With 20 threads on two
-/// processors, this halves the time for an item, compared with equally short waits. It is then a quarter longer than
-/// with a single thread. A sleep would cost more, because another thread has to pay for the wake-up.
+/// How many times a thread retries a contended lock before it blocks. It backs off exponentially by yielding, because
+/// frequent lock handovers bounce cache lines between CPUs, and blocking costs another thread a wake-up. With 20
+/// threads on two CPUs, this halves the time per item compared with a constant back-off, to a quarter more than with
+/// one thread.
 const TRIES: u32 = 4;
 
-/// The longest total time of these waits. The lock is held for some 50 nanoseconds, so this limit is reached only if
-/// another thread has used the processor for its own work. The lock is free by then.
+/// The limit on the total back-off time. The lock is held for about 50 nanoseconds, so this limit is reached only if a
+/// yield gave the CPU to a thread with other work. The lock should be free by then.
 const LONGEST_WAIT: Duration = Duration::from_millis(1);
 
 struct Shared<T> {
@@ -135,7 +136,8 @@ struct State<T> {
     waking_followers: usize,
     timekeeper: Option<Timekeeper>,
     drainers: usize,
-    /// Number of calls of `shut_down`. A drain notices a new call by it, even if another drain begins before it wakes.
+    /// Counts the calls of `shut_down`. Unlike a flag, a counter lets a drain detect a new call even if another drain
+    /// begins before it wakes.
     shut_downs: u64,
 }
 
@@ -219,7 +221,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.change(true, |queue, now| queue.reschedule_after(now, item, delay));
     }
 
-    /// Sets the item's number of requeues to zero. Workers call [`Guard::finish_ok`] instead.
+    /// Resets the item's requeue count. Workers call [`Guard::finish_ok`] instead.
     pub fn forget(&self, item: &T) {
         self.lock().queue.forget(item);
     }
@@ -370,15 +372,15 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.shared.timekeeper.notify_all();
     }
 
-    /// Changes the queue, and wakes a sleeper if necessary. That depends on the queue's state, not on the result of the
-    /// change.
+    /// Applies `change` under the lock, then wakes a waiting getter if the new state requires it. The result of
+    /// `change` is ignored.
     fn change<R>(&self, needs_time: bool, change: impl FnOnce(&mut WorkQueue<T>, Duration) -> R) {
         let (mut state, now) = self.lock_at(needs_time);
         change(&mut state.queue, now);
         self.unlock(state);
     }
 
-    /// Unlocks the queue after a change, and then wakes the sleeper for which there is something to do.
+    /// Unlocks the queue, then wakes a waiting getter if there is work for it.
     fn unlock(&self, mut state: MutexGuard<'_, State<T>>) {
         let sleeper = state.wake(&self.shared);
         drop(state);
@@ -426,8 +428,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         }
         state.sleeping_followers += 1;
         state = wait(&self.shared.followers, state, None);
-        // A follower can wake without having been woken by us. It then counts as one that was woken. The follower that
-        // really was woken finds `waking_followers` at zero and counts as the sleeper. So both numbers stay correct.
+        // A follower that wakes spuriously may decrement `waking_followers` in place of the notified follower, which
+        // then decrements `sleeping_followers`. So both counters stay correct.
         if state.waking_followers > 0 {
             state.waking_followers -= 1;
         } else {
@@ -447,7 +449,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         (state, now)
     }
 
-    /// The current time, or an earlier one if nothing depends on it.
+    /// Reads the system clock if `needs_time` is set or an item is delayed. Otherwise, and with a manual clock, returns
+    /// the queue's last known time.
     fn now(&self, state: &State<T>, needs_time: bool) -> Duration {
         if self.shared.clock == Clock::System && (needs_time || state.queue.waiting_len() > 0) {
             self.shared.start.elapsed()
@@ -458,11 +461,12 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     fn lock(&self) -> MutexGuard<'_, State<T>> {
         // A poisoned lock is safe to use. Workers run, and panic, outside the lock. The only foreign code inside it is
-        // the item's own `Eq`, `Clone` and `Drop`, which are called while the queue is consistent.
+        // the item's own `Eq`, `Hash`, `Clone` and `Drop` and the predicate of `retain`, which are called while the
+        // queue is consistent.
         self.try_lock().unwrap_or_else(|| self.lock_taken())
     }
 
-    /// Waits for a lock that another thread holds.
+    /// The slow path for a contended lock: retries with back-off, then blocks.
     #[cold]
     fn lock_taken(&self) -> MutexGuard<'_, State<T>> {
         let begun = Instant::now();
@@ -490,7 +494,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 }
 
 impl<T: Eq + Hash + Clone> State<T> {
-    /// Chooses the sleeper to wake in the current state, and counts it as woken. Returns where it waits.
+    /// Chooses the getter to wake, if any, and marks it as woken. Returns the condition variable to notify.
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
         let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
         let needs_timekeeper = next.is_some() && self.timekeeper.is_none();

@@ -107,8 +107,8 @@ impl RateLimiter {
         self
     }
 
-    /// Extends each delay by a random part of up to `max_percent` (at most 100), so that items that failed together are
-    /// not retried together. The same seed gives the same delays.
+    /// Extends each delay by a random amount of up to `max_percent` (at most 100), so that items that failed together
+    /// are not retried together. The same seed gives the same delays.
     ///
     /// ```
     /// use gc_queue::{Limit, RateLimiter};
@@ -185,14 +185,14 @@ fn exponential(base: Duration, max: Duration, requeues: u32) -> Duration {
 }
 
 impl TokenBucket {
-    /// Creates a full bucket of `burst` tokens (at least one), which gets `tokens_per_second` new ones. Zero per second
+    /// Creates a full bucket of `burst` tokens (at least one), which refills at `tokens_per_second`. A rate of zero
     /// means no limit.
     pub fn per_second(tokens_per_second: u32, burst: u32) -> Self {
         let interval = Nanos::from(1_000_000_000_u32).checked_div(Nanos::from(tokens_per_second));
         Self { interval: interval.unwrap_or(0), burst: burst.max(1), full_at: 0 }
     }
 
-    /// Takes a token, in advance if necessary, and returns how long to wait for it.
+    /// Takes a token, or reserves a future token if the bucket is empty. Returns how long to wait for it.
     fn take(&mut self, now: Nanos) -> Nanos {
         self.full_at = self.full_at.max(now).saturating_add(self.interval);
         let headroom = self.interval.saturating_mul(Nanos::from(self.burst));
@@ -338,7 +338,7 @@ mod tests {
     }
 
     proptest! {
-        /// In any interval, the bucket allows at most the burst and the tokens that were added in it.
+        /// In any interval, the bucket allows at most the burst and the tokens that were refilled during the interval.
         #[test]
         fn q2_token_bucket_never_exceeds_burst_and_rate(
             burst in 1u32..20,

@@ -1,4 +1,4 @@
-//! The numbers of failures of items that have left the queue without being forgotten.
+//! The requeue counts of items that have left the queue without being forgotten.
 
 use hashbrown::HashMap;
 use std::hash::Hash;
@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use crate::time::{Nanos, to_nanos};
 
-/// The maximum number of items outside the queue whose number of requeues is stored.
+/// The maximum number of items outside the queue whose requeue count is stored.
 ///
-/// Items in the queue (ready, delayed, or being processed) store their own number, so no item that will be retried can
+/// Items in the queue (ready, delayed, or being processed) store their own count, so no item that will be retried can
 /// lose it. This limit is for callers that stop retrying without forgetting the item. 131,072 entries for 16-byte items
 /// take about 4 MB.
 pub const MAX_REMEMBERED_ITEMS: usize = 131_072;
 
-/// The minimum time for which the number of requeues of an item outside the queue is stored. An hour is more than three
-/// times the longest delay of the default rate limiter. After two hours, the number is removed at the next failure or
-/// the next reading of the metrics.
+/// How long the requeue count of an item outside the queue is kept at least, unless the size limit evicts it. An hour
+/// is more than three times the longest delay of the default rate limiter. Counts expire lazily, when another count is
+/// stored or the metrics are read.
 pub const REQUEUE_HISTORY_AGE: Duration = Duration::from_secs(3600);
 
-/// Two generations of a map. New numbers are added to the young one. When it is full or old enough, it replaces the old
-/// one, which is dropped. This limits size and age in constant time, without a timestamp for each item.
+/// A map with two generations. New counts go into `young`. When `young` is full or old enough, it replaces `old`, which
+/// is dropped. This bounds size and age without a timestamp for each item.
 #[derive(Debug)]
 pub(crate) struct RequeueHistory<T> {
     young: HashMap<T, u32>,
@@ -42,7 +42,7 @@ impl<T: Eq + Hash> RequeueHistory<T> {
         self.young.get(item).or_else(|| self.old.get(item)).copied()
     }
 
-    /// Removes and returns the number, because the item is in the queue again or is forgotten.
+    /// Removes and returns the requeue count of an item that re-enters the queue or is forgotten.
     pub(crate) fn take(&mut self, item: &T) -> Option<u32> {
         if self.len() == 0 {
             return None;
@@ -50,7 +50,7 @@ impl<T: Eq + Hash> RequeueHistory<T> {
         self.young.remove(item).or_else(|| self.old.remove(item))
     }
 
-    /// Stores the number of an item that leaves the queue. The item must not be stored yet.
+    /// Stores the requeue count of an item that leaves the queue. The item must not be stored yet.
     pub(crate) fn put(&mut self, now: Nanos, item: T, requeues: u32) {
         self.expire(now);
         if self.young.len() >= MAX_REMEMBERED_ITEMS / 2 {
@@ -59,7 +59,7 @@ impl<T: Eq + Hash> RequeueHistory<T> {
         self.young.insert(item, requeues);
     }
 
-    /// Removes numbers that are too old.
+    /// Drops the generations that have expired.
     pub(crate) fn expire(&mut self, now: Nanos) {
         let age = now.saturating_sub(self.young_since);
         let limit = to_nanos(REQUEUE_HISTORY_AGE);

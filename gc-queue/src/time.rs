@@ -10,12 +10,11 @@ pub(crate) type Nanos = u64;
 
 const NANOS_PER_SECOND: Nanos = 1_000_000_000;
 
-/// Converts, saturating at `u64::MAX` nanoseconds.
+/// Converts to nanoseconds, saturating at `u64::MAX`.
 pub(crate) fn to_nanos(duration: Duration) -> Nanos {
     duration.as_secs().saturating_mul(NANOS_PER_SECOND).saturating_add(Nanos::from(duration.subsec_nanos()))
 }
 
-/// Converts without loss.
 pub(crate) fn to_duration(nanos: Nanos) -> Duration {
     Duration::from_nanos(nanos)
 }

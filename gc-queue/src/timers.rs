@@ -1,6 +1,6 @@
 //! The delayed items, sorted by deadline.
 //!
-//! Each item has at most one entry, so one that is rescheduled a million times takes no more memory.
+//! Each item has at most one entry, so an item that is rescheduled a million times takes no more memory.
 
 use std::collections::BTreeSet;
 
@@ -28,13 +28,12 @@ impl Timers {
         self.queue.first().map(|(at, ..)| *at)
     }
 
-    /// The slot's deadline.
     pub(crate) fn deadline(&self, slot: u32) -> Option<Nanos> {
         let entry = self.by_slot.get(slot as usize).filter(|entry| **entry != ABSENT);
         entry.map(|(at, _)| *at)
     }
 
-    /// Sets the slot's deadline, and replaces an earlier one.
+    /// Sets the slot's deadline, replacing any previous deadline.
     pub(crate) fn set(&mut self, slot: u32, at: Nanos) {
         self.remove(slot);
         if self.by_slot.len() <= slot as usize {
@@ -65,7 +64,7 @@ impl Timers {
         std::mem::take(&mut self.queue).into_iter().map(|(.., slot)| slot)
     }
 
-    /// Moves each item to its new slot. `new_slots` is indexed by the old slots, and `len` is the number of new ones.
+    /// Moves each item to its new slot. `new_slots` is indexed by the old slots, and `len` is the number of new slots.
     pub(crate) fn renumber(&mut self, new_slots: &[u32], len: usize) {
         self.by_slot = vec![ABSENT; if self.queue.is_empty() { 0 } else { len }];
         let old = std::mem::take(&mut self.queue);
@@ -84,7 +83,7 @@ mod tests {
     use super::*;
 
     proptest! {
-        /// Compares the timers with a list that is searched.
+        /// Compares `Timers` with a plain list as the reference model.
         #[test]
         fn timers_match_a_simple_list(
             steps in prop::collection::vec((0u8..4, 0u32..100, 0u64..50), 0..400)

@@ -17,7 +17,7 @@ use crate::timers::Timers;
 /// Methods that need the time take `now`, which is the time since any fixed start. Time never goes backwards: if `now`
 /// is earlier than in a previous call, the latest time applies.
 ///
-/// An item is in one of these states. The queue has one entry for it in each of them.
+/// An item is in one of these states, and never has more than one entry in the queue.
 ///
 /// | state | entered by | left by |
 /// |---|---|---|
@@ -60,7 +60,8 @@ pub struct WorkQueue<T> {
     free: Vec<u32>,
     ready: Flows,
     waiting: Timers,
-    /// Slots of the items that are being processed, in no particular order. Each entry has its index here.
+    /// Slots of the items that are being processed, in no particular order. `Entry::processing_at` is an index into
+    /// this vector.
     processing: Vec<u32>,
     pending_again: usize,
     remembered: RequeueHistory<T>,
@@ -135,8 +136,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    /// Turns off the measurement of waiting and processing times. The histograms and the two gauges in seconds stay
-    /// zero, and the counters still work. Without delays, such a queue does not need correct values of `now`.
+    /// Turns off the measurement of waiting and processing times. The histograms and the gauges in seconds stay zero,
+    /// and the counters still work. Without delays, such a queue does not need correct values of `now`.
     #[must_use]
     pub fn without_timing(mut self) -> Self {
         self.timing = false;
@@ -203,7 +204,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// Returns the item that has been ready for longest in the flow whose turn it is. It is not handed out again before
     /// [`done`](Self::done). Returns `None` if no item is ready. If [`is_shutting_down`](Self::is_shutting_down) is
-    /// also true, no more items will follow.
+    /// also true, only items that are pending again can still follow.
     pub fn get(&mut self, now: Duration) -> Option<T> {
         self.get_slot(now).map(|(_, item)| item)
     }
@@ -218,7 +219,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         true
     }
 
-    /// Sets the item's number of requeues to zero, after a success or when the caller gives up.
+    /// Resets the item's requeue count, after a success or when the caller gives up.
     pub fn forget(&mut self, item: &T) {
         if let Some(slot) = self.find(item) {
             self.forget_slot(slot);
@@ -312,7 +313,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             let entry = &mut self.entries[slot as usize];
             entry.reserved = false;
             if !entry.pending && entry.processing_at == NOT_PROCESSING {
-                // The item will not be retried, so its number of requeues is not needed.
+                // The item will not be retried, so its requeue count is not needed.
                 entry.requeues = 0;
                 self.release(slot);
             }
@@ -406,7 +407,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         Some((slot, item))
     }
 
-    /// Ends the processing of an entry that is being processed.
+    /// Marks the item in this slot as done. The item must have been handed out.
     pub(crate) fn done_slot(&mut self, slot: u32) {
         let entry = &mut self.entries[slot as usize];
         let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
@@ -439,7 +440,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if entry.pending {
             return false;
         }
-        // If the item has a token, give it back before taking a new one. Otherwise it would wait behind itself.
+        // If the item has a token, give it back before taking a new one. Otherwise its own reservation would lengthen
+        // its delay.
         let held_token = self.release_token(slot);
         let delay = self.ready.rate_limiter(flow).when(to_duration(self.now), u32::from(requeues));
         if delay.is_zero() {
@@ -499,7 +501,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         };
         let slot = match self.free.pop() {
             Some(slot) => slot,
-            // The last number stands for "no slot".
+            // `u32::MAX` is reserved for "no slot".
             None => u32::try_from(self.entries.len()).ok().filter(|&slot| slot != u32::MAX)?,
         };
         vacant.insert(Place { hash, slot });
@@ -564,8 +566,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    /// Removes the gaps between entries when less than a quarter of them is in use. Workers refer to their items by
-    /// slot, so this must not happen while an item is being processed.
+    /// Compacts the entries when less than a quarter of them is in use. Workers refer to their items by slot, so this
+    /// must not happen while an item is being processed.
     fn shrink(&mut self) {
         let is_sparse = self.entries.capacity() > ENTRIES_KEPT && self.table.len() < self.entries.len() / 4;
         if !is_sparse || !self.processing.is_empty() {
@@ -673,7 +675,7 @@ mod tests {
         let rest: Vec<u64> = std::iter::from_fn(|| queue.get(end)).collect();
         assert_eq!(rest, (20_000..20_010).collect::<Vec<u64>>());
         rest.iter().for_each(|item| _ = queue.done(end, item));
-        // A queue that works well is often empty, so it keeps the memory for a few items.
+        // A healthy queue is often empty, so it keeps the memory for a few items.
         (0..).take(ENTRIES_KEPT).for_each(|item| _ = queue.add(START, item));
         queue.entries.shrink_to_fit();
         assert_eq!(queue.entries.capacity(), ENTRIES_KEPT);

@@ -84,7 +84,7 @@ fn q1_delayed_items_are_ordered_by_deadline() {
     "#]]);
 }
 
-/// `TestRateLimitingQueue`. In client-go, each call moves the due time. Here, the earliest due time applies.
+/// `TestRateLimitingQueue`. Every rate-limited add counts as a requeue, but the earliest due time applies.
 #[test]
 fn q1_rate_limited_adds_are_counted_until_forgotten() {
     check(&expect![[r#"

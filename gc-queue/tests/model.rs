@@ -1,4 +1,4 @@
-//! Compares the queue with a simple model, which searches all items for each answer.
+//! Compares the queue with a simple reference model that uses linear searches.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

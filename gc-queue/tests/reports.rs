@@ -63,7 +63,7 @@ fn immediate_add_cancels_the_delay() {
     "#]]);
 }
 
-/// A delayed add can only make an item earlier. For a raised TTL, it must become later.
+/// A delayed add can only make an item due sooner. When a TTL is increased, the item must be postponed instead.
 #[test]
 fn client_go_1104_kubernetes_112328_reschedule_replaces_the_deadline() {
     check(&expect![[r#"
@@ -107,8 +107,8 @@ fn controller_runtime_1594_frequent_adds_do_not_use_up_tokens() {
     assert_eq!(handed_out_ms.len(), 60);
 }
 
-/// In this report, an item that failed and was added by events took a token at each failure and used none (see also
-/// kubernetes#112325).
+/// In this report, each failure of an item took a token, which was wasted because an event added the item again at once
+/// (see also kubernetes#112325).
 #[test]
 fn controller_runtime_1594_cancelled_delay_returns_its_token() {
     with(bucket(1, 1)).check(&expect![[r#"
@@ -305,7 +305,7 @@ fn time_going_back_is_ignored() {
     assert_eq!(queue.metrics(s(6)).queue_duration_seconds.sum_seconds(), 0.0);
 }
 
-/// An item with an earlier due time and without a token takes none.
+/// A rate-limited add takes no token if `add_after` has already given the item an earlier due time.
 #[test]
 fn controller_runtime_1594_item_due_earlier_takes_no_token() {
     let ms = Duration::from_millis;

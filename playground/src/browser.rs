@@ -17,13 +17,13 @@ use crate::directory::{Directory, target};
 
 const PODS: usize = 100_000;
 const PODS_PER_SET: usize = 100;
-/// The API server accepts the name of this ClusterRole.
+/// The initial objects. A ClusterRole's name may contain HTML tags, which the page must escape.
 const WORLD: &str = "clusterrole/<b>role<b>
     clusterrole/example-dependent owners=[clusterrole/<b>role<b>]
     svc/frontend @shop finalizers=[service.kubernetes.io/load-balancer-cleanup] deleting
     deploy/web @shop
 ";
-/// Each step takes a few seconds at most. The rest is for busy machines.
+/// Each step takes a few seconds at most. The timeout leaves a margin for busy machines.
 const STEP_DEADLINE: Duration = Duration::from_secs(40);
 
 /// Runs the check. Succeeds with a message if Chromium is not installed.
@@ -52,7 +52,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.wait_for("verdict", "Garbage is collected, but 1 object is still terminating")?;
     tab.wait_for("waiting", "Service shop/frontend")?;
     tab.search("example-dependent")?;
-    // As HTML, the name would not be a part of the text.
+    // If the page did not escape the name, its tags would be missing from `textContent`.
     tab.wait_for("relatives", "<b>role<b>")?;
     tab.search("deployment web")?;
     tab.wait_for("relatives", &format!("{} more", sets - 10))?;
@@ -89,10 +89,10 @@ struct Tab {
 
 impl Tab {
     fn open(directory: &Path, url: &str) -> Result<Tab, Box<dyn Error>> {
-        // The protocol uses the file descriptors 3 and 4. A browser that hangs must not stop the check.
+        // The protocol uses the file descriptors 3 and 4. `timeout` keeps a hung browser from blocking the check.
         let mut command = Command::new("sh");
         command.args(["-c", r#"exec timeout 180 chromium "$@" 3<&0 4>&1 >/dev/null 2>&1"#, "sh"]);
-        // The sandbox does not work in most containers. This page is ours.
+        // Chromium's sandbox does not work in most containers, and only our own page is loaded.
         command.args(["--headless", "--no-sandbox", "--disable-gpu", "--remote-debugging-pipe"]);
         command.args([
             "--disable-background-networking",
@@ -120,7 +120,7 @@ impl Tab {
             .write_all(format!("{request}\0").as_bytes())?;
         for message in (&mut self.replies).split(0) {
             let message: Value = serde_json::from_slice(&message?)?;
-            // Events have no ID.
+            // Skip events, which have no ID.
             if message["id"] == 1 {
                 return Ok(message.get("result").cloned().ok_or_else(|| format!("{method}: {message}"))?);
             }

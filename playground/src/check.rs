@@ -42,7 +42,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     }
     let lesson: Vec<&str> = LESSON.lines().filter_map(|line| line.strip_prefix("  ")).collect();
     let output = expect_success(&lesson.join("\n"), &shell)?;
-    // After the Deployment web was deleted, no Pod of it is listed.
+    // After the Deployment `web` is deleted, its Pods must no longer be listed.
     let (_, after) = output.split_once("deployment.apps \"web\" deleted").ok_or("web was not deleted")?;
     if after.contains("web-1-a") || !after.contains("pod/shop-1-a") {
         return Err(format!("wrong Pods after the deletion of web:\n{output}").into());

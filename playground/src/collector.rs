@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use gc_client::{Client, Config, Method, Options, Request};
 
-/// gc-daemon is ready after 0.3 s. The rest of the time is for busy machines.
+/// gc-daemon is ready after 0.3 s. The timeout leaves a margin for busy machines.
 const READY_DEADLINE: Duration = Duration::from_secs(60);
 const CHECK_EVERY: Duration = Duration::from_millis(10);
 
@@ -19,12 +19,12 @@ const CHECK_EVERY: Duration = Duration::from_millis(10);
 pub struct Collector {
     child: Child,
     log: PathBuf,
-    /// The port of its pages.
+    /// The port that serves metrics, health checks and the live page.
     pub port: u16,
 }
 
 impl Collector {
-    /// Starts gc-daemon in a directory for its files, and waits until it collects garbage.
+    /// Starts gc-daemon with its kubeconfig and log in `directory`, and waits until it is ready.
     pub fn start(server: &str, directory: &Path) -> Result<Collector, Box<dyn Error>> {
         let kubeconfig = directory.join("gc-daemon.kubeconfig");
         fs::write(&kubeconfig, self::kubeconfig(server))?;
@@ -69,7 +69,7 @@ impl Collector {
         Ok(())
     }
 
-    /// Returns an error with the log if gc-daemon has ended.
+    /// Returns an error with the log if gc-daemon has exited.
     pub fn check(&mut self) -> Result<(), Box<dyn Error>> {
         match self.child.try_wait()? {
             None => Ok(()),

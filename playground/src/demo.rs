@@ -17,7 +17,7 @@ use crate::directory::Directory;
 
 /// A fixed seed, so that every demo has the same objects with the same UIDs.
 const SEED: u64 = 1;
-/// The demo takes a few seconds. The rest of the time is for busy machines.
+/// The demo takes a few seconds. The timeout leaves a margin for busy machines.
 const DEADLINE: Duration = Duration::from_secs(30);
 /// How long the demo waits to show that nothing happens without a garbage collector.
 const WITHOUT_COLLECTOR: Duration = Duration::from_secs(2);

@@ -1,4 +1,5 @@
-//! `cargo xtask demo` and `cargo xtask play`: gc-daemon beside a simulated API server. Nothing else must be installed.
+//! `cargo xtask demo` and `cargo xtask play`: gc-daemon beside a simulated API server. Nothing else needs to be
+//! installed.
 
 #![forbid(unsafe_code)]
 

@@ -1,7 +1,7 @@
 //! `cargo xtask play`: a simulated API server and gc-daemon, for kubectl.
 //!
-//! The directory `target/play` exists while they run. The file `kubeconfig` in it is written when both are ready. When
-//! somebody deletes it, they stop. So `--stop` needs no process IDs, which may belong to another process by now.
+//! The directory `target/play` exists while they run. The file `kubeconfig` in it is written when both are ready.
+//! Deleting this file stops them, so `--stop` needs no PIDs, which might have been reused.
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -23,7 +23,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use crate::collector::{Collector, kubeconfig};
 use crate::directory::{Directory, target};
 
-/// The commands that `play` prints. The lines with two spaces in front are commands; `--check` runs them.
+/// The commands that `play` prints. Lines indented by two spaces are commands; `--check` runs them.
 pub const LESSON: &str = r#"The Deployment "web" owns a ReplicaSet, which owns two Pods. Delete the Deployment, and the others follow:
 
   kubectl get deployments,replicasets,pods
@@ -47,7 +47,7 @@ Create an owner and a dependent yourself:
 "#;
 
 const CHECK_EVERY: Duration = Duration::from_millis(100);
-/// gc-daemon is ready within a minute, or the start fails.
+/// Slightly longer than the minute that the background process waits for gc-daemon to become ready.
 const START_DEADLINE: Duration = Duration::from_secs(70);
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
@@ -60,7 +60,7 @@ pub struct Playground {
 }
 
 impl Playground {
-    /// Starts both, and writes the file `kubeconfig` when they are ready.
+    /// Starts the API server and gc-daemon, and writes the file `kubeconfig` when they are ready.
     pub fn start(directory: Directory) -> Result<Playground, Box<dyn Error>> {
         let now = Timestamp::now();
         let seed = u64::try_from(now.as_microsecond())?;
@@ -146,7 +146,7 @@ pub fn run_in_background() -> Result<(), Box<dyn Error>> {
         .stdin(Stdio::null())
         .stdout(output.try_clone()?)
         .stderr(output)
-        // Ctrl-C in this terminal does not reach another process group.
+        // Use a new process group, so that Ctrl-C in this terminal does not stop the child.
         .process_group(0)
         .spawn()?;
     let kubeconfig = directory.join("kubeconfig");
@@ -180,7 +180,7 @@ pub fn stop() -> Result<(), Box<dyn Error>> {
         }
         thread::sleep(CHECK_EVERY);
     }
-    // The files of a process that was killed are still there.
+    // A process that was killed leaves its files behind.
     fs::remove_dir_all(&directory).ok();
     say("Stopped.");
     Ok(())
@@ -217,6 +217,6 @@ No other controller is running, so a new Deployment gets no Pods. To stop, {end}
 }
 
 fn say(text: &str) {
-    // Both servers continue if the reader has closed the pipe.
+    // Ignore a broken pipe, which must not stop the API server and gc-daemon.
     writeln!(io::stdout(), "{text}").ok();
 }

@@ -1,11 +1,12 @@
 //! Recorded requests to a real kube-apiserver 1.36.3, with its responses. The simulator must give the same responses.
 //!
 //! Each file in `tests/wire/` is a conversation. Lines with `>` are requests, lines with `<` are responses. UIDs,
-//! resourceVersions and times differ between runs, so they are replaced by names in the order in which they appear
-//! (`uid-1`, `rv-1`). A request can use these names (`$uid-1`), and `$uid`, `$rv` and `$token` for those of the last
-//! response. `managedFields` and the texts of errors are left out.
+//! resourceVersions and times differ between runs, so they are replaced by placeholders, numbered in the order in which
+//! they appear (`uid-1`, `rv-1`). A request can use these placeholders (`$uid-1`), and `$uid`, `$rv` and `$token` for
+//! the most recently received values. `managedFields` and error messages are left out.
 //!
-//! `cargo test` repeats the conversations with the simulator, and the end-to-end tests repeat them with a real server.
+//! `cargo test` replays the conversations against the simulator, and the end-to-end tests replay them against a real
+//! server.
 //!
 //! ```
 //! use gc_tests::conversation::{Simulator, converse};
@@ -48,7 +49,7 @@ pub const RECORDED: &[(&str, &str)] = &[
     ("status", include_str!("../tests/wire/status.txt")),
 ];
 
-/// How often a request with `until=CODE` is repeated, because a real server needs time to establish definitions.
+/// The maximum number of attempts for a request with `until=CODE`. A real server needs time to establish a CRD.
 const ASKED_AGAIN_MAX: u32 = 100;
 
 /// An API server, simulated or real.
@@ -63,8 +64,8 @@ pub trait Server {
     /// Waits before a request is repeated.
     fn wait(&mut self);
 
-    /// Carries out the line `! compact`: earlier changes can no longer be watched. By default it does nothing, because
-    /// a real server has no changes from before a definition was created.
+    /// Handles the directive `! compact`: earlier changes can no longer be watched. By default it does nothing, because
+    /// a real server has no changes from before a CRD was created.
     fn forget_history(&mut self) {}
 }
 
@@ -126,7 +127,7 @@ pub struct Real {
 }
 
 impl Real {
-    /// Uses this client.
+    /// Creates a `Server` that sends its requests through this client.
     pub fn new(client: &Client) -> Real {
         Real { writer: Writer::new(client.clone()) }
     }
@@ -148,12 +149,12 @@ impl Server for Real {
     }
 
     fn wait(&mut self) {
-        // Nothing tells when a real server has established a definition.
+        // The polling interval while a real server establishes a CRD.
         std::thread::sleep(Duration::from_millis(200));
     }
 }
 
-/// Sends all recorded requests again, and returns the lines that are different now. `connect` is called for each
+/// Replays all conversations, and returns the lines that differ from the recordings. `connect` is called for each
 /// conversation.
 pub fn differences<S: Server>(connect: impl Fn() -> S) -> String {
     let mut all = String::new();
@@ -161,7 +162,7 @@ pub fn differences<S: Server>(connect: impl Fn() -> S) -> String {
         let differences = match converse(recorded, &mut connect()) {
             Ok(answered) => difference(recorded, &answered),
             Err(error) => {
-                // If the server has ended, each further request would wait for its timeout.
+                // Stop here: if the server is down, every further request would wait for its timeout.
                 let _ = writeln!(all, "{name}: {error}");
                 return all;
             }
@@ -225,7 +226,7 @@ pub fn converse(script: &str, server: &mut dyn Server) -> Result<String, String>
         for line in whole.lines().filter(|l| !l.is_empty()) {
             let shown = match serde_json::from_str::<Value>(line) {
                 Ok(mut value) if value["type"] == "BOOKMARK" => {
-                    // The version of a bookmark depends on the writes to other resources.
+                    // The resourceVersion of a bookmark depends on the writes to other resources.
                     value["object"]["metadata"]["resourceVersion"] = "".into();
                     names.normalize(&value)
                 }
@@ -297,7 +298,7 @@ pub(crate) fn written(references: &[OwnerReference]) -> Value {
     references.iter().map(one).collect()
 }
 
-/// `METHOD TARGET [as=…] [type=…] [only=…] [until=CODE]`.
+/// A parsed request line: `METHOD TARGET [as=…] [type=…] [only=…] [until=CODE]`.
 struct Step {
     request: Request,
     only: Vec<String>,
@@ -349,7 +350,7 @@ impl Step {
     }
 }
 
-/// The names of values that differ between runs.
+/// Assigns placeholders to the values that differ between runs.
 #[derive(Default)]
 struct Names {
     uids: Vec<String>,
@@ -359,7 +360,8 @@ struct Names {
 }
 
 impl Names {
-    /// Replaces names by the values of this run, the longest names first.
+    /// Replaces placeholders with the values of this run. Higher numbers come first, so `$uid-1` cannot match in
+    /// `$uid-10`.
     fn fill_in(&self, text: &str) -> Result<String, String> {
         let mut text = text.to_string();
         for (prefix, list) in [("$uid-", &self.uids), ("$rv-", &self.versions)] {
@@ -368,7 +370,7 @@ impl Names {
             }
         }
         for (name, value) in ["$uid", "$rv", "$token"].into_iter().zip(&self.last) {
-            // A name with a number that is not known yet is none of these.
+            // Leave an unknown placeholder such as `$uid-9` intact, so that it is reported below.
             if !text.contains(&format!("{name}-")) {
                 text = text.replace(name, value);
             }
@@ -464,7 +466,7 @@ impl Names {
     }
 }
 
-/// Removes `managedFields`, which the simulator does not have, and the texts of errors.
+/// Removes `managedFields`, which the simulator does not have, and error messages.
 fn leave_out(value: &mut Value) {
     match value {
         Value::Object(map) => {

@@ -1,6 +1,7 @@
 //! Encodes objects, lists and watch events in protobuf, for test servers and for requests to a real one.
 //!
-//! The bytes are those of kube-apiserver 1.36, with the same order of fields and with empty strings written out.
+//! The output is identical to that of kube-apiserver 1.36, with the same order of fields and with empty strings written
+//! out.
 //!
 //! gc-client's own tests include this file, since a dependency on this package would be circular.
 //!
@@ -28,19 +29,19 @@ pub struct EncodeMeta<'a> {
     pub api_version: &'a str,
     /// For example `ReplicaSet`; only used by [`full_object`].
     pub kind: &'a str,
-    /// The object's own name.
+    /// The object's name.
     pub name: &'a str,
     /// Empty for cluster-scoped objects.
     pub namespace: &'a str,
     /// The object's UID.
     pub uid: &'a str,
-    /// The object's version.
+    /// The object's resourceVersion.
     pub resource_version: &'a str,
     /// Counts the changes of `spec`; 0 for kinds without one.
     pub generation: i64,
-    /// Seconds since 1970; 0 for the zero time, which bookmarks have.
+    /// `creationTimestamp` in Unix seconds; 0 for the zero time, which bookmarks have.
     pub creation_unix_s: i64,
-    /// Seconds since 1970 of `deletionTimestamp`.
+    /// `deletionTimestamp` in Unix seconds.
     pub deletion_unix_s: Option<i64>,
     /// `deletionGracePeriodSeconds`.
     pub deletion_grace_period_s: Option<i64>,
@@ -65,7 +66,7 @@ pub struct EncodeManagedFields<'a> {
     pub operation: &'a str,
     /// The API version of the field names.
     pub api_version: &'a str,
-    /// Seconds since 1970.
+    /// The time of the operation, in Unix seconds.
     pub time_unix_s: i64,
     /// The set of fields, in JSON.
     pub fields_v1: &'a [u8],
@@ -157,7 +158,7 @@ pub fn watch_frame(event_type: &str, object: &[u8]) -> Vec<u8> {
     w.0
 }
 
-/// Magic, then `Unknown{typeMeta, raw, contentEncoding, contentType}`.
+/// Encodes the magic bytes, followed by `Unknown{typeMeta, raw, contentEncoding, contentType}`.
 fn envelope(api_version: &str, kind: &str, raw: impl FnOnce(&mut Writer)) -> Vec<u8> {
     let mut w = Writer(MAGIC.to_vec());
     w.message(1, |w| {

@@ -27,7 +27,7 @@ use gc_client::{
 };
 use serde_json::{Value, json};
 
-/// The finalizer that keeps each child until the end of the scenario.
+/// The finalizer that blocks the removal of each child until the end of the scenario.
 pub const HOLD: &str = "article.example/hold";
 
 /// The time between two reads of an object.
@@ -110,7 +110,7 @@ fn orphan(world: &World<'_>, out: &mut dyn Write) -> Result<(), ExperimentError>
     Ok(())
 }
 
-/// Removes the finalizers, and checks that only the orphan stays.
+/// Removes the finalizers, and checks that only the orphaned child stays.
 fn release(world: &World<'_>) -> Result<(), ExperimentError> {
     for policy in ["foreground", "background", "orphan"] {
         world.release(&format!("{policy}-child"))?;

@@ -35,7 +35,7 @@ const MAX_HEAD_BYTES: usize = 64 * 1024;
 const MAX_BODY_BYTES: usize = 3 * 1024 * 1024;
 /// The maximum number of headers. kubectl sends about ten.
 const MAX_HEADERS: usize = 64;
-/// How often the thread of a watch without events checks whether the client has disconnected.
+/// How often the thread of an idle watch checks whether the client has disconnected.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A small stack is enough, because serde_json accepts at most 128 levels of nesting.
 const STACK_BYTES: usize = 1024 * 1024;
@@ -96,7 +96,7 @@ impl Front {
         format!("http://{}", self.address)
     }
 
-    /// Reads or changes the server. Afterwards, watches send their new events.
+    /// Calls `act` with the locked server. Afterwards, watches send their new events.
     pub fn with<R>(&self, act: impl FnOnce(&mut ApiServer) -> R) -> R {
         let result = act(&mut self.shared.lock().server);
         self.shared.changed.notify_all();
@@ -172,8 +172,8 @@ fn accept(listener: &TcpListener, shared: &Arc<Shared>) {
 }
 
 /// Stores the connection, so that [`Front::cut_connections`] can close it. Returns `None` if there are too many
-/// connections, or if the front is stopping: a connection accepted now would delay the shutdown until its client closes
-/// it.
+/// connections, or if the server is stopping: a connection accepted now would delay the shutdown until its client
+/// closes it.
 fn register(shared: &Shared, stream: &TcpStream) -> Option<u64> {
     let mut inner = shared.lock();
     if inner.stopping || inner.connections.len() >= MAX_CONNECTIONS {
@@ -234,7 +234,7 @@ impl Connection<'_> {
         let mut inner = self.shared.lock();
         let before = inner.server.resource_version();
         let response = inner.server.handle(Timestamp::now(), request);
-        // Reads cause no watch events, and waking the threads of all watches would cost more than the read.
+        // Notify only after writes. Reads cause no events, and waking all watch threads would cost more than the read.
         if inner.server.resource_version() != before {
             self.shared.changed.notify_all();
         }
@@ -296,7 +296,7 @@ impl Connection<'_> {
         }
     }
 
-    /// Waits without holding the lock. Returns early if the front is stopping.
+    /// Waits without holding the lock. Returns early if the server is stopping.
     fn hold_back(&self, delay: Duration) {
         let until = Instant::now() + delay;
         let mut inner = self.shared.lock();
@@ -347,7 +347,7 @@ impl Connection<'_> {
     }
 
     /// Waits for the next bytes of a watch, and returns them with whether the watch has ended. The bytes are empty if
-    /// nothing happened for a while. Returns `None` if the front is stopping.
+    /// no event arrived within `POLL_INTERVAL`. Returns `None` if the server is stopping.
     fn next_chunk(&self, id: WatchId) -> Option<(Vec<u8>, bool)> {
         let until = Instant::now() + POLL_INTERVAL;
         let mut inner = self.shared.lock();
@@ -425,6 +425,6 @@ fn head(response: &Response, length: Option<usize>, keep_alive: bool) -> String 
     let retry = response.retry_after_s.map(|s| format!("Retry-After: {s}\r\n")).unwrap_or_default();
     let date = if response.date.is_empty() { String::new() } else { format!("Date: {}\r\n", response.date) };
     let connection = if keep_alive { "" } else { "Connection: close\r\n" };
-    // The text after the code may be empty, and clients ignore it.
+    // The reason phrase may be empty, and clients ignore it.
     format!("HTTP/1.1 {code} \r\nContent-Type: {content_type}\r\n{date}{retry}{connection}{body}\r\n\r\n")
 }

@@ -195,7 +195,7 @@ fn no_test_is_ignored_and_no_todo_left() {
     }
 }
 
-/// Cargo does not look for tests itself, because each crate links all of its tests into one program.
+/// Crates set `autotests = false` to link their tests into one binary, so Cargo silently skips undeclared test files.
 #[test]
 fn every_test_file_is_compiled() {
     for name in CRATES {
@@ -236,7 +236,7 @@ fn variants(enumeration: &str) -> BTreeSet<String> {
     found
 }
 
-/// Whether a test method in SAFETY.md has a check, a mistake or a scenario with this name.
+/// Whether the test suite `way`, as SAFETY.md calls it, has a check, mistake or scenario with this name.
 fn is_tried_by(way: &str, name: &str) -> bool {
     let (of, variant) = name.split_once("::").unwrap_or(("", name));
     let is_variant = || variants(of).contains(variant);
@@ -300,7 +300,7 @@ fn safety_page_names_existing_tests_and_code() {
     }
 }
 
-/// Whether a document names an existing file, or a word in the code.
+/// Whether `place` is an existing path, or an identifier that occurs in the sources.
 fn exists(place: &str, sources: &str) -> bool {
     if place.contains('/') {
         return root().join(place).exists();
@@ -421,7 +421,7 @@ fn r10c_chart_and_manifests_have_the_current_version() {
     }
 }
 
-/// The names of all time series. A test of gc-daemon creates the file from its metrics.
+/// The names of all time series, from the snapshot of gc-daemon's metrics.
 fn time_series() -> BTreeSet<String> {
     let page = read("gc-daemon/tests/metrics.prometheus.txt");
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));

@@ -6,17 +6,17 @@ mod world;
 use self::world::{Object, Work, World};
 use gc_core::Propagation;
 
-/// With both numbers, the hash tables are almost full, so that the limits on memory can be low.
+/// Both sizes leave the hash tables almost full, which allows tight memory limits.
 const FEW: usize = 2_500;
 const MANY: usize = 25_000;
 
-/// Counts the work for both numbers of dependents. The work for each dependent must not grow, and the limits apply to it.
+/// Asserts that the work grows linearly from `FEW` to `MANY` dependents. The limits are per dependent.
 #[track_caller]
 fn is_linear(run: impl Fn(usize) -> Work, edges_max: u64, bytes_max: u64, requests_max: f64) {
     let (few, many) = (run(FEW), run(MANY));
     println!("{FEW}: {few:?}\n{MANY}: {many:?}");
     let times = |few: u64, many: u64| many as f64 / few.max(1) as f64;
-    // The factor is more than 10, because hash tables double their size, so one of the two may be almost empty.
+    // Allow a factor of 12 instead of 10, because hash tables grow by doubling and their load factors can differ.
     assert!(times(few.edges_read, many.edges_read) < 12.0, "{few:?}\n{many:?}");
     assert!(times(few.allocations, many.allocations) < 12.0, "{few:?}\n{many:?}");
     assert!(many.edges_read <= edges_max * MANY as u64, "{many:?}");
@@ -39,7 +39,7 @@ fn deleted(mut world: World, policy: Propagation) -> (World, Work) {
     (world, work)
 }
 
-/// The dependents terminate slowly, like Pods: first all are marked for deletion, then they disappear one after the other.
+/// The dependents terminate slowly, like Pods: all are marked for deletion first, and then disappear one by one.
 #[test]
 fn d3_foreground_with_slow_dependents_is_linear() {
     let dependent = Object { owners: vec![(0, true)], terminates: true, ..Object::default() };
@@ -84,8 +84,8 @@ fn d3_foreground_with_one_blocking_dependent_is_linear() {
     is_linear(run, 60, 200, 1.1);
 }
 
-/// Each dependent has a second owner, which stays. So it only loses its reference to the first one. Each patch needs two
-/// reads: of the dependent and of the owner.
+/// Each dependent has a second, live owner, so it only loses its reference to the deleted owner. Each patch needs a
+/// read of the dependent and a read of the owner.
 #[test]
 fn d8_releasing_dependents_of_a_waiting_owner_is_linear() {
     let dependent = Object { owners: vec![(0, true), (1, true)], ..Object::default() };
@@ -100,8 +100,8 @@ fn d8_releasing_dependents_of_a_waiting_owner_is_linear() {
     is_linear(run, 100, 200, 3.1);
 }
 
-/// Each object has all later ones as its owners, and finalizers keep all of them in foreground deletion. The search for a
-/// cycle must be short, because it runs while the graph is locked.
+/// Each object is owned by all later objects, and finalizers keep all objects in foreground deletion. The cycle search
+/// must be bounded, because it runs while the graph is locked.
 #[test]
 fn d3_f2_cycle_search_is_bounded() {
     const OBJECTS: usize = 300;
@@ -142,8 +142,8 @@ fn g8_background_deletion_is_linear() {
     is_linear(run, 60, 200, 1.1);
 }
 
-/// A list shows that every second object was deleted. Each of them was the owner of the next object. A proof of absence
-/// is valid for only five seconds, so most of the owners are read once more.
+/// A relist reveals that every second object was deleted, each the owner of the next object. A proof of absence expires
+/// after five seconds, so most owners need an extra read.
 #[test]
 fn s5_relist_with_many_deleted_owners_is_linear() {
     let run = |n: usize| {

@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    /// Lets the reader do something, and passes its events to the builder. The builder ignores them once it has
+    /// Calls `act` on the reader, and passes the resulting events to the builder. The builder ignores them once it has
     /// replaced this reader.
     fn reader<T>(
         &mut self,
@@ -173,7 +173,7 @@ impl World {
     }
 }
 
-/// Runs the script in the expected trace, which has the responses before each colon.
+/// Replays the responses in the expected trace (the text before each colon), and compares the resulting trace.
 fn check(expected: &Expect) {
     let (mut world, mut trace) = (World::new(), String::new());
     for line in expected.data().lines().filter_map(|line| Some(line.trim().split_once(':')?.0)) {
@@ -186,8 +186,8 @@ fn check(expected: &Expect) {
     expected.assert_eq(&trace);
 }
 
-/// Found by simulation. A probe saw the restore, but only the next list reported it. In the meantime, the writes of
-/// gc-daemon had raised the resourceVersion above the last one that was seen before.
+/// Found by simulation. A probe saw the restore, but left the reporting to the next list. By then, gc-daemon's writes
+/// had raised the resourceVersion above its pre-restore value, so the restore went undetected.
 #[test]
 fn s7_probe_reveals_a_restore_before_the_list() {
     check(&expect![[r#"
@@ -200,7 +200,7 @@ fn s7_probe_reveals_a_restore_before_the_list() {
     "#]]);
 }
 
-/// A list fails after its first page, or a bookmark shows the restore.
+/// A restore is also detected after a list that failed on its second page, and from a bookmark with a lower version.
 #[test]
 fn s7_page_or_bookmark_reveals_a_restore() {
     check(&expect![[r#"
@@ -231,9 +231,8 @@ fn s7_list_never_spans_a_restore() {
     "#]]);
 }
 
-/// Found by simulation (seed 5,562). `child` names its owner wrongly, so a worker read it and removed the reference.
-/// The server was restored before a watch had shown this. Then the object was listed as before, which the graph does
-/// not treat as a change.
+/// Found by simulation (seed 5,562). `child` has a wrong owner name, so a worker removed the reference. A restore undid
+/// this patch before its watch event arrived. The relisted object looked unchanged, so the graph never requeued it.
 #[test]
 fn s7_restore_rechecks_objects_changed_by_workers() {
     check(&expect![[r#"
@@ -252,8 +251,8 @@ fn s7_restore_rechecks_objects_changed_by_workers() {
     "#]]);
 }
 
-/// If replicas count their resourceVersions separately, versions go back again and again. After the third time, this no
-/// longer counts as a restore, and the reader lists only once each time.
+/// If replicas have independent resourceVersion counters, versions keep decreasing. After the third time, a decrease no
+/// longer counts as a restore, and causes only a single relist.
 #[test]
 fn s3_s7_repeated_version_decreases_are_reported_three_times() {
     let round = "the connection is cut\nlist 10\nlist 20\nlist 30\n";

@@ -26,7 +26,7 @@ fn same_seed_repeats_the_same_run() {
                 run_traced(seed, &Options::default(), Some(&mut |line| lines.push(line.to_owned()))).unwrap();
             (lines, report)
         };
-        // A new thread has no stored answers of earlier runs.
+        // A new thread starts with an empty discovery cache.
         let first = std::thread::scope(|scope| scope.spawn(trace).join().unwrap());
         let second = trace();
         assert!(first.0.len() > 100);
@@ -34,7 +34,7 @@ fn same_seed_repeats_the_same_run() {
     }
 }
 
-/// `cargo xtask simulate --mistakes` looks for the other mistakes, which need a changed gc-core.
+/// Covers only client mistakes. `cargo xtask simulate --mistakes` covers the mistakes that need edits to gc-core.
 #[test]
 fn historical_mistakes_are_found() {
     let soon = KNOWN.iter().filter(|known| known.edits.is_empty());
@@ -53,7 +53,7 @@ fn known_mistakes_match_the_code() {
 #[test]
 fn failing_worlds_shrink() {
     let mistake = Some(Mistake::DeleteWithoutVersion);
-    // This mistake fails early, and shrinking repeats the run hundreds of times.
+    // Use a mistake that fails early, because shrinking repeats the run hundreds of times.
     let options = Options { mistake, ..Options::default() };
     let (seed, failure) =
         (0..200).find_map(|seed| run(seed, &options).err().map(|failure| (seed, failure))).unwrap();

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 const MAPS: &str = "/api/v1/namespaces/ns/configmaps";
 
-/// A server and a clock, with short functions to use them.
+/// A simulated server with a manual clock.
 struct World {
     server: ApiServer,
     now: Timestamp,

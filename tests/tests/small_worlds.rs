@@ -1,7 +1,7 @@
 //! Tests the smallest of the small worlds, which `gc_tests::simulation::small_worlds` describes.
 //!
-//! If a change of the decisions changes the expected numbers, find out why. Then copy the new numbers from the output
-//! of the test to `bounds.rs` and to the documentation.
+//! If a change to gc-core alters the expected counts, find out why. Then copy the new counts from the test output to
+//! `bounds.rs` and to the documentation.
 
 use gc_tests::simulation::small_worlds::{BOUNDS, LARGE_BOUNDS, MORE_BOUNDS, check};
 

@@ -9,7 +9,7 @@ use crate::failure::{Doing, Failure};
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// The server adds or removes a kind within a second or two, and thousands of kinds within minutes.
+/// How long to wait for a CRD to be served or removed. One CRD takes a second or two, but thousands take minutes.
 const DEFINITION_DEADLINE: Duration = Duration::from_secs(300);
 
 /// A connection to one API server with the permissions of one user.
@@ -47,7 +47,7 @@ impl Api {
         &self.client
     }
 
-    /// Sends requests that change something.
+    /// The underlying client for write requests.
     pub fn writer(&self) -> &Writer {
         &self.writer
     }
@@ -57,7 +57,7 @@ impl Api {
         self.call(&Method::GET, path, "", None)
     }
 
-    /// Whether an object does not exist, for waiting until it is deleted.
+    /// Polls once for the deletion of an object: `Done` if it no longer exists.
     pub fn is_gone(&self, path: &str) -> Result<Poll<()>, Failure> {
         Ok(self.get(path)?.map_or(Poll::Done(()), |object| Poll::NotYet(object["metadata"].to_string())))
     }
@@ -122,7 +122,7 @@ impl Api {
         for object in objects {
             let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
             let (api_version, kind) = (text("/apiVersion"), text("/kind"));
-            // This is a file for kubectl, not an object.
+            // A kustomization is input for kubectl, not an API object.
             if api_version.starts_with("kustomize.config.k8s.io/") {
                 continue;
             }
@@ -170,7 +170,7 @@ impl Api {
     pub fn wait_until_served(&self, resource: &ApiResource) -> Result<(), Failure> {
         let path = resource.path("", "");
         eventually(&format!("{path} is served"), DEFINITION_DEADLINE, || {
-            // Until then, the server returns a 404 without a Status, which this client reports as an error.
+            // Until it serves the resource, the server returns a plain 404, which `get` reports as an error.
             Ok(match self.get(&path) {
                 Ok(Some(_)) => Poll::Done(()),
                 other => Poll::NotYet(format!("{other:?}")),

@@ -10,15 +10,15 @@ use serde_json::Value;
 use crate::dirs;
 use crate::failure::{Doing, Failure};
 
-/// The cargo that runs xtask, in the workspace's directory.
+/// A cargo command that runs in the workspace root, with the same cargo binary that started xtask.
 pub fn cargo(arguments: &[&str]) -> Command {
     let mut command = without_package_variables(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(arguments).current_dir(dirs::workspace());
     command
 }
 
-/// A command without the variables with which cargo describes xtask. The build script of ring depends on them, so cargo
-/// would build ring and its dependents again.
+/// A command without the `CARGO_PKG_*` and `CARGO_MANIFEST_*` variables that cargo sets for xtask. ring's build script
+/// depends on them, so a nested cargo would rebuild ring and its dependents.
 pub fn without_package_variables(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     for (name, _) in std::env::vars_os() {
@@ -29,7 +29,7 @@ pub fn without_package_variables(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Runs a cargo command until it ends.
+/// Runs a cargo command to completion.
 pub fn run(mut command: Command) -> Result<ExitStatus, Failure> {
     command.status().doing(|| "cannot start cargo".into())
 }
@@ -55,12 +55,12 @@ pub fn build_cli() -> Result<PathBuf, Failure> {
     build("dev", "gc-cli", "--bin", "kubectl-gc")
 }
 
-/// Builds gc-daemon like a release and returns the path of the binary.
+/// Builds gc-daemon in release mode and returns the path of the binary.
 pub fn build_release_daemon() -> Result<PathBuf, Failure> {
     build("release", "gc-daemon", "--bin", "gc-daemon")
 }
 
-/// Builds kubectl-gc like a release and returns the path of the binary.
+/// Builds kubectl-gc in release mode and returns the path of the binary.
 pub fn build_release_cli() -> Result<PathBuf, Failure> {
     build("release", "gc-cli", "--bin", "kubectl-gc")
 }

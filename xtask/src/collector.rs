@@ -14,10 +14,10 @@ use crate::poll::{Poll, eventually, eventually_to};
 use crate::process::{Process, tied};
 use crate::rig::free_ports;
 
-/// Collection starts after 30 s at the latest, even if some resources have not been listed. The rest of the time is for
+/// Collection starts after 30 s at the latest, even if some resources have not been listed. The rest is a margin for
 /// slow machines.
 const READY_DEADLINE: Duration = Duration::from_secs(75);
-/// The benchmark measures the time until the collector is ready, with this precision.
+/// The longest interval between readiness checks. It is short, because the benchmark measures the startup time.
 const READY_PRECISION: Duration = Duration::from_millis(10);
 /// The number of workers of each collector. It is the default of both programs.
 pub const WORKERS: u32 = 20;
@@ -44,7 +44,8 @@ pub enum Duty {
     Garbage,
     /// Only the controller that deletes Jobs after their TTL.
     Ttl,
-    /// Both. gc-daemon also deletes Volcano's Jobs, and objects of the kinds in the given TTL configuration.
+    /// The garbage collector and the TTL controller. gc-daemon also deletes Volcano's Jobs, and objects of the kinds in
+    /// the given TTL configuration.
     Both(Option<PathBuf>),
     /// The garbage collector and the controller that deletes namespaces.
     Namespaces,
@@ -79,7 +80,7 @@ impl Duty {
             flags.extend(["--ttl-config".into(), config.into()]);
         }
         if let Duty::Namespaces = self {
-            // The tests have a single API server.
+            // The tests have a single API server, so there is no need to wait for other servers to see the deletion.
             flags.push("--namespace-finalize-delay=0".into());
         }
         flags
@@ -117,7 +118,8 @@ pub struct Reference {
     pub certificate: PathBuf,
     /// The key of the certificate, in PEM.
     pub private_key: PathBuf,
-    /// Used only to ask who may read the metrics. The controllers have the same permissions as gc-daemon.
+    /// Used only for delegated authentication and authorization. The controllers have the same permissions as
+    /// gc-daemon.
     pub admin_kubeconfig: PathBuf,
 }
 
@@ -127,7 +129,7 @@ pub struct Collector {
     duty: Duty,
     process: Process,
     api: Api,
-    /// The address of its pages.
+    /// The base URL of the collector's HTTP server.
     pub url: String,
 }
 
@@ -158,13 +160,13 @@ impl Launcher {
         std::mem::replace(&mut self.duty, duty)
     }
 
-    /// Adds flags. Both programs must have them.
+    /// Adds command-line flags, which the launched program must support.
     pub fn with_flags(mut self, flags: &[&str]) -> Launcher {
         self.flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
         self
     }
 
-    /// Makes gc-daemon log as much as kube-controller-manager does here.
+    /// Runs gc-daemon with `-v 2`, the verbosity used for kube-controller-manager.
     pub fn logging_like_the_reference(mut self) -> Launcher {
         self.verbosity = 2;
         self
@@ -175,7 +177,7 @@ impl Launcher {
         self.ulimit = ulimit.to_owned();
     }
 
-    /// Changes the number of workers of later collectors.
+    /// Sets the number of workers for collectors that are started from now on.
     pub fn set_workers(&mut self, workers: u32) {
         self.workers = workers;
     }
@@ -222,7 +224,7 @@ impl Launcher {
     }
 }
 
-/// The command, and the configuration of a client for its metrics.
+/// Returns the command that starts gc-daemon, and a client configuration for its metrics endpoint.
 fn daemon(binary: &Path, port: u16, verbosity: u8, duty: &Duty, ulimit: &str) -> (Command, Config) {
     let address = format!("127.0.0.1:{port}");
     let mut command = if ulimit.is_empty() {
@@ -237,7 +239,8 @@ fn daemon(binary: &Path, port: u16, verbosity: u8, duty: &Duty, ulimit: &str) ->
 }
 
 impl Reference {
-    /// The command, and the configuration of a client for its metrics. Writes the kubeconfig of that client.
+    /// Returns the command that starts kube-controller-manager, and a client configuration for its metrics endpoint.
+    /// Writes that configuration to `own_kubeconfig`.
     fn prepare(&self, port: u16, own_kubeconfig: &Path, duty: &Duty) -> Result<(Command, Config), Failure> {
         let mut command = tied(&self.binary);
         command.args(["--controllers", &duty.of_reference(), "-v", "2"]);
@@ -269,7 +272,7 @@ impl Collector {
         ready.map_err(|failure| Failure::new(format!("{failure}\n{}", self.process.log_tail())))
     }
 
-    /// Returns an error if the collector has ended.
+    /// Returns an error if the collector has exited.
     pub fn check_alive(&mut self) -> Result<(), Failure> {
         self.process.check_alive()
     }
@@ -284,13 +287,13 @@ impl Collector {
         self.process.kill();
     }
 
-    /// Sends SIGTERM, and waits until the collector has ended.
+    /// Sends SIGTERM, and waits until the collector has exited.
     pub fn terminate(mut self, deadline: Duration) -> Result<(), Failure> {
         self.process.terminate()?;
         self.process.wait(deadline).map(drop)
     }
 
-    /// Reads a page that the collector serves.
+    /// Fetches `path` from the collector's HTTP server.
     pub fn page(&self, path: &str) -> Result<String, Failure> {
         self.api.text(path)
     }
@@ -301,8 +304,8 @@ impl Collector {
         Ok(sum_of_samples(&self.api.text("/metrics")?, name, label))
     }
 
-    /// A text that changes when the collector has updated the resources that it watches. For gc-daemon, it names the
-    /// listed resources. For kube-controller-manager, it is the number of updates after discovery.
+    /// A fingerprint that changes with the set of watched resources. For gc-daemon, it lists the synced resources. For
+    /// kube-controller-manager, it is the number of resyncs after discovery.
     pub fn watched(&self) -> Result<String, Failure> {
         if self.is_reference {
             return Ok(self.process.whole_log().matches("synced garbage collector").count().to_string());
@@ -319,7 +322,7 @@ impl Collector {
     }
 }
 
-/// Repeats a check until its condition is true. Fails if the collector ends before.
+/// Polls until a condition is true. Fails if the collector exits first.
 pub fn eventually_while_running<T>(
     collector: &mut Option<Collector>,
     what: &str,

@@ -56,7 +56,7 @@ impl Drop for RunDir {
         if IS_KEPT.load(Ordering::Relaxed) {
             eprintln!("logs are kept in {}", self.0.display());
         } else {
-            // Files that cannot be removed are left to the system, which cleans up its temporary files.
+            // Best effort: the system eventually cleans up its temporary directory.
             std::fs::remove_dir_all(&self.0).ok();
         }
     }

@@ -17,7 +17,7 @@ impl Failure {
         self.0.contains(": 409: ")
     }
 
-    /// Puts the operation that failed in front of the message.
+    /// Prefixes the message with the operation that failed.
     pub fn context(self, doing: impl fmt::Display) -> Failure {
         Failure(format!("{doing}: {}", self.0))
     }
@@ -43,7 +43,7 @@ impl From<gc_client::ConfigError> for Failure {
 
 /// Converts errors of other libraries.
 pub trait Doing<T> {
-    /// Converts any error into a [`Failure`] that begins with the given words, which say what failed.
+    /// Converts any error into a [`Failure`], prefixed with a description of what failed.
     fn doing(self, words: impl FnOnce() -> String) -> Result<T, Failure>;
 }
 

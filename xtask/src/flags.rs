@@ -6,7 +6,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::rig::Release;
 
-/// The package `playground` has these commands, because it builds faster than this one.
+/// Help for the commands that live in the package `playground`, which builds faster than xtask.
 const PLAYGROUND: &str = "To begin:
   demo           Show in a few seconds what a garbage collector does
   play           Run gc-daemon with a simulated API server for kubectl";

@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM set a flag, which all loops that wait check. So servers and clusters are cleaned up normally.
+//! Ctrl-C and SIGTERM set a flag that every wait loop checks, so that servers and clusters are cleaned up normally.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -30,7 +30,7 @@ pub fn check() -> Result<(), Failure> {
     if is_set() { Err(Failure::new("interrupted")) } else { Ok(()) }
 }
 
-/// Sleeps, but returns an error after a signal.
+/// Sleeps, but returns early with an error if a signal arrives.
 pub fn sleep(time: Duration) -> Result<(), Failure> {
     let until = Instant::now() + time;
     loop {

@@ -33,7 +33,7 @@ resources! {
     validating_webhook_configuration: cluster_scoped "admissionregistration.k8s.io" "validatingwebhookconfigurations" "ValidatingWebhookConfiguration",
 }
 
-/// A namespaced resource. The version counts as the preferred one.
+/// A namespaced resource with `version` as its preferred version.
 pub fn namespaced(group: &str, version: &str, resource: &str, kind: &str) -> ApiResource {
     ApiResource {
         group: group.into(),
@@ -115,8 +115,8 @@ pub fn definition(resource: &ApiResource, versions: &[Value]) -> Value {
     })
 }
 
-/// A patch for a CustomResourceDefinition whose objects are stored as `v1`. It adds `v2`, which the server prefers, and a
-/// webhook that has to convert the objects. If the webhook does not work, they cannot be listed.
+/// A patch for a CustomResourceDefinition whose objects are stored as `v1`. It adds `v2`, which the server prefers, and
+/// a webhook that has to convert the objects. If the webhook does not work, they cannot be listed.
 pub fn conversion_webhook(url: &str) -> Value {
     let webhook = json!({ "clientConfig": { "url": url }, "conversionReviewVersions": ["v1"] });
     json!({ "spec": {
@@ -125,7 +125,8 @@ pub fn conversion_webhook(url: &str) -> Value {
     } })
 }
 
-/// A served version of a CustomResourceDefinition, which accepts any fields. Exactly one version must be the storage version.
+/// A served version of a CustomResourceDefinition, which accepts any fields. Exactly one version must be the storage
+/// version.
 pub fn version(name: &str, storage: bool) -> Value {
     json!({
         "name": name,

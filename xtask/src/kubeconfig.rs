@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::failure::{Doing, Failure};
 
-/// Writes a kubeconfig with one cluster, one user and one context. Without an authority, every certificate is accepted.
+/// Writes a kubeconfig with one cluster, one user and one context. Without a CA, TLS verification is turned off.
 pub fn write(
     path: &Path,
     server: &str,

@@ -1,7 +1,7 @@
 //! `cargo xtask simulate --mistakes`: checks that the simulation finds each known mistake.
 //!
-//! The mistakes are made in a copy of the workspace, which is built once. Then one process for each mistake turns it on
-//! and looks for it.
+//! All mistakes are injected into a copy of the workspace, which is built once. For each mistake, a separate process
+//! then enables it and checks that the simulation detects it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,7 +18,7 @@ use crate::dirs;
 use crate::failure::{Doing, Failure};
 use crate::interrupt;
 
-/// Looks for all known mistakes, one for each processor at a time. Returns whether all were found.
+/// Tests all known mistakes in parallel, with one process per CPU. Returns whether all were detected.
 pub fn run() -> Result<bool, Failure> {
     let program = build()?;
     let (next, missed) = (AtomicUsize::new(0), AtomicUsize::new(0));
@@ -42,8 +42,8 @@ pub fn run() -> Result<bool, Failure> {
     Ok(missed.load(Ordering::Relaxed) == 0)
 }
 
-/// Builds the program that looks for a mistake, with all mistakes in it. The copy shares the target directory of the
-/// workspace, so that dependencies are built only once.
+/// Builds `find-mistake` from a copy of the workspace with all mistakes injected. The copy shares the workspace's
+/// target directory, so that dependencies are built only once.
 fn build() -> Result<PathBuf, Failure> {
     let root = dirs::workspace();
     let read = |file: &str| fs::read_to_string(root.join(file)).map_err(|error| format!("{file}: {error}"));
@@ -62,8 +62,8 @@ fn build() -> Result<PathBuf, Failure> {
     Ok(target.join("simulation/examples/find-mistake"))
 }
 
-/// Makes a copy with changed files. Files that are the same already are not written, so that cargo builds only what has
-/// changed.
+/// Mirrors `from` to `to`, substituting the contents in `edited`. Up-to-date files are not rewritten, so that cargo
+/// rebuilds only what has changed.
 fn copy_tree(from: &Path, to: &Path, edited: &BTreeMap<PathBuf, Vec<u8>>) -> Result<(), Failure> {
     fs::create_dir_all(to).doing(|| format!("cannot create {}", to.display()))?;
     for old in entries(to)? {
@@ -90,7 +90,7 @@ fn copy_tree(from: &Path, to: &Path, edited: &BTreeMap<PathBuf, Vec<u8>>) -> Res
     Ok(())
 }
 
-/// The names in a directory, without hidden ones and build results.
+/// The entries of a directory, except hidden files and `target`.
 fn entries(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
     let cannot_read = || format!("cannot read {}", dir.display());
     let mut names = Vec::new();

@@ -29,8 +29,8 @@ const SLOW_TIMEOUT_S: &str = "300";
 /// Few random cases are enough for the fast tests, because most mutants are easy to detect. The slow tests use more.
 const FAST_PROPTEST_CASES: &str = "32";
 
-/// Runs cargo-mutants on each crate and prints the results. Returns whether the tests catch enough mutants, and the list
-/// has all others.
+/// Runs cargo-mutants on each crate and prints the results. Returns whether the tests catch enough mutants and every
+/// survivor is listed in `tests/mutants.md`.
 pub fn run(flags: &Mutants) -> Result<bool, Failure> {
     if !cargo::run(cargo(&["mutants", "--version"]))?.success() {
         return Err(Failure::new(
@@ -65,13 +65,13 @@ pub fn run(flags: &Mutants) -> Result<bool, Failure> {
     Ok(is_good)
 }
 
-/// Tests the mutants of one crate. Returns the number of mutants that compile, and those that no test detects.
+/// Tests the mutants of one crate. Returns the number of mutants that compile, and the surviving mutants.
 fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), Failure> {
     let out = dirs::workspace().join("target/mutants").join(name);
     let mut fast = mutants(name, &out)?;
     fast.args(["--timeout", FAST_TIMEOUT_S]).args(args).env("PROPTEST_CASES", FAST_PROPTEST_CASES);
     finish(fast)?;
-    // Mutants with which the tests do not end are detected too.
+    // A mutant that makes the tests time out counts as detected.
     let detected = |out: &Path| -> Result<Vec<String>, Failure> {
         let results = out.join("mutants.out");
         Ok([lines(&results.join("caught.txt"))?, lines(&results.join("timeout.txt"))?].concat())
@@ -119,7 +119,7 @@ fn lines(path: &Path) -> Result<Vec<String>, Failure> {
     Ok(text.lines().map(Into::into).collect())
 }
 
-/// Reads the descriptions in a Markdown list, and how many mutants have each. An item is ``- `FILE: DESCRIPTION`: reason``,
+/// Parses a Markdown list into the number of mutants per description. An item is ``- `FILE: DESCRIPTION`: reason``,
 /// or ``- 2 × `…`: reason``. Items have no line numbers, so they stay valid when other code in the file changes.
 fn listed(lines: &[String]) -> BTreeMap<String, usize> {
     let item = |line: &String| {
@@ -136,8 +136,7 @@ fn without_place(mutant: &str) -> String {
     format!("{}: {what}", place.split(':').next().unwrap_or(place))
 }
 
-/// Returns a regular expression that matches exactly this text. Other characters must not be escaped: `\<` matches the
-/// start of a word.
+/// Escapes `text` for a regular expression. Only metacharacters may be escaped: `\<` would match the start of a word.
 fn escaped(text: &str) -> String {
     let mut escaped = String::new();
     for character in text.chars() {

@@ -20,7 +20,7 @@ pub enum Poll<T> {
     NotYet(String),
 }
 
-/// Repeats a check until its condition is true.
+/// Polls with exponential back-off until a condition is true. Fails after `deadline`.
 pub fn eventually<T>(
     what: &str,
     deadline: Duration,
@@ -29,7 +29,7 @@ pub fn eventually<T>(
     eventually_to(LONGEST_PAUSE, what, deadline, look)
 }
 
-/// Like [`eventually`], but never pauses for longer than `longest_pause`, so that the caller can measure the time.
+/// Like [`eventually`], but caps the poll interval at `longest_pause`, so that the caller can time the wait precisely.
 pub fn eventually_to<T>(
     longest_pause: Duration,
     what: &str,

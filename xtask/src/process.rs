@@ -1,9 +1,8 @@
-//! Child processes that end when this process ends.
+//! Child processes that do not outlive this process.
 //!
-//! Dropping a [`Process`] kills the child. This also happens after Ctrl-C and SIGTERM (see [`crate::interrupt`]). To
-//! end children even if this process is killed with SIGKILL, they are started with `setpriv --pdeathsig` of util-linux,
-//! if it is installed: the kernel then kills them. It does so when the *thread* that started the child ends, so servers
-//! are started on the main thread.
+//! Dropping a [`Process`] kills the child, also after Ctrl-C and SIGTERM (see [`crate::interrupt`]). To cover SIGKILL
+//! too, children are started with util-linux's `setpriv --pdeathsig`, if it is installed. The kernel then kills a child
+//! when the *thread* that started it exits, so servers must be started on the main thread.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
@@ -66,7 +65,7 @@ impl Process {
         Ok(Process { name: name.into(), child, log: log.into() })
     }
 
-    /// Returns an error with the end of the log if the process has ended.
+    /// Returns an error with the tail of the log if the process has exited.
     pub fn check_alive(&mut self) -> Result<(), Failure> {
         match self.ended()? {
             None => Ok(()),
@@ -81,9 +80,9 @@ impl Process {
         self.child.try_wait().doing(|| format!("cannot wait for {}", self.name))
     }
 
-    /// Sends SIGKILL and waits until the process has ended.
+    /// Sends SIGKILL and waits until the process has exited.
     pub fn kill(&mut self) {
-        // Both calls fail only if the process has ended already.
+        // Both calls fail only if the process has already exited.
         self.child.kill().ok();
         self.child.wait().ok();
     }
@@ -98,7 +97,8 @@ impl Process {
         self.signal("TERM")
     }
 
-    /// Sends a signal by its name, for example `CONT`, with the shell's `kill`. After `STOP`, all threads have stopped.
+    /// Sends a signal by name, for example `CONT`, with the shell's `kill`. For `STOP`, waits until all threads have
+    /// stopped.
     pub fn signal(&self, name: &str) -> Result<(), Failure> {
         let kill = format!("kill -{name} {}", self.child.id());
         let status = Command::new("sh").args(["-c", &kill]).status().doing(|| "cannot run sh".into())?;
@@ -106,14 +106,14 @@ impl Process {
             return Err(Failure::new(format!("{kill}: {status}")));
         }
         if name == "STOP" {
-            // Before all threads have stopped, one can still send a request.
+            // SIGSTOP is asynchronous, and a thread that has not stopped yet could still send a request.
             let stopped = waitpid(Some(Pid::from_child(&self.child)), WaitOptions::UNTRACED);
             stopped.doing(|| format!("cannot wait until {} has stopped", self.name))?;
         }
         Ok(())
     }
 
-    /// Waits until the process ends.
+    /// Waits until the process exits.
     pub fn wait(&mut self, deadline: Duration) -> Result<ExitStatus, Failure> {
         eventually(&format!("{} ends", self.name), deadline, || {
             Ok(self.ended()?.map_or_else(|| Poll::NotYet("still running".into()), Poll::Done))
@@ -125,7 +125,7 @@ impl Process {
         &self.log
     }
 
-    /// The output of the process so far, or an empty text if the log cannot be read.
+    /// The output of the process so far, or an empty string if the log cannot be read.
     pub fn whole_log(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
@@ -154,7 +154,7 @@ pub fn output(name: &str, mut command: Command) -> Result<String, Failure> {
 
 /// Returns an error if a log shows that a thread has panicked.
 pub fn check_log(path: &Path) -> Result<(), Failure> {
-    // A killed process may have written half a character.
+    // Decode lossily, because a killed process may have written an incomplete UTF-8 sequence.
     let log = std::fs::read(path).doing(|| format!("cannot read {}", path.display()))?;
     match String::from_utf8_lossy(&log).lines().find(|line| line.contains("panicked")) {
         None => Ok(()),

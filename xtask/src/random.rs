@@ -23,7 +23,7 @@ impl Random {
         self.0 ^= self.0 << 25;
         self.0 ^= self.0 >> 27;
         let number = self.0.wrapping_mul(0x2545_F491_4F6C_DD1D);
-        // The remainder has a small bias, which does not matter here.
+        // The small modulo bias does not matter here.
         number.checked_rem(limit).unwrap_or_default()
     }
 }

@@ -18,10 +18,10 @@ use crate::{interrupt, mistakes};
 
 /// The time between two progress lines.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
-/// Up to this number of seeds run with the current build. For more seeds, another build with optimization saves time.
+/// Up to this many seeds run in the current build. For more seeds, rebuilding with optimization saves time.
 const FEW: u64 = 500;
 
-/// Runs the seeds. Stops at the first seed that fails, and prints the command that repeats it.
+/// Runs the seeds. By default, stops at the first seed that fails, and prints the command that reproduces it.
 pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     if flags.mistakes {
         return mistakes::run();
@@ -37,7 +37,7 @@ pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     }
     let options = options(flags);
     let runs = Runs::new(flags, &options);
-    // Several threads would mix their traces.
+    // Traces from several threads would interleave.
     let threads = if flags.trace { 1 } else { available_parallelism().map_or(1, NonZero::get) };
     std::thread::scope(|scope| {
         for _ in 1..threads {
@@ -102,7 +102,7 @@ impl<'a> Runs<'a> {
         run_traced(seed, self.options, if self.flags.trace { Some(&mut print) } else { None })
     }
 
-    /// Prints the failures, lowest seed first, with the commands that repeat them. Returns whether there were none.
+    /// Prints the failures, lowest seed first, with the commands that reproduce them. Returns whether all seeds passed.
     fn report(&self) -> Result<bool, Failure> {
         lock(&self.progress).print();
         let failures = lock(&self.failures);
@@ -123,7 +123,7 @@ impl<'a> Runs<'a> {
     }
 }
 
-/// The data is valid even if a thread has panicked, because each change adds one complete seed.
+/// Ignores poisoning: each update adds one complete seed, so the data is still valid after a panic.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -140,7 +140,7 @@ fn small_worlds(size: SmallWorlds) -> Result<bool, Failure> {
     Ok(true)
 }
 
-/// Compares previews with deletions. This is a test of gc-cli.
+/// Runs the gc-cli test that compares previews with actual deletions.
 fn previews() -> Result<bool, Failure> {
     let mut command = cargo(&["test", "--profile", "simulation", "--package", "gc-cli", "preview_equals"]);
     command.env("PREVIEWS", "10000");
@@ -160,7 +160,7 @@ fn options(flags: &Simulate) -> Options {
     }
 }
 
-/// The command that repeats a run.
+/// The command that reproduces a run.
 fn command(seed: u64, options: &Options) -> String {
     let defaults = Options::default();
     let mut command = format!("cargo xtask simulate --from {seed} --seeds 1 --trace");

@@ -1,11 +1,11 @@
-//! What the suites on real servers have in common: how tests are chosen, and how their results are printed.
+//! Test selection and result reporting, shared by the suites that use real servers.
 
 use std::time::Instant;
 
 use crate::dirs;
 use crate::failure::Failure;
 
-/// Returns the tests whose name contains one of the texts in `only`, or all tests if there are none.
+/// Returns the tests whose name contains any string in `only`, or all tests if `only` is empty.
 pub fn choose<'t, T>(tests: &'t [T], name: fn(&T) -> &str, only: &[String]) -> Result<Vec<&'t T>, Failure> {
     let is_chosen = |test: &&T| only.is_empty() || only.iter().any(|part| name(test).contains(part.as_str()));
     let chosen: Vec<&T> = tests.iter().filter(is_chosen).collect();
@@ -15,7 +15,7 @@ pub fn choose<'t, T>(tests: &'t [T], name: fn(&T) -> &str, only: &[String]) -> R
     Ok(chosen)
 }
 
-/// The number of tests that have passed, and of those that have failed.
+/// The numbers of passed and failed tests.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tally {
     pub passed: u64,
@@ -29,14 +29,14 @@ impl Tally {
         *count += 1;
     }
 
-    /// Prints the totals, and returns whether all tests have passed. Without any test, nothing was shown.
+    /// Prints the totals, and returns whether all tests passed. A run without any tests counts as failed.
     pub fn finish(self) -> bool {
         println!("{} passed, {} failed", self.passed, self.failed);
         self.failed == 0 && self.passed > 0
     }
 }
 
-/// Runs a test, which returns a remark or its failure, and prints both. Returns whether it has passed.
+/// Runs a test, and prints its result with its remark or error. Returns whether it passed.
 pub fn run(name: &str, test: impl FnOnce() -> Result<String, Failure>) -> bool {
     let start = Instant::now();
     let result = test();

@@ -1,4 +1,4 @@
-//! Work on several threads.
+//! A parallel map over a range of indexes.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
@@ -6,7 +6,7 @@ use std::thread;
 use crate::failure::{Doing, Failure};
 use crate::interrupt;
 
-/// Calls `work` with each number from 0 to `count`, exclusive, on this number of threads. Returns the results in order.
+/// Calls `work` for each index in `0..count`, on up to `threads` threads. Returns the results in order.
 pub fn in_parallel<T: Send>(
     threads: usize,
     count: usize,

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::failure::{Doing, Failure};
 use crate::kinds;
 
-/// A short definition of Volcano's Job.
+/// An abridged CRD of Volcano's Job.
 const VOLCANO: &str = include_str!("e2e/volcano-job.yaml");
 
 /// The TTL profile of the tests' own kind, whose definition is created after the collector has started. The profile
@@ -98,7 +98,7 @@ impl TtlKind {
     }
 }
 
-/// The repository's short definition of Volcano's Job.
+/// Parses the abridged CRD of Volcano's Job.
 pub fn volcano_definition() -> Result<Value, Failure> {
     serde_saphyr::from_str(VOLCANO).doing(|| "cannot read the definition of Volcano's Job".into())
 }
@@ -107,8 +107,8 @@ fn container() -> Value {
     json!({ "name": "c", "image": "example.invalid/none" })
 }
 
-/// API servers since 1.32 require a start time, a completion time if the Job succeeded, and the condition that precedes
-/// the final one.
+/// The status of a finished Job. Since 1.32, API servers require a start time, a completion time if the Job succeeded,
+/// and the interim condition that precedes `Complete` or `Failed`.
 fn batch_status(end: End, at: &str) -> Value {
     const START: &str = "2026-01-01T00:00:00Z";
     let condition = |kind: &str| json!({ "type": kind, "status": "True", "lastTransitionTime": at });

@@ -21,7 +21,7 @@ impl Process {
         self.status("VmRSS:", bytes_of)
     }
 
-    /// The current resident memory in bytes, without the pages of files such as the program itself.
+    /// The current resident memory in bytes, excluding file-backed pages such as the executable.
     pub fn anonymous_bytes(&self) -> Result<u64, Failure> {
         self.status("RssAnon:", bytes_of)
     }
@@ -44,7 +44,7 @@ impl Process {
         cpu_of(&stat).ok_or_else(|| Failure::new(format!("{path} is not understood")))
     }
 
-    /// Waits, and returns the CPU usage in this time as a share of one core.
+    /// Sleeps for `over`, and returns the CPU usage during that time as a share of one core.
     pub fn cpu_share(&self, over: Duration) -> Result<f64, Failure> {
         let (start, before) = (Instant::now(), self.cpu()?);
         interrupt::sleep(over)?;

@@ -96,7 +96,7 @@ fn s1_aggregated_discovery_needs_two_requests() {
         {"version": "v1", "freshness": "Current", "resources": [found("deployments", "Deployment", "Namespaced")]},
         {"version": "v1beta1", "freshness": "Current", "resources": [
             found("deployments", "Deployment", "Namespaced"), found("relics", "Relic", "Namespaced"),
-            // It has only subresources.
+            // An entry without a kind, which has only subresources.
             {"resource": "ghosts", "scope": "Namespaced", "verbs": ["delete"], "responseKind": null,
                 "subresources": [{"subresource": "eviction", "responseKind": {"kind": "Eviction"}}]}]}]}]));
     Server(vec![]).answers("/api", AGGREGATED, &core()).answers("/apis", AGGREGATED, &named).check(&expect![

@@ -13,13 +13,14 @@ use super::Reflector;
 use super::list_watch::Sink;
 use crate::{ApiResource, Error, WatchEvent};
 
-/// The time between two lists. They are read from etcd, and a cluster can have thousands of namespaces.
+/// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
+/// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(50);
 /// No tenant can write to this namespace. If its list fails, the whole resource is broken.
 const TRUSTED_NAMESPACE: &str = "kube-system";
 
 impl Reflector {
-    /// Lists each namespace, if one object may be the cause of this error.
+    /// Lists each namespace separately, if requests keep failing with an error that one unreadable object can cause.
     pub(super) fn list_by_namespace(
         &mut self,
         error: &Error,
@@ -35,7 +36,8 @@ impl Reflector {
         self.list_watch.start_list();
         sink(WatchEvent::ListStarted)?;
         let (mut listed, fields) = (BTreeSet::new(), self.options.fields.as_ref());
-        // A namespace that was deleted since the last time is listed once more, to show that its objects are gone.
+        // A namespace that was deleted since the previous round is listed once more, so that the sink learns that its
+        // objects are gone.
         for namespace in namespaces.union(&self.previous_namespaces) {
             let mut flow = ControlFlow::Continue(());
             let result = self.client.list_fields(&self.resource, namespace, fields, &mut |meta| {

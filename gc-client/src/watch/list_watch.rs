@@ -36,19 +36,19 @@ const WATCH_STABLE: Duration = Duration::from_secs(10);
 /// After this many watches in a row without a bookmark, the server is assumed to send none.
 const WATCHES_WITHOUT_BOOKMARK_MAX: u32 = 2;
 
-/// After this many server errors in a row, a new list replaces the watch, since the server may be unable to serve this
+/// After this many server errors in a row, the reflector relists, since the server may be unable to serve this
 /// resourceVersion.
 const FAILURES_BEFORE_LIST: u32 = 3;
 
-/// After this many watches in a row that were not opened, a new list follows each of them. A proxy may hold back the
-/// response headers of a quiet watch until its first event, and then only lists show new objects.
+/// After this many watches in a row have failed to open, each failure triggers a relist. A proxy may buffer the
+/// response headers of an idle watch until its first event, and then only lists find new objects.
 const UNOPENED_WATCHES_MAX: u32 = 3;
 
-/// After this many short watches in a row, a new list follows each of them. kube-apiserver ends a watch without an
+/// After this many short watches in a row, each short watch triggers a relist. kube-apiserver ends a watch without an
 /// error if it cannot encode an event, and each watch from the same resourceVersion begins with this event.
 const SHORT_WATCHES_MAX: u32 = 3;
 
-/// A list with more pages never ends. With 5,000 objects in each page this is fifty million objects.
+/// A list with more pages is assumed to be endless. With 5,000 objects in each page this is fifty million objects.
 const PAGES_MAX: u32 = 10_000;
 
 /// Receives the events. `Break` ends the reflector.
@@ -57,7 +57,7 @@ pub type Sink<'s> = &'s mut dyn FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()
 /// The next request. If it fails, the caller calls [`ListWatch::failed`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
-    /// Send nothing for this time.
+    /// Back off for this duration.
     Wait(Duration),
     /// Read a page of a list. The caller passes its objects to [`ListWatch::item`] and its end to [`ListWatch::page`].
     List {
@@ -83,13 +83,14 @@ pub enum Call {
 pub enum Close {
     /// The sink returned `Break`.
     Stopped,
-    /// The server was restored from a backup. The sink knows, and [`ListWatch::next_call`] returns the next request.
+    /// The server was restored from a backup. The sink has been notified, and [`ListWatch::next_call`] returns the next
+    /// request.
     VersionDecreased,
     /// The server has sent an error, which the caller passes to [`ListWatch::failed`].
     Failed(Error),
 }
 
-/// The current request, or the next one.
+/// The kind of request that is in flight, or will be sent next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Phase {
     /// Read a page of a list.
@@ -112,7 +113,7 @@ struct Listing {
     pages: u32,
     /// Whether all objects are requested at once.
     is_unpaged: bool,
-    /// The resourceVersion of its pages; empty before the first one.
+    /// The resourceVersion of the list; empty before the first page.
     resource_version: String,
 }
 
@@ -136,7 +137,7 @@ pub struct ListWatch {
     watch: Option<OpenWatch>,
     /// The requested duration of the current watch.
     watch_timeout: Duration,
-    /// Whether a watch has ended normally and the sink does not know yet.
+    /// Whether a watch has ended normally and the sink has not been notified yet.
     has_ended: bool,
     /// Whether to request full objects in JSON, because the server refuses the metadata formats or fields are
     /// requested.
@@ -157,7 +158,7 @@ pub struct ListWatch {
 }
 
 impl ListWatch {
-    /// Starts with a list.
+    /// Creates the state machine. Its first request is a list.
     pub fn new(resource: &ApiResource, options: &ReflectorOptions) -> ListWatch {
         let root = resource.path("", "");
         ListWatch {
@@ -224,7 +225,7 @@ impl ListWatch {
         })
     }
 
-    /// Handles an object of a list. Those of a probe are ignored.
+    /// Handles an object of a list. Objects returned by a probe are ignored.
     pub fn item(&self, meta: MetaRef<'_>, sink: Sink<'_>) -> ControlFlow<()> {
         if matches!(self.phase, Phase::List(_)) {
             sink(WatchEvent::Listed(meta))
@@ -246,7 +247,7 @@ impl ListWatch {
             return sink(WatchEvent::ListDone(resource_version));
         }
         if is_older(&resource_version, &self.resource_version) {
-            // Reported at once: if the next page fails, the new list may have a higher resourceVersion again.
+            // Report the restore now: if the next page fails, the relist may have a higher resourceVersion and hide it.
             self.resource_version.clone_from(&resource_version);
             sink(WatchEvent::VersionDecreased(resource_version.clone()))?;
         }
@@ -296,10 +297,10 @@ impl ListWatch {
         }
     }
 
-    /// Reports at once that the server was restored from a backup. When the next list is complete, its resourceVersion
-    /// may already be higher than the last one, and the list would not show it (S7).
+    /// Reports that the server was restored from a backup, and starts a relist. The report cannot wait for the list,
+    /// whose resourceVersion may have caught up and would hide the restore (S7).
     fn version_decreased(&mut self, resource_version: String, sink: Sink<'_>) -> ControlFlow<()> {
-        // The sink knows about it now, so the next comparison is with this resourceVersion.
+        // Use the lower resourceVersion as the new baseline, so that the restore is reported only once.
         self.resource_version.clone_from(&resource_version);
         self.is_unanswered = false;
         self.start_list();
@@ -348,7 +349,7 @@ impl ListWatch {
         flow.map_break(|()| Close::Stopped)
     }
 
-    /// Handles the resourceVersion of an event.
+    /// Advances the resourceVersion from which the watch resumes, and resets the back-off.
     fn record_version(&mut self, resource_version: &str) {
         self.reset_failures();
         if !resource_version.is_empty() && !is_older(resource_version, &self.resource_version) {
@@ -363,9 +364,9 @@ impl ListWatch {
         self.plan_after_watch(saw_event, lasted);
     }
 
-    /// The watch has received nothing for too long. This is not a failure: kube-apiserver sends no bookmarks for a
-    /// resource that has not changed since the watch began. But the connection may be dead, so the next call reads the
-    /// server's current resourceVersion.
+    /// Handles the idle timeout of a watch. This is not a failure: kube-apiserver sends no bookmarks for a resource
+    /// that has not changed since the watch began. But the connection may be dead, so the next call reads the server's
+    /// current resourceVersion.
     pub fn timed_out(&mut self, lasted: Duration) {
         self.count_missing_bookmark();
         self.plan_after_watch(false, lasted);
@@ -384,8 +385,8 @@ impl ListWatch {
         } else if lasted + WATCH_END_TOLERANCE < self.watch_timeout {
             self.short_watches = self.short_watches.saturating_add(1);
         }
-        // A server that shuts down ends its watches normally, and the next one may have another state (S7). If the
-        // watch ended much too late, this process was suspended, and the server may have been restored in the meantime.
+        // Probe unless the watch had events and ended on time (S7). An early end can be a graceful server shutdown, and
+        // a late end means that this process was suspended. In both cases the server may have been restored since.
         let is_on_time = lasted.abs_diff(self.watch_timeout) <= WATCH_END_TOLERANCE;
         if !saw_event || !is_on_time {
             self.phase = Phase::Probe;
@@ -400,14 +401,15 @@ impl ListWatch {
         if !matches!(error, Error::Status(_)) {
             self.count_missing_bookmark();
         }
-        // A server that answers 429 has too much to do for more lists.
+        // A 429 does not count towards a relist, which would add load to an overloaded server.
         let is_overloaded = matches!(error, Error::Status(status) if status.code == 429);
         if self.phase == Phase::Watch && self.watch.is_none() && !is_overloaded {
             self.unopened_watches = self.unopened_watches.saturating_add(1);
         }
         let is_unanswered = matches!(error, Error::Transport { .. });
         if std::mem::replace(&mut self.is_unanswered, is_unanswered) && !is_unanswered {
-            // A server that is starting refuses requests for a few seconds.
+            // The server is reachable again. Reset the back-off, because a starting server rejects requests only for a
+            // few seconds.
             self.failures = 0;
         }
         self.plan_after_failure(error, lasted);
@@ -430,16 +432,16 @@ impl ListWatch {
         match self.phase.clone() {
             Phase::List(list) | Phase::ProbeList(list) => {
                 self.back_off(retry_after);
-                // Another attempt helps if the server or the network has failed. If the continue token (400 or 410) or
-                // the content is invalid, only a new list helps.
+                // Retry the page after a transient server or network error. Restart the list after any other error,
+                // such as an invalid continue token (400 or 410) or invalid content.
                 if !is_temporary(error) {
                     self.start_list();
                 } else if !list.continue_token.is_empty() {
                     self.phase = Phase::ProbeList(list);
                 }
             }
-            // The first time without back-off, since a restarted server does not know older resourceVersions. If the
-            // next one expires as well, more lists would only add load.
+            // Relist without back-off after the first 410, which is normal after a server restart. Repeated 410s back
+            // off, because immediate relists would only add load.
             Phase::Watch if code == 410 && self.expiries == 0 => {
                 self.expiries = 1;
                 self.start_list();
@@ -449,7 +451,7 @@ impl ListWatch {
                 self.start_list();
             }
             // The server may be restored from a backup while nothing is watched (S7), so the watch resumes only after
-            // an answer to the probe. If server errors continue, a list replaces both.
+            // an answer to the probe. If server errors continue, relist instead.
             Phase::Watch | Phase::Probe => {
                 self.back_off(retry_after);
                 self.phase = Phase::Probe;
@@ -466,7 +468,7 @@ impl ListWatch {
         self.short_watches = 0;
     }
 
-    /// Whether requests have failed so often that the cause is unlikely to pass by itself.
+    /// Whether requests have failed so often that the cause is unlikely to be transient.
     pub(super) fn keeps_failing(&self) -> bool {
         FAILURES_BEFORE_LIST <= self.failures
     }
@@ -475,7 +477,7 @@ impl ListWatch {
         self.phase = Phase::List(Listing::default());
     }
 
-    /// Schedules a wait: the doubled time with jitter, so that a hundred reflectors do not retry at once, or the
+    /// Schedules a wait: exponential back-off with jitter, so that a hundred reflectors do not retry at once, or the
     /// server's `Retry-After` if that is longer.
     fn back_off(&mut self, retry_after: Option<Duration>) {
         self.failures = self.failures.saturating_add(1);
@@ -487,8 +489,8 @@ impl ListWatch {
         self.wait = Some(jittered.max(requested));
     }
 
-    /// Another reflector has found that the server answers again after an outage. Returns the new duration of the
-    /// current wait, if that is due to the outage.
+    /// Handles the end of an outage that another reflector has detected. If the outage caused the current back-off,
+    /// returns a short delay to use instead.
     pub fn outage_ended(&mut self) -> Option<Duration> {
         if !std::mem::take(&mut self.is_unanswered) {
             return None;
@@ -497,12 +499,13 @@ impl ListWatch {
         Some(self.random.below(RETURN_SPREAD))
     }
 
-    /// Whether the server is assumed to send bookmarks, so that a watch without one has a dead connection.
+    /// Whether the server is assumed to send bookmarks, so that a silent watch may indicate a dead connection.
     pub fn expects_bookmarks(&self) -> bool {
         self.watches_without_bookmark < WATCHES_WITHOUT_BOOKMARK_MAX
     }
 
-    /// Whether the resourceVersion is older than one before, which means that the server was restored from a backup.
+    /// Whether the resourceVersion is lower than one seen earlier, which means that the server was restored from a
+    /// backup.
     pub fn is_behind(&self, resource_version: &str) -> bool {
         let is_behind_list = match &self.phase {
             Phase::List(list) | Phase::ProbeList(list) => is_older(resource_version, &list.resource_version),
@@ -523,7 +526,7 @@ fn is_temporary(error: &Error) -> bool {
     }
 }
 
-/// Whether a resourceVersion is older than another one. If they are not numbers, they cannot be compared.
+/// Compares two resourceVersions numerically. Returns false if either is not a number.
 fn is_older(resource_version: &str, than: &str) -> bool {
     match (resource_version.parse::<u64>(), than.parse::<u64>()) {
         (Ok(this), Ok(than)) => this < than,

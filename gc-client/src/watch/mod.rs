@@ -23,12 +23,12 @@ use timeout_reader::{TimeoutReader, is_stopped};
 /// How much longer than requested a watch may last before its connection counts as dead.
 const WATCH_GRACE: Duration = Duration::from_secs(30);
 
-/// The maximum wait for the response headers of a list, and then for each next byte. API servers answer with 504 after
-/// 60 s by default, which shows that the server itself works.
+/// The timeout for the response headers of a list, and for each read. It exceeds the API server's default timeout of 60
+/// s, so that a slow but working server can answer with 504.
 const LIST_WITHIN: Duration = Duration::from_secs(65);
 
-/// The maximum time for one page of a list. A server stops after one minute (its `--request-timeout`), but a slow
-/// network may need longer for what was sent by then.
+/// The timeout for one page of a list. A server stops after one minute (its `--request-timeout`), but a slow network
+/// may need longer to deliver the data.
 const LIST_MAX: Duration = Duration::from_secs(600);
 
 /// The options of a [`Reflector`].
@@ -37,18 +37,18 @@ pub struct ReflectorOptions {
     /// The number of objects in each page of a list. Pages are read from the stream, so only the server needs memory
     /// for them.
     pub page_size: u32,
-    /// The requested duration of a watch in seconds: a random number of this range each time. Load balancers drop idle
+    /// The range from which the `timeoutSeconds` of each watch is picked at random. Load balancers drop idle
     /// connections after four minutes (Azure/kars#456), so the end of the range should be lower.
     pub watch_timeout_s: RangeInclusive<u64>,
-    /// The maximum wait for the response headers of a watch. This is also how long it may take to stop a watch, unless
-    /// the whole client is shut down.
+    /// The timeout for the response headers of a watch. This is also how long it may take to stop a watch, unless the
+    /// whole client is shut down.
     pub watch_within: Duration,
-    /// How long a watch may receive nothing. After that its connection may be dead, so the reflector reads the server's
+    /// The idle timeout of a watch. When it expires, the connection may be dead, so the reflector reads the server's
     /// current resourceVersion and opens the watch again. kube-apiserver sends a bookmark about once a minute, but none
     /// for a resource that has not changed since the watch began. After two watches in a row without a bookmark, the
     /// server is assumed to send none, and this timeout does not apply until one arrives.
     pub bookmark_within: Duration,
-    /// The back-off after the first failure. It doubles with each further one, up to 30 s.
+    /// The back-off after the first failure. It doubles with each further failure, up to 30 s.
     pub backoff_base: Duration,
     /// The seed for the jitter. Reflectors of different resources can share it.
     pub seed: u64,
@@ -73,18 +73,17 @@ impl Default for ReflectorOptions {
     }
 }
 
-/// Lists one resource in all namespaces, watches it, and lists it again when necessary, like client-go's Reflector
-/// (S5).
+/// Lists one resource in all namespaces, watches it, and relists when necessary, like client-go's Reflector (S5).
 ///
-/// Lists are consistent reads. If a list has an older resourceVersion than one before, the server was restored from a
-/// backup. After a failure the reflector waits with an exponential, jittered back-off of at most 30 s, or for the
-/// server's `Retry-After` of at most 60 s. It then resumes from the last resourceVersion, unless that has expired. It
-/// detects a dead connection by a missing bookmark or, if the server sends none, 30 s after the requested end of the
+/// Lists are consistent reads. If a list has a lower resourceVersion than an earlier response, the server was restored
+/// from a backup. After a failure the reflector waits with an exponential, jittered back-off of at most 30 s, or for
+/// the server's `Retry-After` of at most 60 s. It then resumes from the last resourceVersion, unless that has expired.
+/// It detects a dead connection by a missing bookmark or, if the server sends none, 30 s after the requested end of the
 /// watch. When the server answers again after an outage, all reflectors of a client try again within three seconds.
 ///
 /// Any number of reflectors can share a client. Sixteen of them at a time list and open their first watch, since a
-/// server answers 429 to requests that it cannot queue. While these are slow, another one begins every six milliseconds,
-/// so that one slow resource does not delay the others (S3).
+/// server answers 429 to requests that it cannot queue. If all sixteen are slow, another reflector starts every six
+/// milliseconds, so that one slow resource does not delay the others (S3).
 ///
 /// # Example
 ///
@@ -134,11 +133,11 @@ impl Reflector {
     /// Lists and watches until the sender of `stop` is dropped, the sink returns `Break`, or the client is
     /// shut down.
     ///
-    /// The sink is called on this thread, and nothing is read until it returns. So the server has to wait for a sink
-    /// that blocks on a full channel.
+    /// The sink is called on this thread, and nothing is read until it returns. A sink that blocks on a full channel
+    /// therefore applies backpressure to the server.
     pub fn run(mut self, stop: &Receiver<()>, sink: Sink<'_>) {
         let client = self.client.clone();
-        // Held from a list or a probe until the next watch is open, since changes are missed between the two.
+        // The permit is held from a list or probe until the next watch is open, so that the watch starts without delay.
         let mut permit = None;
         while !is_stopped(stop) {
             let ControlFlow::Continue(call) = self.list_watch.next_call(sink) else { return };
@@ -235,8 +234,8 @@ impl Reflector {
                     self.list_watch.timed_out(began.elapsed());
                     return Ok(());
                 }
-                // A proxy closes quiet connections without the end of the response. client-go treats this as a normal
-                // end, too.
+                // A proxy may close an idle connection without terminating the response. client-go treats this as a
+                // normal end, too.
                 Err(WireError::Io(error)) if error.kind() == ErrorKind::UnexpectedEof => break,
                 Err(error) => return Err(self.client.stream_error(self.label(), error)),
             }
@@ -250,8 +249,7 @@ impl Reflector {
     }
 }
 
-/// Whether the call needs a permit. A watch that resumes another one starts at once, since changes are missed until
-/// then.
+/// Whether the call needs a list permit. A resumed watch needs none, because waiting would delay its events.
 fn needs_permit(call: &Call) -> bool {
     matches!(call, Call::List { .. })
 }

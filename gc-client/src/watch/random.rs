@@ -1,9 +1,9 @@
-//! Random numbers for jitter (xorshift64*, Vigna 2016). They follow from a seed, so that a simulation can be repeated.
+//! Random numbers for jitter (xorshift64*, Vigna 2016). The generator is seeded, so that simulations are reproducible.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// A sequence of random numbers.
+/// A pseudorandom number generator.
 #[derive(Debug)]
 pub struct Random(u64);
 
@@ -25,7 +25,7 @@ impl Random {
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
     }
 
-    /// Returns a number of the range, or the start of an empty range.
+    /// Returns a number in the range, or the start of an empty range.
     pub fn within(&mut self, range: &RangeInclusive<u64>) -> u64 {
         let span = range.end().saturating_sub(*range.start()).saturating_add(1);
         range.start() + self.next() % span

@@ -1,4 +1,4 @@
-//! A reader that tolerates short timeouts of the stream underneath, up to a limit.
+//! A reader with an idle timeout, a total timeout and cancellation.
 
 use std::cell::Cell;
 use std::io::{self, Read};
@@ -11,10 +11,9 @@ pub(super) fn is_stopped(stop: &Receiver<()>) -> bool {
     matches!(stop.try_recv(), Err(TryRecvError::Disconnected))
 }
 
-/// Continues to read after each timeout of the stream underneath, until a limit is reached or the caller asks to stop.
+/// Retries reads of the inner stream that time out, until the idle or total timeout expires or the caller asks to stop.
 ///
-/// Only the time spent reading counts. While the sink handles what was read, for example because its channel is full,
-/// the server cannot be blamed for the delay.
+/// Only the time spent reading counts, so a sink that blocks on a full channel causes no timeout.
 #[derive(Debug)]
 pub(crate) struct TimeoutReader<'s, R> {
     reader: R,
@@ -75,7 +74,7 @@ mod tests {
 
     use super::*;
 
-    /// Times out that many times, each after a millisecond, and then returns its bytes.
+    /// Times out `ticks` times, each after a millisecond, and then returns its bytes.
     struct Quiet {
         ticks: u32,
         then: &'static [u8],

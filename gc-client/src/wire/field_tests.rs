@@ -19,7 +19,7 @@ fn one(path: &str, body: &str) -> Field {
     read_object_fields(Format::Json, body.as_bytes(), Some(&fields(&[path]))).unwrap().1.remove(0)
 }
 
-/// One line for each path.
+/// Formats one `path = value` line for each field.
 fn lines(fields: &Fields, values: &[Field]) -> String {
     let mut text = String::new();
     for (path, value) in fields.paths().iter().zip(values) {

@@ -22,7 +22,7 @@ use crate::fields::{FIELD_BYTES_MAX, FIELDS_MAX};
 use crate::{Field, Fields, Malformed, MetaRef};
 use stream::{expect, has_next, next_byte, next_object, next_value, skip_space};
 
-/// A value that is parsed later, or `None` for null and absent ones. If it has the wrong type, only its own object is
+/// A value that is parsed later, or `None` for a null or absent value. If it has the wrong type, only its own object is
 /// malformed; a typed field would fail the whole list.
 type Raw<'a> = Option<&'a RawValue>;
 
@@ -162,7 +162,8 @@ fn parse_object(json: &str, buffer: &mut MetaBuffer, fields: Option<&Fields>) ->
     Ok(())
 }
 
-/// Reads the values at these paths. The first keys of all paths are found together, since an object can be large.
+/// Reads the values at these paths. The first keys of all paths are looked up in one pass, since an object can be
+/// large.
 fn read_fields(object: &str, paths: &[Vec<String>]) -> serde_json::Result<Vec<Field>> {
     let first_key = |index: usize| paths.get(index).and_then(|path| path.first()).map_or("", String::as_str);
     let keys: [&str; FIELDS_MAX] = std::array::from_fn(first_key);
@@ -216,7 +217,7 @@ fn parse_metadata(json: &str, buffer: &mut MetaBuffer) -> serde_json::Result<()>
     });
     for_each(owners, buffer, parse_owner_reference);
     if uid.is_none() {
-        // Servers omit an empty UID. But an unknown key may be a damaged `uid`.
+        // Servers omit an empty UID. But an unknown key may be a corrupted `uid`.
         buffer.is_uid_known = buffer.malformed.is_none() && !has_unknown_key(json)?;
     }
     Ok(())
@@ -272,7 +273,7 @@ fn read_string(json: Raw<'_>, buffer: &mut MetaBuffer) -> Span {
     Span::default()
 }
 
-/// Returns the values of these keys of an object. If the object repeats a key, its last value counts.
+/// Returns the values of these keys of an object. If the object repeats a key, the last value wins.
 fn members<'a, const N: usize>(object: &'a str, keys: [&str; N]) -> serde_json::Result<[Raw<'a>; N]> {
     serde_json::Deserializer::from_str(object).deserialize_map(MembersVisitor(keys))
 }
@@ -339,7 +340,7 @@ fn for_each(array: Raw<'_>, buffer: &mut MetaBuffer, read: impl FnMut(&RawValue,
     }
 }
 
-/// Passes on the elements one by one, since a malformed object may have half a million of them.
+/// Visits the elements without collecting them, since a malformed object may have half a million.
 struct ElementsVisitor<'b, F> {
     buffer: &'b mut MetaBuffer,
     read: F,

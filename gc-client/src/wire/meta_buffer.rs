@@ -1,4 +1,4 @@
-//! The metadata of the object that is being read, in memory that is reused for the next one.
+//! A reusable buffer for the metadata of the object being decoded.
 
 use std::ops::Range;
 
@@ -11,8 +11,8 @@ use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status
 /// reference. By default etcd stores at most 1.5 MiB, but half a million short finalizers fit into that.
 pub const METADATA_BYTES_MAX: usize = 10 << 20;
 
-// Finalizers and owner references have lower limits for the size of the whole object, so that a huge number of them
-// cannot use up the space for the object's own name and UID.
+// Finalizers and owner references are cut off at lower limits, so that a huge number of them cannot use up the space
+// for the object's own name and UID.
 
 /// In an object above this size, further finalizers are skipped, except `POLICY_FINALIZERS`.
 const FINALIZERS_LIMIT: usize = 2 << 20;
@@ -22,16 +22,16 @@ const OWNERS_LIMIT: usize = 4 << 20;
 /// it with references whose UIDs are as long as a UUID.
 const UUID_OWNERS_LIMIT: usize = 6 << 20;
 
-/// The longest UID, kind or apiVersion in an owner reference. Those of real objects have at most 317 bytes. Queues and
-/// caches keep these texts, and limit only their number.
+/// The length limit for a UID, kind or apiVersion in an owner reference; real values have at most 317 bytes. Queues and
+/// caches store these strings, and limit only the number of entries.
 const IDENTIFIER_BYTES_MAX: usize = 512;
-/// How much is kept of a name that is too long, so that people can recognize the object.
+/// An overlong name is truncated to this length, which is enough to recognize the object.
 const NAME_PREFIX_BYTES: usize = 100;
 
 /// The size of a finalizer or owner reference without its text.
 const ENTRY_BYTES: usize = 64;
 
-/// After a large object, memory beyond this is freed.
+/// The capacity to which the buffers shrink after a large object.
 const IDLE_BYTES: usize = 16 * 1024;
 
 /// The length of a UUID as text. API servers give every object a UUID as its UID.
@@ -46,7 +46,7 @@ pub(super) struct Span {
 
 impl Span {
     fn new(start: usize, length: usize) -> Span {
-        // `METADATA_BYTES_MAX` is far below the largest of these numbers.
+        // The casts cannot truncate: `METADATA_BYTES_MAX` is far below `u32::MAX`.
         Span { start: start as u32, length: length as u32 }
     }
 
@@ -110,7 +110,7 @@ impl MetaBuffer {
         }
         self.malformed = Some(Malformed::TooLarge);
         let text = self.bytes(finalizer);
-        // Repeated ones are skipped. Only policy finalizers are added here, so they are the last ones.
+        // Skip duplicates. Above the limit only policy finalizers are added, so checking the last entries is enough.
         let mut last = self.finalizers.iter().rev().take(POLICY_FINALIZERS.len());
         if POLICY_FINALIZERS.contains(&text) && !last.any(|other| self.bytes(*other) == text) {
             self.finalizers.push(finalizer);
@@ -135,7 +135,8 @@ impl MetaBuffer {
         if self.size() <= OWNERS_LIMIT && !self.has_too_many_owners {
             return self.owners.push(owner);
         }
-        // API servers only give UIDs of this length. The UID is enough to find the owner, so the other text is dropped.
+        // Above the limit, keep only references that can point to a real object, whose UID is a UUID. The UID is enough
+        // to find the owner, so the other strings are dropped.
         let may_exist = |owner: &OwnerSpans| owner.uid.length == UUID_LENGTH;
         if !std::mem::replace(&mut self.has_too_many_owners, true) {
             self.malformed = Some(Malformed::TooLarge);
@@ -151,7 +152,8 @@ impl MetaBuffer {
         self.owners.push(OwnerSpans { uid, controller, block_owner_deletion, ..OwnerSpans::default() });
     }
 
-    /// Sets the object's UID. An empty one may be a UID that could not be read if the object is malformed.
+    /// Sets the object's UID. In a malformed object, an empty UID counts as unknown, because it may have been
+    /// unreadable.
     pub(super) fn set_uid(&mut self, uid: Span) {
         self.uid = uid;
         self.is_uid_known = uid.length > 0 || self.malformed.is_none();
@@ -172,7 +174,7 @@ impl MetaBuffer {
         Some(Span::new(start, text.len()))
     }
 
-    /// Lets the closure append exactly `length` bytes. The caller has checked that they fit.
+    /// Calls `fill`, which must append exactly `length` bytes. The caller has checked that they fit.
     pub(super) fn append<E>(
         &mut self,
         length: usize,
@@ -204,7 +206,7 @@ impl MetaBuffer {
             && self.bytes(self.api_version).starts_with(b"meta.k8s.io/")
     }
 
-    /// Returns the string, or an error at that offset of the body if it is not valid UTF-8.
+    /// Returns the string, or an error that reports `offset` if it is not valid UTF-8.
     pub(super) fn text(&self, span: Span, offset: u64) -> Result<&str, WireError> {
         std::str::from_utf8(self.bytes(span))
             .map_err(|_| WireError::malformed(offset, "text that is not UTF-8"))
@@ -262,7 +264,7 @@ impl MetaBuffer {
 
     /// A copy in which all text is valid UTF-8 (S9). Invalid bytes in the object's own name and UID are escaped, so
     /// that it cannot be confused with another object. Invalid strings in finalizers and owner references become empty,
-    /// so that a damaged UID never names another owner. If the object's name is too long, it is shortened.
+    /// so that a corrupted UID never matches another owner. If the object's name is too long, it is shortened.
     fn with_valid_text(&self) -> MetaBuffer {
         let mut copy = MetaBuffer {
             is_uid_known: self.is_uid_known,
@@ -318,7 +320,7 @@ impl MetaBuffer {
     }
 }
 
-/// Returns that many slots: from the array if it is long enough, otherwise from the vector.
+/// Returns `count` slots: from the array if it is long enough, otherwise from the vector.
 fn slots<'a, T: Clone + Default>(few: &'a mut [T], many: &'a mut Vec<T>, count: usize) -> &'a mut [T] {
     match few.get_mut(..count) {
         Some(slots) => slots,

@@ -152,7 +152,7 @@ pub fn read_object<R: Read>(format: Format, reader: R) -> Result<ObjectMeta, Wir
 ///
 /// # Errors
 ///
-/// As [`read_object`]. Protobuf and objects with metadata only are [`WireError::Malformed`].
+/// As [`read_object`]. If fields are requested, protobuf and metadata-only objects are [`WireError::Malformed`].
 ///
 /// # Example
 ///
@@ -253,8 +253,8 @@ impl<R: Read> WatchReader<R> {
     ///
     /// # Errors
     ///
-    /// Those of [`WireError`], after which no further event can be read. An event of an unknown type is malformed,
-    /// since it may matter. If fields were requested, protobuf and objects with metadata only are malformed, too.
+    /// After any [`WireError`], no further event can be read. An event of an unknown type is malformed, since skipping
+    /// it could lose a change. If fields were requested, protobuf and objects with metadata only are malformed, too.
     pub fn next<T>(&mut self, sink: impl FnOnce(WireEvent<'_>) -> T) -> Result<Option<T>, WireError> {
         self.buffer.clear();
         let found = match self.format {
@@ -290,7 +290,7 @@ impl<R: Read> WatchReader<R> {
 
 impl WireError {
     fn malformed(offset: u64, what: impl Into<String>) -> WireError {
-        // The text may quote a long answer of the server.
+        // Truncate the message, which may quote a long response.
         WireError::Malformed { offset, what: shorten(&what.into()) }
     }
 }

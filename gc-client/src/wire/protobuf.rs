@@ -1,7 +1,7 @@
-//! The protobuf that Kubernetes writes (apimachinery `pkg/runtime/generated.proto`,
+//! Decodes the Kubernetes protobuf encoding (apimachinery `pkg/runtime/generated.proto`,
 //! `pkg/apis/meta/v1/generated.proto`).
 //!
-//! Every level of nesting is a function here, so that no input decides how deep the stack grows.
+//! The decoder is not recursive, so no input can overflow the stack.
 
 use std::io::Read;
 use std::ops::ControlFlow;
@@ -16,7 +16,7 @@ use crate::{Malformed, MetaRef, Status};
 /// The bytes before each envelope: `k8s` and the encoding style 0 (apimachinery `pkg/runtime/serializer/protobuf`).
 const MAGIC: [u8; 4] = *b"k8s\0";
 
-/// The end of a message that goes on until the stream ends.
+/// The end offset of a message that extends to the end of the stream.
 const OPEN_END: u64 = u64::MAX;
 
 /// No body is longer than 1 TiB, so a length beyond that is corruption, and offsets cannot overflow.
@@ -110,8 +110,7 @@ enum Value {
     Varint(u64),
     /// The length of a string or message, which has not been read yet.
     Bytes(u64),
-    /// The length of a number of four or eight bytes, which has not been read yet. No field that is needed here has
-    /// this type.
+    /// The length of an unread fixed32 or fixed64 value. Such fields are always skipped.
     Fixed(u64),
 }
 
@@ -181,8 +180,8 @@ impl<R: Read> Decoder<'_, R> {
         Ok(())
     }
 
-    /// Any kind: its metadata is field 1. In a list of metadata, another field may be an object that is missing from
-    /// the list.
+    /// Reads an object of any kind; its metadata is field 1. In a metadata-only list (`is_partial`), any other field is
+    /// an error, because a corrupted length may have swallowed the next item.
     fn object(&mut self, end: u64, is_partial: bool) -> Result<(), WireError> {
         while let Some((field, value)) = self.field(end)? {
             match field {
@@ -214,14 +213,14 @@ impl<R: Read> Decoder<'_, R> {
         Ok(())
     }
 
-    /// `ObjectMeta{name 1, namespace 3, uid 5, resourceVersion 6, deletionTimestamp 9, annotations 12,
-    /// ownerReferences 13, finalizers 14}`.
+    /// `ObjectMeta{name 1, namespace 3, uid 5, resourceVersion 6, deletionTimestamp 9, ownerReferences 13,
+    /// finalizers 14}`.
     fn object_meta(&mut self, end: u64) -> Result<(), WireError> {
         while let Some((field, value)) = self.field(end)? {
             match field {
                 1 => self.buffer.name = self.text(value)?,
                 3 => self.buffer.namespace = self.text(value)?,
-                // Servers also write an empty UID. Without this field the object is damaged.
+                // Servers write this field even for an empty UID, so an object without it is corrupted.
                 5 => {
                     let uid = self.text(value)?;
                     self.buffer.set_uid(uid);

@@ -1,4 +1,4 @@
-//! A buffered reader that counts the bytes it has passed on.
+//! A buffered reader that tracks its offset in the stream.
 
 use std::io::{self, Read};
 
@@ -6,9 +6,9 @@ use gc_core::api::append;
 
 use super::WireError;
 
-/// The buffer for a list. Few lists are read at once, and a whole TLS record fits in.
+/// The buffer size for a list: a whole TLS record, since few lists are read at once.
 const LIST_BYTES: usize = 16 << 10;
-/// The buffer for a watch. There is one watch for each resource, and most of them are idle.
+/// The buffer size for a watch. It is small, since there is one watch for each resource, and most are idle.
 const WATCH_BYTES: usize = 1 << 10;
 
 /// The bytes of one body.
@@ -59,7 +59,7 @@ impl<R: Read> Source<R> {
         Ok(byte)
     }
 
-    /// Consumes that many bytes.
+    /// Discards the next `count` bytes.
     #[inline]
     pub(super) fn skip(&mut self, count: u64) -> Result<(), WireError> {
         if count <= (self.end - self.start) as u64 {
@@ -69,12 +69,12 @@ impl<R: Read> Source<R> {
         self.consume_pieces(count, |_| ())
     }
 
-    /// Appends that many bytes to the vector. The caller has checked the count against its limit.
+    /// Appends the next `count` bytes to the vector. The caller has checked the count against its limit.
     pub(super) fn take(&mut self, count: usize, into: &mut Vec<u8>) -> Result<(), WireError> {
         self.consume_pieces(count as u64, |piece| append(into, piece))
     }
 
-    /// Consumes that many bytes, and passes them on as they arrive.
+    /// Consumes `count` bytes, and passes them to `sink` in chunks as they arrive.
     fn consume_pieces(&mut self, mut count: u64, mut sink: impl FnMut(&[u8])) -> Result<(), WireError> {
         while count > 0 {
             let step = self.available()?.len().min(usize::try_from(count).unwrap_or(usize::MAX));
@@ -104,7 +104,7 @@ impl<R: Read> Source<R> {
         &self.buffer[self.start..self.end]
     }
 
-    /// Reads more bytes and keeps the buffered ones, for which the buffer may grow to `bytes_max`. Returns false at the
+    /// Reads more bytes without discarding unconsumed data. The buffer may grow to `bytes_max`. Returns false at the
     /// end of the stream.
     pub(super) fn read_more(&mut self, bytes_max: usize) -> io::Result<bool> {
         if self.end == self.buffer.len() && self.start > 0 {
@@ -116,7 +116,7 @@ impl<R: Read> Source<R> {
         self.read()
     }
 
-    /// Consumes that many buffered bytes and returns them.
+    /// Consumes `count` buffered bytes and returns them.
     pub(super) fn take_buffered(&mut self, count: usize) -> &[u8] {
         let start = self.start;
         self.consume(count);
@@ -151,7 +151,7 @@ impl<R: Read> Source<R> {
         }
     }
 
-    /// Consumes that many buffered bytes.
+    /// Consumes up to `count` buffered bytes.
     #[inline]
     pub(super) fn consume(&mut self, count: usize) {
         let count = count.min(self.end - self.start);

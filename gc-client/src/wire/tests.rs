@@ -132,7 +132,7 @@ fn s3_incomplete_lists_are_errors() {
     .assert_eq(&protobuf.map(|body| list_text(Format::Protobuf, &body)).concat());
 }
 
-/// If an object could disappear from a list because of such damage, it would look deleted.
+/// If corruption could silently drop an object from a list, the object would look deleted.
 #[test]
 fn s3_d16_lists_that_may_hide_objects_are_errors() {
     let items = ["a", "b"].map(|name| EncodeMeta { name, uid: name, ..EncodeMeta::default() });
@@ -261,12 +261,12 @@ fn endless_event_is_an_error() {
     ));
 }
 
-/// A UID like those of API servers.
+/// A UID in UUID format, as API servers assign.
 fn uuid(number: usize) -> String {
     format!("{number:08x}-0000-4000-8000-000000000000")
 }
 
-/// A list of three objects. This one is the second.
+/// Encodes a list with `object` between two valid objects.
 fn list_around(object: &EncodeMeta<'_>) -> Vec<u8> {
     let other = |name| EncodeMeta { name, uid: name, resource_version: "1", ..EncodeMeta::default() };
     encode::partial_object_metadata_list(&[other("first"), *object, other("last")], "9", "", None)
@@ -375,7 +375,8 @@ fn s9_too_many_finalizers_affect_one_object() {
     assert_eq!((bad.uid.as_str(), bad.name.as_str(), bad.malformed), ("b", "bad", too_large));
 }
 
-/// As many references as fit into 1.5 MiB. Most of them have UIDs that no object can have. The others must be kept.
+/// As many references as fit into 1.5 MiB. Most of them have UIDs that no object can have. The references with UUIDs
+/// must be kept.
 #[test]
 fn s9_real_owners_survive_too_many_references() {
     let uids: Vec<String> =
@@ -463,7 +464,7 @@ fn s9_wrong_type_affects_one_object() {
     let at = |what: &[u8]| object.windows(what.len()).position(|window| window == what).unwrap();
     let (name, finalizer) = (at(b"\x0a\x01x"), at(b"\x72\x071234567"));
     let mut damaged = object.clone();
-    // The rest of the name becomes an unknown field.
+    // A two-byte varint keeps the length of the field unchanged.
     damaged[name..name + 3].copy_from_slice(b"\x08\x81\x00");
     damaged[finalizer] = 0x71;
     expect![[r#"
@@ -486,7 +487,7 @@ fn s9_damaged_keys_affect_one_object() {
     .assert_eq(&list_text(Format::Json, list));
 }
 
-/// Calico's API server serves one such object among others (`projectcalico-default-allow`).
+/// Calico's API server lists an object without a UID (`projectcalico-default-allow`) among normal objects.
 #[test]
 fn s9_object_without_uid_is_listed() {
     let none = EncodeMeta { name: "none", ..EncodeMeta::default() };

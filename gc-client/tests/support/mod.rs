@@ -1,8 +1,8 @@
-//! An HTTP/1.1 server on loopback, with or without TLS. A function returns its responses, and it stores all requests.
+//! An HTTP/1.1 server on loopback, with or without TLS. It answers with a handler function and records all requests.
 
-// Each test binary uses its own part of this.
+// Each test binary uses only a part of this module.
 #![allow(dead_code)]
-// A test that cannot set itself up fails, which is what unwrapping does.
+// A test fails by panicking.
 #![allow(clippy::unwrap_used)]
 
 use std::fmt::Write as _;
@@ -48,7 +48,7 @@ pub struct Seen {
     /// Names in lower case.
     pub headers: Vec<(String, String)>,
     pub body: String,
-    /// Which connection, counted from 0.
+    /// The index of the connection on which the request arrived.
     pub connection: usize,
     pub tls: Tls,
 }
@@ -88,11 +88,11 @@ pub enum Reply {
     Keep(Vec<u8>),
     /// Write and close the connection.
     Close(Vec<u8>),
-    /// Write, and neither write more nor close until the client does.
+    /// Write, then stall until the client closes the connection.
     Hang(Vec<u8>),
 }
 
-/// A whole answer with a JSON body.
+/// A complete response with a JSON body.
 pub fn json(code: u16, extra_headers: &str, body: &str) -> Reply {
     let length = body.len();
     Reply::Keep(
@@ -131,7 +131,7 @@ impl Server {
                     return;
                 }
                 let (tls, handler, seen) = (tls.clone(), handler.clone(), seen.clone());
-                // A client that closes the connection or refuses the certificate causes an error here. Its test checks it.
+                // Errors are ignored: some tests expect the client to disconnect or to reject the certificate.
                 let serve = move || {
                     let _ = serve(stream.unwrap(), tls, &handler, &seen, connection);
                 };
@@ -154,7 +154,7 @@ impl Server {
         self.seen.lock().unwrap().clone()
     }
 
-    /// The requests as lines of text.
+    /// The method and path of each received request.
     pub fn lines(&self) -> Vec<String> {
         self.seen().into_iter().map(|seen| seen.line).collect()
     }
@@ -202,7 +202,7 @@ fn talk<S: Read + Write>(
         let mut request = match read_request(&mut stream, connection) {
             Ok(Some(request)) => request,
             Ok(None) => return Ok(()),
-            // Go's server does the same if it receives no HTTP.
+            // Go's HTTP server also answers 400 to data that is not HTTP.
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                 return stream.get_mut().write_all(b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
             }
@@ -266,10 +266,10 @@ impl Scratch {
         path
     }
 
-    /// A plugin `./plugin` that runs this shell script, and the lines of a kubeconfig's user that call it.
+    /// Creates an exec plugin `./plugin` that runs this shell script. Returns the kubeconfig user that calls it.
     ///
-    /// The command is a link to the shell and the script its argument: an executable that is written and then run
-    /// fails now and then, when another test forks in between ("text file busy").
+    /// The command is a symlink to the shell, with the script as its argument. Executing a newly written file would be
+    /// flaky: it fails with "text file busy" if another test forks while the file is open.
     pub fn plugin(&self, script: &str) -> String {
         let script = self.write("plugin.sh", script);
         std::os::unix::fs::symlink("/bin/sh", self.path("plugin")).unwrap();
@@ -279,7 +279,7 @@ impl Scratch {
         )
     }
 
-    /// A kubeconfig of one context, from the lines of the cluster and of the user.
+    /// Writes a kubeconfig with one context, from the YAML of its cluster and its user.
     pub fn kubeconfig(&self, cluster: &str, user: &str) -> PathBuf {
         let indented = |text: &str| text.lines().map(|line| format!("    {line}\n")).collect::<String>();
         self.write(

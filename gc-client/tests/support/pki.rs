@@ -67,7 +67,7 @@ impl Authority {
         Authority::config(&self.issue_in(Some(year), names, ExtendedKeyUsagePurpose::ServerAuth), None)
     }
 
-    /// A server with a certificate for these names. If there is an authority `clients`, it requires client certificates.
+    /// A server with a certificate for these names. With `clients`, it requires client certificates from that CA.
     pub fn server_config(&self, names: &[&str], clients: Option<&Authority>) -> ServerConfig {
         Authority::config(&self.server(names), clients)
     }

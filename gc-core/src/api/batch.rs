@@ -43,7 +43,7 @@ struct Object {
 }
 
 impl MetaBatch {
-    /// Adds a copy of the metadata, without the fields.
+    /// Adds a copy of the metadata, except `meta.fields`.
     pub fn push(&mut self, meta: &MetaRef<'_>) {
         let mut add = |piece: &str| {
             append(&mut self.text, piece.as_bytes());
@@ -135,7 +135,7 @@ impl From<&MetaRef<'_>> for MetaBatch {
     }
 }
 
-/// As a list of [`ObjectMeta`].
+/// Serializes the batch as a list of [`ObjectMeta`].
 impl Serialize for MetaBatch {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut objects = Vec::with_capacity(self.len());
@@ -153,8 +153,8 @@ impl<'de> Deserialize<'de> for MetaBatch {
     }
 }
 
-/// Appends a string that is usually short. musl's copy function takes 30 ns to start, and ten names and UIDs are copied
-/// for each object. Pieces of a fixed size are copied by a single machine instruction.
+/// Appends a string that is usually short. musl's `memcpy` has an overhead of 30 ns per call, and each object has ten
+/// names and UIDs. Fixed-size chunks avoid the call, because each compiles to a single instruction.
 #[inline]
 pub fn append(text: &mut Vec<u8>, piece: &[u8]) {
     const SHORT: usize = 128;

@@ -34,8 +34,8 @@ pub enum Error {
         /// The cause. It never contains a secret.
         cause: String,
     },
-    /// The request was not sent, because its path would have another meaning. For example, with an empty name it would
-    /// be the path of the whole collection.
+    /// The request was not sent, because it is invalid or not permitted. For example, with an empty name its path would
+    /// address the whole collection.
     Invalid {
         /// Method and path, without the query.
         request: String,
@@ -103,7 +103,7 @@ impl Status {
                 || self.kind.eq_ignore_ascii_case(&resource.kind))
     }
 
-    /// Whether a new list is needed: code 410, or the reason `Expired` or `Gone` (kubernetes/kubernetes#83520).
+    /// Whether a relist is needed: code 410, or the reason `Expired` or `Gone` (kubernetes/kubernetes#83520).
     pub fn is_expired(&self) -> bool {
         self.code == 410 || self.reason == "Expired" || self.reason == "Gone"
     }

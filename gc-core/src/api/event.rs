@@ -8,8 +8,8 @@ use super::Error;
 
 /// An event of the reflector that lists and watches one resource.
 ///
-/// `O` is the metadata of the objects that the event is about: a [`MetaRef`](super::MetaRef) while the event is handled
-/// on the reflector's thread, a [`MetaBatch`](super::MetaBatch) on its way to another one.
+/// `O` is the metadata of the objects that the event is about: a [`MetaRef`](super::MetaRef) on the reflector's thread,
+/// or a [`MetaBatch`](super::MetaBatch) when the event is sent to another thread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WatchEvent<O> {
@@ -19,7 +19,7 @@ pub enum WatchEvent<O> {
     ListStarted,
     /// Objects of the list. The same object can be listed twice if a page had to be read again.
     Listed(O),
-    /// The list is complete as of this resourceVersion, which is never empty. If it is older than one before, the
+    /// The list is complete as of this resourceVersion, which is never empty. If the resourceVersion has decreased, the
     /// server was restored from a backup, and earlier deletions may be undone (S7).
     ListDone(String),
     /// The resource cannot be listed as a whole, so the list is complete only for these namespaces (S11). No watch
@@ -27,24 +27,23 @@ pub enum WatchEvent<O> {
     NamespacesListed(BTreeSet<String>),
     /// Objects were created or changed.
     Applied(O),
-    /// Objects were deleted. The metadata is the last that was stored, with the resourceVersion of the deletion: the
-    /// last finalizer is still in it.
+    /// Objects were deleted. The metadata is the last stored state, so it still has the last finalizer. The
+    /// resourceVersion is that of the deletion.
     Deleted(O),
     /// Nothing else has happened up to this resourceVersion, which is never empty.
     Bookmark(String),
-    /// The server is at this resourceVersion, which is older than one before: it was restored from a backup, and
-    /// earlier deletions may be undone (S7). A list follows, which may be newer than everything before.
+    /// The server's resourceVersion has decreased to this value: the server was restored from a backup, and earlier
+    /// deletions may be undone (S7). A relist follows, by which time the decrease may no longer be visible.
     VersionDecreased(String),
-    /// The watch has ended normally, after all of its events. Changes are missed until
+    /// The watch has ended normally, after all of its events. No changes arrive until the next
     /// [`Watching`](WatchEvent::Watching).
     Ended,
     /// The watch has failed, or ended early or without an event. The server's resourceVersion is read before the next
     /// watch.
     Probing,
-    /// The watch is open. It first shows what has happened since the list or since the previous watch.
+    /// The watch is open. It first replays the changes since the list or since the previous watch.
     Watching,
-    /// The server's resourceVersion was read after a watch had ended, and is not older than before: the watch continues
-    /// from where it was.
+    /// A probe found that the server's resourceVersion has not decreased, so the watch resumes without a relist.
     Resumed,
     /// A list or a watch has failed and will be tried again. This proves nothing about any object. If the resource is
     /// no longer served, the error is a 404.

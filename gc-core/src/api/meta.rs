@@ -18,7 +18,7 @@ pub enum Malformed {
     TooLarge,
     /// A string is not valid UTF-8.
     InvalidUtf8,
-    /// A field has another type than Kubernetes defines.
+    /// A field does not have the type that Kubernetes defines.
     WrongType,
 }
 
@@ -66,15 +66,15 @@ pub struct ObjectMeta {
     pub namespace: String,
     /// The object's UID.
     pub uid: String,
-    /// Opaque. Clients can only compare it for equality, although servers count upwards.
+    /// Opaque according to the API conventions, although in practice it is an increasing number.
     pub resource_version: String,
     /// Whether `metadata.deletionTimestamp` is set.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub being_deleted: bool,
-    /// The finalizers, in the order of the object.
+    /// The finalizers, in their original order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub finalizers: Vec<String>,
-    /// The owner references, in the order of the object.
+    /// The owner references, in their original order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub owner_references: Vec<OwnerReference>,
     /// Why some of the metadata is missing; `None` if it is complete.
@@ -95,7 +95,7 @@ impl ObjectMeta {
             && !self.has_finalizer(ORPHAN_FINALIZER)
     }
 
-    /// Borrows the metadata, together with fields that were read with it.
+    /// Passes a borrowed view of the metadata and of `fields` to `call`.
     pub fn lend<T>(&self, fields: &[Field], call: impl FnOnce(&MetaRef<'_>) -> T) -> T {
         let finalizers: Vec<&str> = self.finalizers.iter().map(String::as_str).collect();
         let owner_references: Vec<OwnerReferenceRef<'_>> =
@@ -136,13 +136,13 @@ pub struct MetaRef<'a> {
     pub namespace: &'a str,
     /// The object's UID.
     pub uid: &'a str,
-    /// Opaque. Clients can only compare it for equality, although servers count upwards.
+    /// Opaque according to the API conventions, although in practice it is an increasing number.
     pub resource_version: &'a str,
     /// Whether `metadata.deletionTimestamp` is set.
     pub being_deleted: bool,
-    /// The finalizers, in the order of the object.
+    /// The finalizers, in their original order.
     pub finalizers: &'a [&'a str],
-    /// The owner references, in the order of the object.
+    /// The owner references, in their original order.
     pub owner_references: &'a [OwnerReferenceRef<'a>],
     /// Why some of the metadata is missing; `None` if it is complete.
     pub malformed: Option<Malformed>,
@@ -169,7 +169,7 @@ impl<'a> MetaRef<'a> {
         }
     }
 
-    /// Copies the borrowed metadata, without the fields.
+    /// Copies the borrowed metadata, except `fields`.
     pub fn to_owned(&self) -> ObjectMeta {
         ObjectMeta {
             name: self.name.into(),

@@ -4,8 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The longest name that can be read, when it is escaped for a URL. gc-client and common proxies limit the first line of a
-/// request to 8 KiB. A longer request fails in a way that looks like a broken resource (F1).
+/// The maximum length of a URL-escaped object name in a request. gc-client and common proxies limit the request line to
+/// 8 KiB. A longer request fails in a way that looks like a broken resource (F1).
 pub const NAME_BYTES_MAX: usize = 7_000;
 
 /// A resource, as described by discovery.
@@ -85,8 +85,8 @@ pub struct Discovery {
     /// The versions for which discovery failed, with the reason, for example that an aggregated API is down. They have
     /// the form `group/version`, or `v1` for the core group. Earlier information about them remains valid (S3).
     ///
-    /// A resource of such a version can be in [`resources`](Discovery::resources) with another version, which is marked
-    /// as preferred because the better one is missing.
+    /// A resource of a failed version can still be in [`resources`](Discovery::resources) with another version, which
+    /// is then marked as preferred.
     pub failed: Vec<(String, String)>,
     /// Versions that are served but have no resources.
     pub without_resources: Vec<String>,

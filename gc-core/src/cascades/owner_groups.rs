@@ -1,5 +1,6 @@
-//! Owners of one kind that are deleted together (R5f), because their CustomResourceDefinition was deleted, or because a
-//! new list lacks them. Each of them may have few dependents, so the dependents of all of them are one cascade.
+//! Owners of one kind that are deleted together (R5f), because their CustomResourceDefinition was deleted, or
+//! because they are missing from a relist. Each owner may have only a few dependents, so all their dependents
+//! count as one cascade.
 
 use std::fmt;
 use std::time::Duration;
@@ -38,7 +39,7 @@ impl fmt::Display for GroupKind {
     }
 }
 
-/// The groups are limited by the graph: an owner leaves its group when no object names it any more.
+/// The size of the graph bounds the groups: an owner leaves its group when it has no dependents any more.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct OwnerGroups {
     #[serde(with = "crate::recording::pairs")]
@@ -79,7 +80,7 @@ impl State {
         }
     }
 
-    /// Groups the owners that a new list lacks. `effects` are those of the end of this list.
+    /// Groups the owners that are missing from a relist. `effects` are the effects of completing that list.
     pub(crate) fn group_missing_owners(&mut self, effects: &[Effect]) {
         let missing = effects.iter().filter_map(|effect| match effect {
             Effect::Absent(owner) => Some(owner),
@@ -93,7 +94,7 @@ impl State {
         }
     }
 
-    /// Groups the owners that a watch shows, before their resource stops being served. It may return without them.
+    /// Groups the owners of a resource that stops being served, because they may be gone when it is served again.
     pub(crate) fn group_unserved_owners(&mut self, source: SourceId) {
         if let Some(resource) = self.watches.resource(source)
             && 1 < self.graph.source_len(source)

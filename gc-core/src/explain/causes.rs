@@ -1,4 +1,4 @@
-//! Finds the objects that hold another object, and why they are still there.
+//! Finds the objects that block the deletion of another object, and why they still exist.
 
 use std::collections::BTreeMap;
 
@@ -8,43 +8,43 @@ use hashbrown::HashSet;
 use super::inventory::is_namespace;
 use super::{CLAIM_FINALIZER, Inventory, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
 
-/// Why an object still exists, although it or an object above it is being deleted.
+/// Why an object still exists, although it is being deleted or blocks another deletion.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
-    /// The object is not being deleted, but it uses another one that is, such as a pod that uses a claim. This
-    /// finalizer keeps the other one as long as it is in use.
+    /// The object is not being deleted, but uses a terminating object, as a pod uses a PersistentVolumeClaim. This
+    /// finalizer protects the terminating object while it is in use.
     InUse(&'static str),
     /// The object waits until a controller removes this finalizer.
     Finalizer(String),
-    /// The object is not being deleted yet, but the object above it is. The controller that removes this finalizer from
-    /// the object above has to delete this one first.
+    /// The object is not being deleted yet, but its owner, namespace or CRD is, and waits with this finalizer. The
+    /// finalizer's controller has to delete the object first.
     NotDeleted(&'static str),
     /// The object is a pod without finalizers whose containers have not stopped yet.
     Containers,
-    /// Nothing holds the object any more, so the API server removes it in a moment.
+    /// Nothing blocks the deletion any more, so the API server is about to remove the object.
     Nothing,
 }
 
-/// A cause with all objects that it holds.
+/// A cause, with all objects to which it applies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundCause {
     /// The cause.
     pub cause: Cause,
-    /// The objects that the cause holds directly; never empty.
+    /// The objects to which the cause applies directly; never empty.
     pub objects: Vec<Uid>,
-    /// How the first of them holds the target: each object holds the next one, and the last one is the target.
+    /// The chain from the first of `objects` to the target. Each object blocks the deletion of the next.
     pub path: Vec<Uid>,
 }
 
-/// An object that holds the target, directly or not.
+/// An object that blocks the target's deletion, directly or transitively.
 pub(crate) struct Step {
     pub(crate) object: Uid,
-    /// The index of the step that this object holds, and the finalizer that waits for it. `None` for a target.
+    /// The index of the step that this object blocks, and the finalizer that waits for it. `None` for a target.
     holds: Option<(usize, &'static str)>,
 }
 
 impl Inventory {
-    /// What holds objects that are being deleted. There are no causes for an object that was not listed.
+    /// Finds what blocks the deletion of the targets. A target that was not listed has no causes.
     pub fn causes(&self, targets: &[Uid]) -> Vec<FoundCause> {
         let steps = self.steps(targets);
         let mut found: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
@@ -62,7 +62,7 @@ impl Inventory {
         found.collect()
     }
 
-    /// The targets, the objects that hold them, those that hold these, and so on; each once.
+    /// The targets and all objects that transitively block them, in breadth-first order and without duplicates.
     pub(crate) fn steps(&self, targets: &[Uid]) -> Vec<Step> {
         let mut steps: Vec<Step> =
             targets.iter().map(|target| Step { object: target.clone(), holds: None }).collect();

@@ -25,9 +25,9 @@ pub struct KnownFinalizer {
 pub enum FoundBy {
     /// It runs within the API server.
     ApiServer,
-    /// One of these Leases, as `NAMESPACE/NAME`, separated by commas.
+    /// It holds one of these Leases: a comma-separated list of `NAMESPACE/NAME`.
     Leases(&'static str),
-    /// One of these words in the name of its pods, separated by commas.
+    /// The names of its pods contain one of these comma-separated words.
     Pods(&'static str),
     /// There is no reliable sign.
     Nothing,

@@ -1,22 +1,22 @@
-//! Finds out whether the controller that has to release an object runs.
+//! Finds out whether the controller that has to remove a finalizer is running.
 
 use jiff::Timestamp;
 use serde_json::Value;
 
 use super::{FoundBy, KnownFinalizer};
 
-/// A controller that has changed the object within this time is at work.
+/// A controller that has changed the object within this time counts as working on it.
 const RECENT_S: i64 = 10 * 60;
-/// A deletion is in progress if one of its objects has gone within this time.
+/// A deletion is in progress if one of its objects was removed within this time.
 const PROGRESS_S: u64 = 2 * 60;
-/// A Lease that was not renewed for this time has no holder. Leases last for seconds. The rest is for clocks that
-/// differ.
+/// A Lease that was not renewed for this long counts as expired. Leases last only seconds; the margin allows
+/// for clock skew.
 const LEASE_EXPIRED_S: i64 = 5 * 60;
 
 /// Whether a controller runs, with the evidence in words.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Health {
-    /// It has changed the object since its deletion began, a short time ago.
+    /// The controller has changed the object recently, after the deletion began.
     Working(String),
     /// It runs, but nothing shows that it works on this object.
     Running(String),
@@ -28,21 +28,21 @@ pub enum Health {
     Unknown(String),
 }
 
-/// Whether somebody has to act.
+/// Whether a deletion is likely to finish without intervention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Outlook {
-    /// Some of the remaining objects have gone within the last two minutes, or none are left.
+    /// Some of the blocking objects were removed within the last two minutes, or none are left.
     InProgress,
     /// The controller runs, and has changed the object a short time ago.
     Waiting,
-    /// Nothing shows whether a controller is working on it. A long time alone proves nothing.
+    /// There is no evidence of whether a controller is working on the object. A long wait alone proves nothing.
     Unknown,
-    /// The controller that has to release the object does not run.
+    /// The controller that has to remove the finalizer is not running.
     Stuck,
 }
 
 impl Outlook {
-    /// The outlook of a deletion, from those of its causes and from the age of its last progress.
+    /// Combines the outlooks of a deletion's causes with the time since its last progress.
     pub fn of_deletion(causes: impl Iterator<Item = Outlook>, last_gone_seconds: Option<u64>) -> Outlook {
         match causes.max() {
             Some(Outlook::Stuck) => Outlook::Stuck,
@@ -64,7 +64,7 @@ impl Health {
         }
     }
 
-    /// Whether somebody has to act for an object that waits for this controller.
+    /// The outlook for an object that waits for this controller.
     pub fn outlook(&self) -> Outlook {
         match self {
             Health::Working(_) => Outlook::Waiting,
@@ -97,7 +97,7 @@ pub struct ControllerEvidence {
 }
 
 impl ControllerEvidence {
-    /// Judges the controller that has to remove a finalizer from an object.
+    /// The health of the controller that has to remove a finalizer from an object.
     pub fn health(&self, finalizer: &str, object: &ObjectHistory) -> Health {
         let writer = object.writers.iter().find(|writer| writer.finalizers.iter().any(|it| it == finalizer));
         let last_write = writer.and_then(|writer| {
@@ -126,7 +126,8 @@ impl ControllerEvidence {
         let belongs = |lease: &&Lease| names.split(',').any(|name| name == lease.name);
         let found: Vec<Health> = self.leases.iter().filter(belongs).map(|it| self.holder_of(it)).collect();
         let is_running = |it: &Health| matches!(it, Health::Running(_));
-        // kube-controller-manager also runs without its garbage collector, when gc-daemon replaces it.
+        // Mixed results prove nothing: kube-controller-manager also holds its Lease when gc-daemon has replaced its
+        // garbage collector.
         if found.iter().any(is_running) && !found.iter().all(is_running) {
             let evidence: Vec<&str> = found.iter().map(Health::evidence).collect();
             return Health::Unknown(evidence.join(", but "));
@@ -143,15 +144,15 @@ impl ControllerEvidence {
         let lease = self.newest(|lease| belongs(&lease.name)).map(|lease| self.holder_of(lease));
         if let Some(pod) = self.pods.iter().flatten().find(|pod| belongs(pod)) {
             return match lease {
-                // Its containers may crash again and again.
+                // The pod may be in a crash loop.
                 Some(Health::Stopped(evidence)) => {
                     Health::Unknown(format!("there is a pod {pod}, but {evidence}"))
                 }
                 _ => Health::Running(format!("there is a pod {pod}")),
             };
         }
-        // The Lease of a controller stays when the controller is uninstalled. A controller outside of the cluster has
-        // one, too.
+        // Without a pod, the Lease decides: an uninstalled controller leaves an expired Lease, and a controller outside
+        // the cluster keeps renewing its Lease.
         match lease {
             Some(Health::Stopped(evidence)) if self.pods.is_some() => {
                 Health::Stopped(format!("it has no pod, and {evidence}"))
@@ -162,8 +163,8 @@ impl ControllerEvidence {
         }
     }
 
-    /// Of these Leases, one that is held, or else the one that was renewed last. Anybody can create a Lease with the same
-    /// name in another namespace, which must not make a controller seem dead.
+    /// The most recently renewed matching Lease, preferring Leases that are held. Anybody can create a Lease with the
+    /// same name in another namespace, which must not make a controller seem dead.
     fn newest(&self, belongs: impl Fn(&&Lease) -> bool) -> Option<&Lease> {
         let is_held = |lease: &Lease| matches!(self.holder_of(lease), Health::Running(_));
         self.leases.iter().filter(belongs).max_by_key(|lease| (is_held(lease), lease.renewed_s))

@@ -16,11 +16,11 @@ pub struct Inventory {
     finalizers: HashMap<Uid, Vec<String>>,
     /// Owners that do not exist, although owner references name them.
     absent: HashSet<Coordinate>,
-    /// For a claim or a volume: the objects that use it.
+    /// The objects that use each PersistentVolumeClaim or PersistentVolume.
     users: HashMap<Uid, Vec<Uid>>,
 }
 
-/// Objects that must be listed to find out what holds another object.
+/// Objects that must be listed to find out what blocks a deletion.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scope {
     /// Everything in all namespaces, and all cluster-scoped objects.
@@ -32,7 +32,7 @@ pub enum Scope {
 }
 
 impl Inventory {
-    /// Adds a resource, before its objects. Returns `None` if there are already 65,536.
+    /// Registers a resource. Call this before adding its objects. Returns `None` if there are already 65,536 resources.
     pub fn add_resource(&mut self, resource: &ApiResource) -> Option<SourceId> {
         let known = self.resources.iter().position(|it| it == resource);
         let index = u16::try_from(known.unwrap_or(self.resources.len())).ok()?;
@@ -61,7 +61,7 @@ impl Inventory {
         }
     }
 
-    /// Records that an object cannot be deleted while another one uses it: a claim and a pod, or a volume and a claim.
+    /// Records that `user` blocks the deletion of `used`: a pod uses a claim, or a claim uses a volume.
     pub fn add_user(&mut self, used: Uid, user: Uid) {
         self.users.entry(used).or_default().push(user);
     }
@@ -76,7 +76,7 @@ impl Inventory {
         self.resources.get(usize::from(node.source()?.0))
     }
 
-    /// The finalizers of an object, in its order.
+    /// The finalizers of an object, in their original order.
     pub fn finalizers(&self, uid: &Uid) -> &[String] {
         self.finalizers.get(uid).map(Vec::as_slice).unwrap_or_default()
     }
@@ -86,8 +86,8 @@ impl Inventory {
         self.users.get(uid).map(Vec::as_slice).unwrap_or_default()
     }
 
-    /// What must be listed, so that [`Inventory::causes`] finds everything that holds the target. The lists can show
-    /// objects that need further lists, so call it again after them.
+    /// What must be listed so that [`Inventory::causes`] finds everything that blocks the target. Call this again after
+    /// listing, because the new objects may require further lists.
     pub fn scopes(&self, target: &Uid) -> Vec<Scope> {
         let held = self.steps(std::slice::from_ref(target));
         let mut scopes: Vec<Scope> = held.iter().flat_map(|step| self.scopes_of(&step.object)).collect();
@@ -106,7 +106,7 @@ impl Inventory {
         scope_of_contents(node).into_iter().chain(dependents).collect()
     }
 
-    /// What must be listed to find the owners and dependents of an object, and everything in a namespace or of a kind.
+    /// What must be listed to find an object's owners and dependents, and its contents if it is a namespace or a CRD.
     pub fn family_scopes(&self, node: Node<'_>) -> Vec<Scope> {
         scope_of_contents(node).into_iter().chain([scope_of_dependents(node)]).collect()
     }
@@ -121,8 +121,8 @@ impl Inventory {
         self.absent.contains(owner)
     }
 
-    /// The objects that hold a node because they depend on it, are in it, or use it, and the finalizer that waits for
-    /// them.
+    /// The objects that block a node's deletion (its dependents, contents and users), each with the finalizer that
+    /// waits for it.
     pub(crate) fn holders(&self, node: Node<'_>) -> Vec<(Uid, &'static str)> {
         let uid = node.uid();
         let mut holders: Vec<(Uid, &str)> = self.contents(node);
@@ -134,7 +134,7 @@ impl Inventory {
         holders
     }
 
-    /// The objects that are deleted with a namespace or a definition, and the finalizer that waits for them.
+    /// The objects that are deleted with a namespace or a CRD, each with the finalizer that waits for it.
     pub(crate) fn contents(&self, node: Node<'_>) -> Vec<(Uid, &'static str)> {
         if is_namespace(node) {
             let contents = self.graph.nodes().filter(|it| !it.is_virtual() && it.namespace() == node.name());
@@ -155,7 +155,7 @@ impl Inventory {
     }
 }
 
-/// Where the objects in a namespace or of a definition are.
+/// What to list for the contents of a namespace or the instances of a CRD.
 fn scope_of_contents(node: Node<'_>) -> Option<Scope> {
     if is_namespace(node) {
         return Some(Scope::Namespace(node.name().to_owned()));
@@ -163,8 +163,7 @@ fn scope_of_contents(node: Node<'_>) -> Option<Scope> {
     is_definition(node).then(|| Scope::Resource(node.name().to_owned()))
 }
 
-/// The dependents of a namespaced object are in its namespace. Those of a cluster-scoped one, such as a namespace, can be
-/// anywhere.
+/// The dependents of a namespaced owner are in its namespace. A cluster-scoped owner can have dependents anywhere.
 fn scope_of_dependents(node: Node<'_>) -> Scope {
     match node.namespace() {
         "" => Scope::Cluster,

@@ -1,7 +1,7 @@
-//! Why an object still exists: what holds it, who has to release it, and whether that controller runs.
+//! Why an object still exists: what blocks its deletion, which controller has to act, and whether it is running.
 //!
-//! [`Inventory::scopes`] names the objects that can matter, and the caller lists them into the [`Inventory`]. Then
-//! [`Inventory::causes`] finds the objects that hold the target, and [`ControllerEvidence::health`] judges the
+//! [`Inventory::scopes`] says which objects are relevant, and the caller lists them into the [`Inventory`]. Then
+//! [`Inventory::causes`] finds the objects that block the target, and [`ControllerEvidence::health`] assesses the
 //! controllers. Nothing here sends requests, and nothing depends on which garbage collector runs in the cluster.
 //!
 //! ```
@@ -37,11 +37,11 @@ pub use preview::Preview;
 pub use relatives::{FOUND_MAX, Relative, RelativeState, Relatives, search};
 pub use remaining::Remaining;
 
-/// The API server keeps a definition until all of its objects are gone.
+/// Blocks the deletion of a CustomResourceDefinition until all of its instances are gone.
 pub const DEFINITION_FINALIZER: &str = "customresourcecleanup.apiextensions.k8s.io";
-/// A claim stays while a pod uses it.
+/// Blocks the deletion of a PersistentVolumeClaim while a pod uses it.
 pub const CLAIM_FINALIZER: &str = "kubernetes.io/pvc-protection";
-/// A volume stays while a claim is bound to it.
+/// Blocks the deletion of a PersistentVolume while a claim is bound to it.
 pub const VOLUME_FINALIZER: &str = "kubernetes.io/pv-protection";
 /// A namespace has this finalizer in its `spec`, until everything in it is gone.
 pub const NAMESPACE_FINALIZER: &str = "kubernetes";

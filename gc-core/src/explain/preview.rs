@@ -12,20 +12,21 @@ use crate::{Class, Facts, Kinds, Propagation, Verdict, policy_of_finalizers, ver
 /// What happens if objects are deleted, after all controllers have removed their finalizers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Preview {
-    /// The deleted objects: first the targets, then each object after one that takes it along.
+    /// The deleted objects, starting with the targets. Every other object comes after the object that causes
+    /// its deletion.
     pub deleted: Vec<Uid>,
     /// The dependents that stay and lose an owner reference.
     pub released: Vec<Uid>,
-    /// The dependents that stay only if an owner exists that could not be read, or whose kind is not served.
+    /// The dependents whose fate depends on an owner that could not be read, or whose kind is not served.
     pub unknown: Vec<Uid>,
-    /// The deleted objects that wait for ever, because a dependent blocks them that the garbage collector does not
-    /// delete.
+    /// The objects that get stuck in foreground deletion, because the garbage collector does not delete a
+    /// blocking dependent.
     pub blocked: Vec<Uid>,
 }
 
 impl Inventory {
-    /// Applies the rules of the garbage collector until nothing changes. `kinds` are all kinds that are served. An owner
-    /// that was not listed is unknown, unless [`Inventory::record_absent`] was called for it.
+    /// Applies the rules of the garbage collector until nothing changes. `kinds` are all kinds that are served. An
+    /// owner that was not listed is unknown, unless [`Inventory::record_absent`] was called for it.
     pub fn preview(&self, kinds: &Kinds, targets: &[Uid], policy: Propagation) -> Preview {
         let mut cascade = Cascade {
             inventory: self,
@@ -42,7 +43,7 @@ impl Inventory {
     }
 }
 
-/// How far the deletion of an object has come.
+/// The progress of an object's deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     /// It is in foreground deletion.
@@ -88,7 +89,7 @@ impl<'a> Cascade<'a> {
 
     fn into_preview(mut self) -> Preview {
         let released = std::mem::take(&mut self.preview.released).into_iter();
-        // Leave out dependents that lost their last owner later, or were being deleted before.
+        // Leave out dependents that lost their last owner later, or were already terminating.
         let is_staying = |uid: &Uid| {
             !self.stages.contains_key(uid) && self.node(uid).is_some_and(|node| !node.is_being_deleted())
         };
@@ -96,14 +97,14 @@ impl<'a> Cascade<'a> {
         (self.preview.unknown, self.preview.released) = staying.partition(|uid| self.is_unknown(uid));
         let Cascade { waiting, mut preview, .. } = self;
         preview.blocked = {
-            // Leave out objects that were in foreground deletion before.
+            // Leave out objects that were already in foreground deletion.
             let deleted: HashSet<&Uid> = preview.deleted.iter().collect();
             waiting.into_iter().filter(|uid| deleted.contains(uid)).collect()
         };
         preview
     }
 
-    /// Whether only owners that could not be looked up would keep this object.
+    /// Whether the object's survival depends only on owners that could not be looked up.
     fn is_unknown(&self, uid: &Uid) -> bool {
         let Some(item) = self.node(uid).filter(|item| !item.is_malformed()) else { return false };
         let mut is_unknown = false;
@@ -111,7 +112,7 @@ impl<'a> Cascade<'a> {
             let is_served = self.kinds.resolve(&reference.api_version, &reference.kind).is_some();
             match self.class(item, &reference, owner) {
                 Some(Class::Solid) if matches!(owner, OwnerState::Observed(_)) => return false,
-                // No object can be this owner, so the garbage collector waits for ever (D6).
+                // The reference is unresolvable, so the garbage collector never deletes the object (D6).
                 None if is_served => return false,
                 Some(Class::Solid) | None => is_unknown = true,
                 Some(_) => {}
@@ -120,8 +121,8 @@ impl<'a> Cascade<'a> {
         is_unknown
     }
 
-    /// The owners without those that were orphaned: their dependents have lost the references, even to an owner that
-    /// nobody could look up.
+    /// The item's owners, except those deleted with the Orphan policy. Orphaning removes references by UID, even if
+    /// they cannot be resolved.
     fn remaining_owners(&self, item: Node<'a>) -> impl Iterator<Item = (OwnerReference, OwnerState<'a>)> {
         let is_orphaned = |it: &OwnerReference| self.stages.get(&Uid::new(&it.uid)) == Some(&Stage::Orphaned);
         item.owner_states().filter(move |(reference, _)| !is_orphaned(reference))
@@ -154,7 +155,7 @@ impl<'a> Cascade<'a> {
             node.dependents().for_each(|dependent| self.release(dependent.uid()));
         }
         self.to_do.extend(node.dependents().map(|it| Action::Check(it.uid())));
-        // These owners were in foreground deletion before, and may have waited only for this object.
+        // Owners that were already in foreground deletion may have waited only for this object.
         let owners = node.owners().filter(|it| it.is_in_foreground_deletion());
         for owner in owners {
             if !self.stages.contains_key(&owner.uid()) {
@@ -245,7 +246,7 @@ impl<'a> Cascade<'a> {
         self.inventory.graph().get(uid)
     }
 
-    /// The policy of a deletion that names none.
+    /// The default propagation policy of an object, which depends on its finalizers.
     fn policy_of(&self, uid: &Uid) -> Propagation {
         policy_of_finalizers(|finalizer| self.inventory.finalizers(uid).iter().any(|it| it == finalizer))
     }
@@ -265,7 +266,7 @@ impl<'a> Cascade<'a> {
         })
     }
 
-    /// `None` if the garbage collector cannot look for the owner.
+    /// Classifies an owner. `None` if the garbage collector cannot resolve the reference.
     fn class(&self, item: Node<'_>, reference: &OwnerReference, owner: OwnerState<'_>) -> Option<Class> {
         let coordinate = reference.coordinate_in(item.namespace());
         self.kinds.resource_at(&coordinate)?;
@@ -274,7 +275,7 @@ impl<'a> Cascade<'a> {
             OwnerState::Observed(owner) => owner,
             OwnerState::Virtual(_) | OwnerState::Absent | OwnerState::Unknown => return Some(Class::Solid),
         };
-        // The garbage collector looks for the owner where the reference says, so it does not find any other object.
+        // A reference with the right UID but a wrong kind, name or namespace is dangling.
         let OwnerReference { api_version, kind, name, .. } = reference;
         Some(match self.stages.get(&owner.uid()) {
             _ if !owner.is_found_by([api_version, kind, name], item.namespace()) => Class::Dangling,

@@ -1,4 +1,4 @@
-//! Finds an object by its name, and the owners above and the dependents below it.
+//! Finds an object by name, and its transitive owners and dependents.
 
 use std::collections::BTreeMap;
 
@@ -8,24 +8,24 @@ use serde::Serialize;
 
 /// A drawing with more objects is hard to read.
 const OBJECTS_MAX: usize = 50;
-/// Of these, as many can be owners. Only a hostile object has more.
+/// The maximum number of owners that are shown. Only a hostile object has more.
 const OWNERS_MAX: usize = 20;
-/// Of more dependents of one owner, only the number is shown.
+/// The maximum number of dependents that are shown per owner. The rest are only counted.
 const DEPENDENTS_MAX: usize = 10;
 /// The state is locked during the search. Reading this many owner references takes a few milliseconds.
 const REFERENCES_MAX: usize = 20_000;
 /// A search by name returns this many objects at most.
 pub const FOUND_MAX: usize = 20;
-/// The state is locked while each word is compared with each object.
+/// The maximum number of search words. Each is compared with every object under the state lock.
 const WORDS_MAX: usize = 5;
 
-/// The owners above an object and the dependents below it.
+/// An object with its transitive owners and dependents.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Relatives {
-    /// Up to 50 objects. The first one is the object itself.
+    /// Up to 50 objects, starting with the requested object.
     pub objects: Vec<Relative>,
-    /// Whether all owner references were read. Otherwise, there are more hidden dependents than the numbers say.
+    /// Whether all owner references were read. Otherwise, the counts of hidden objects are lower bounds.
     pub is_complete: bool,
 }
 
@@ -38,13 +38,13 @@ pub struct Relative {
     pub object: Coordinate,
     /// Whether it exists.
     pub state: RelativeState,
-    /// How many steps it is below the object itself. Negative for owners.
+    /// The depth relative to the requested object: positive for dependents, negative for owners.
     pub level: i32,
     /// The indexes of its owners in [`Relatives::objects`].
     pub owners: Vec<usize>,
-    /// The number of its other owners. Zero for dependents, whose other owners are not counted.
+    /// The number of its owners that are not shown. Always zero if `level` is positive.
     pub hidden_owners: usize,
-    /// The number of its other dependents, by kind. Empty for owners, whose other dependents are not counted.
+    /// The number of its dependents that are not shown, by kind. Always empty if `level` is negative.
     pub hidden_dependents: BTreeMap<String, usize>,
 }
 
@@ -62,8 +62,8 @@ pub enum RelativeState {
     Unknown,
 }
 
-/// Finds the object with this UID, or objects by words such as `pod shop/web`. Each word must be a part of the name, the
-/// namespace or the kind. The objects with the shortest names come first, because these are usually the owners.
+/// Finds the object with this UID, or objects by words such as `pod shop/web`. Each word must be a substring of the
+/// name, or equal the namespace or the kind. The shortest names come first, because they usually belong to owners.
 ///
 /// `is_included` is called for each match before the number of results is limited. It does not apply to a UID.
 pub fn search(graph: &Graph, text: &str, mut is_included: impl FnMut(Node<'_>) -> bool) -> Vec<Coordinate> {
@@ -90,7 +90,7 @@ pub fn search(graph: &Graph, text: &str, mut is_included: impl FnMut(Node<'_>) -
 }
 
 impl Relatives {
-    /// Searches the graph. There are no objects if it does not contain this UID.
+    /// Collects the relatives of an object. The result is empty if the graph does not contain the UID.
     pub fn new(graph: &Graph, uid: &Uid) -> Relatives {
         let Some(node) = graph.get(uid) else {
             return Relatives { is_complete: true, ..Relatives::default() };

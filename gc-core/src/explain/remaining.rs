@@ -1,4 +1,4 @@
-//! The objects that hold a terminating object, from the graph of gc-daemon. They save `kubectl gc why` its lists (X1c).
+//! The objects that block a deletion, from the graph of gc-daemon, so that `kubectl gc why` need not list them (X1c).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -14,12 +14,12 @@ use crate::{FOREGROUND_FINALIZER, State};
 
 /// The state is locked during the search, which copies this many objects at most.
 const OBJECTS_MAX: usize = 10_000;
-/// Each namespace and each definition needs a scan of the whole graph.
+/// The maximum number of namespaces and CRDs in one search, because each needs a scan of the whole graph.
 const SCANS_MAX: usize = 10;
 /// `kubectl gc why` names this many objects of each cause.
 const EXAMPLES_MAX: usize = 3;
 
-/// The objects that must go before a terminating object can go.
+/// The objects that must be deleted before a terminating object can be removed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Remaining {
@@ -29,7 +29,7 @@ pub struct Remaining {
     pub objects: BTreeMap<String, Vec<ObjectMeta>>,
     /// The number of objects that are not being deleted yet, by the finalizer that waits for them.
     pub not_deleted: BTreeMap<String, usize>,
-    /// How long ago the last of these objects has gone, if the journal knows one.
+    /// Seconds since a blocking object was last removed, if the journal has such an entry.
     pub last_gone_seconds: Option<u64>,
 }
 

@@ -3,9 +3,9 @@
 //! It has an entry for each write request, with the facts that the decision was based on, and for each deletion by
 //! somebody else that a watch has shown. When the journal is full, it drops its oldest entries.
 //!
-//! An entry names only the owners of its object. The deletion that has started the cascade follows from the entries of
-//! these owners. An owner with a hundred thousand dependents is deleted long before the last of them, so [`Journal`]
-//! keeps a summary of each owner for as long as an entry names it.
+//! An entry stores only the direct owners of its object. The root of a cascade is found by following the owners'
+//! entries. In a cascade of a hundred thousand objects, the owner's entry may be evicted early, so [`Journal`] keeps a
+//! summary of each owner for as long as an entry refers to it.
 
 mod record;
 mod sizes;
@@ -33,13 +33,13 @@ pub use summary::{RootCause, Summary};
 const OWNERS_MAX: usize = 8;
 /// Longer texts are shortened. Names of objects have at most 253 bytes, but an owner reference can contain any text.
 const TEXT_BYTES_MAX: usize = 253;
-/// A watch can show the deletion of an owner this much later than another one shows the deletion of its dependents.
+/// The assumed maximum lag between watches: an owner's deletion may be observed this long after its dependents'.
 const WATCH_LAG_MAX: Duration = Duration::from_secs(2);
-/// The journal follows a cascade over this many levels. Those of Kubernetes have four at most.
+/// The maximum cascade depth that the journal follows. Cascades of built-in kinds have at most four levels.
 const LEVELS_MAX: usize = 32;
-/// Longer UIDs in owner references are not kept. Those of Kubernetes have 36 bytes.
+/// Longer UIDs in owner references are not stored. Real UIDs have 36 bytes.
 const UID_BYTES_MAX: usize = 64;
-/// What the allocator and the hash tables need for an entry or an owner, roughly.
+/// The approximate overhead of the allocator and the hash tables for each entry or owner.
 const OVERHEAD_BYTES: usize = 100;
 
 /// How an attempt knows whether an owner exists.
@@ -129,7 +129,7 @@ struct OwnerEntry {
 #[derive(Clone, Debug, Default)]
 struct Owner {
     object: Name,
-    /// Whether the name is that of an object that existed. Otherwise, it is only that of a reference.
+    /// Whether `object` is confirmed by an existing object, and not only copied from an owner reference.
     is_name_known: bool,
     /// When it was deleted, or first known to be absent. An entry for the deletion has precedence.
     deleted_at: Option<Duration>,
@@ -137,7 +137,7 @@ struct Owner {
     was_observed: bool,
     /// The chain of deletions that caused this one. The deletion that started it comes last.
     causes: Box<[Deletion]>,
-    /// The number of times that entries name it.
+    /// The number of references from entries. The summary is dropped when this reaches zero.
     uses: usize,
 }
 
@@ -146,7 +146,7 @@ struct Owner {
 struct Name {
     api_version: Box<str>,
     kind: Box<str>,
-    /// Empty if references give the UID different names, because it is not known which one is right.
+    /// Empty if owner references disagree about the name for this UID.
     name: Box<str>,
 }
 
@@ -165,26 +165,26 @@ struct Deletion {
 pub struct Journal {
     /// The first part of each audit ID.
     instance: String,
-    /// When the clock of the entries was zero.
+    /// The wall-clock time from which the times of entries are measured.
     started: Timestamp,
     bytes_max: usize,
     bytes: usize,
     entries: VecDeque<Entry>,
-    /// The number of the first entry.
+    /// The sequence number of the oldest entry.
     first: u64,
     /// The newest deletion of each object, as the number of its entry.
     deletions: HashMap<Uid, u64>,
     /// The deleted namespaces, by name.
     namespaces: HashMap<Box<str>, Uid>,
     owners: HashMap<Uid, Owner>,
-    /// The sizes of cascades, by the object that was deleted first. They outlast the entries.
+    /// The sizes of cascades, by the UID of their root. They are kept after the entries are evicted.
     sizes: HashMap<Uid, sizes::Size>,
 }
 
 /// Adds entries.
 impl Journal {
-    /// An empty journal. It needs no memory before the first entry. `instance` must be different for each process, so
-    /// that audit IDs are unique. `started` is the time at which the clock of the entries was zero.
+    /// An empty journal, which allocates nothing before the first entry. `instance` must be different for each process,
+    /// so that audit IDs are unique. `started` is the wall-clock time at which `now` was zero.
     pub fn new(instance: String, started: Timestamp, bytes_max: usize) -> Journal {
         Journal { instance, started, bytes_max, first: 1, ..Journal::default() }
     }
@@ -202,7 +202,7 @@ impl Journal {
         self.entries.len()
     }
 
-    /// The number of the next entry.
+    /// The sequence number of the next entry.
     pub fn next_number(&self) -> u64 {
         self.first + self.entries.len() as u64
     }
@@ -227,7 +227,7 @@ impl Journal {
                 (ReasonName::Owners, owners.collect())
             }
             Reason::Orphaned(owner) => {
-                // The watch that has shown the owner's deletion has added an entry with its name.
+                // The owner's name comes from the entry that was added when its deletion was observed.
                 let owner = self.reference_to(owner);
                 let fact = OwnerFact { source: FactSource::Watch, since: now };
                 (ReasonName::Orphaned, [self.add_owner(now, &owner, Some(Class::Orphaned), fact)].into())
@@ -273,7 +273,7 @@ impl Journal {
             }
         };
         let after = entry.bytes();
-        // Another garbage collector was faster, and its deletion was taken for the result of this request.
+        // Another garbage collector won the race, and its deletion was mistaken for the result of this request.
         let lost_race =
             ((entry.is_refused || *reply == Reply::DryRun) && entry.gone_at.is_some()).then(|| entry.clone());
         self.bytes = self.bytes + after - before;
@@ -366,7 +366,7 @@ impl Journal {
 
     fn push(&mut self, entry: Entry) -> u64 {
         let number = self.next_number();
-        // A request for an object that is already deleted causes nothing.
+        // A request does not replace an observed deletion, because the object was already deleted.
         let is_observed = |it: &Entry| it.action == ActionName::ObservedDeletion;
         if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(is_observed) {
             self.deletions.insert(entry.uid.clone(), number);
@@ -389,7 +389,7 @@ impl Journal {
         class: Option<Class>,
         fact: OwnerFact,
     ) -> OwnerEntry {
-        // No object has such a UID.
+        // An overlong UID cannot belong to a real object, so it is not stored.
         let uid = if UID_BYTES_MAX < reference.uid.len() { Uid::default() } else { Uid::new(&reference.uid) };
         let object = Name::new(&reference.api_version, &reference.kind, &reference.name);
         let bytes = &mut self.bytes;
@@ -426,13 +426,13 @@ impl Journal {
     }
 }
 
-/// Drops entries.
+/// Evicts entries.
 impl Journal {
-    /// Returns whether there was an entry.
+    /// Evicts the oldest entry. Returns false if the journal is empty.
     fn drop_oldest(&mut self) -> bool {
         let Some(entry) = self.entries.front() else { return false };
         if self.deletions.get(&entry.uid) == Some(&self.first) {
-            // From now on, only the summary says why it was deleted.
+            // Preserve the causes in the owner's summary, because entries of its dependents still need them.
             let is_owner = entry.is_deletion() && self.owners.contains_key(&entry.uid);
             let summary = is_owner.then(|| (entry.object(), self.causes(entry)));
             if let Some((owner, (object, causes))) = self.owners.get_mut(&entry.uid).zip(summary) {
@@ -481,12 +481,12 @@ impl Journal {
         Some(Deletion { object, uid: uid.clone(), at, was_observed })
     }
 
-    /// The deletions that have caused this one. The first of them, which started the cascade, comes last.
+    /// The chain of deletions that caused this entry, from the direct cause to the root of the cascade.
     fn causes(&self, entry: &Entry) -> Vec<Deletion> {
         let mut causes: Vec<Deletion> = Vec::new();
         let mut next = self.cause(entry);
         while let Some(deletion) = next.and_then(|uid| self.deletion(uid)) {
-            // Objects can own each other.
+            // Stop at ownership cycles.
             let is_known = deletion.uid == entry.uid || causes.iter().any(|it| it.uid == deletion.uid);
             if is_known || LEVELS_MAX <= causes.len() {
                 break;
@@ -516,7 +516,7 @@ impl Journal {
             let deleted_at = deletion.map(|deletion| deletion.at).filter(|at| *at <= latest);
             let is_gone = match owner.class {
                 Some(Class::Dangling | Class::Waiting) => true,
-                // Another object can name this owner by a wrong kind, so that it seems to be absent.
+                // Ignore `deleted_at`: it may come from another object that refers to this owner by a wrong kind.
                 Some(Class::Solid | Class::Orphaned) if !was_observed => false,
                 Some(Class::Solid | Class::Orphaned) | None => {
                     entry.action == ActionName::ObservedDeletion
@@ -525,7 +525,7 @@ impl Journal {
                 }
             };
             if !is_gone {
-                // This owner keeps the object, so the garbage collector has not deleted it.
+                // The object still had an owner, so it was not garbage collected.
                 last = None;
                 break;
             }
@@ -534,7 +534,7 @@ impl Journal {
         last.map(|(_, uid)| uid).or_else(|| self.deleted_namespace(entry))
     }
 
-    /// Whether a deleted object names this owner. Two objects can own each other.
+    /// Whether the deleted object `uid` had this owner. Used to detect two objects that own each other.
     fn has_owner(&self, uid: &Uid, owner: &Uid) -> bool {
         self.deletion_entry(uid).is_some_and(|entry| entry.owners.iter().any(|it| it.uid == *owner))
     }

@@ -1,4 +1,4 @@
-//! Entries of the journal as they are shown.
+//! Queries of the journal, and the serializable form of its entries.
 
 use std::time::Duration;
 
@@ -54,17 +54,17 @@ pub struct Record {
     pub action: ActionName,
     /// The propagation policy of a deletion; empty if somebody else has deleted the object.
     pub policy: String,
-    /// Why.
+    /// Why it happened.
     pub reason: ReasonName,
-    /// The object's owners, as the decision was based on them.
+    /// The object's owners, as they were known at the time of the decision.
     pub owners: Vec<OwnerRecord>,
-    /// The deletions that have caused this one. The last one has started the cascade.
+    /// The chain of deletions that caused this change, from the direct cause to the root of the cascade.
     pub causes: Vec<DeletionRecord>,
     /// The ID of the request in the API server's audit log; empty if somebody else has deleted the object.
     pub audit_id: String,
     /// The API server's answer; empty if there is none.
     pub answer: String,
-    /// When a watch has shown that the object does not exist any more; empty if none has.
+    /// When a watch reported that the object is gone; empty until then.
     pub gone: String,
 }
 
@@ -84,7 +84,7 @@ pub enum ActionName {
     ObservedDeletion,
 }
 
-/// An owner, and how it is known whether it exists.
+/// An owner, with the evidence for its state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct OwnerRecord {
@@ -98,9 +98,9 @@ pub struct OwnerRecord {
     pub uid: String,
     /// Whether it existed. Missing if that was not known.
     pub state: Option<Class>,
-    /// Where this is known from.
+    /// The source of the evidence for `state`.
     pub source: FactSource,
-    /// How old the evidence was at that time.
+    /// The age of the evidence at the time of the decision.
     pub age_seconds: f64,
 }
 
@@ -150,7 +150,7 @@ impl Journal {
         Some(self.to_record(number, self.entry(number)?))
     }
 
-    /// A time in milliseconds, as text.
+    /// Formats a time as an RFC 3339 timestamp with millisecond precision.
     pub(super) fn time(&self, at: Duration) -> String {
         let time = self.started.checked_add(at).unwrap_or(self.started);
         Timestamp::from_millisecond(time.as_millisecond()).unwrap_or(time).to_string()

@@ -17,15 +17,15 @@ const CAUSES_MAX: usize = 10;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Summary {
-    /// When the hour began, or the journal if that was later.
+    /// The start of the covered period: an hour ago, or later if the journal does not reach back that far.
     pub since: String,
     /// The number of deleted objects.
     pub count: usize,
-    /// The number in each minute, the oldest first.
+    /// The number of deletions per minute, oldest first.
     pub minutes: Vec<usize>,
-    /// The number of deletions that were not caused by another one.
+    /// The total number of root causes.
     pub cause_count: usize,
-    /// Those that have caused the most deletions.
+    /// The root causes with the most deletions.
     pub causes: Vec<RootCause>,
 }
 
@@ -42,9 +42,9 @@ pub struct RootCause {
     pub reason: ReasonName,
     /// Whether the deletion was observed. Otherwise the object may never have existed.
     pub was_observed: bool,
-    /// The number of deleted objects, with this one.
+    /// The number of deleted objects, including the root.
     pub count: usize,
-    /// The number in each minute, the oldest first.
+    /// The number of deletions per minute, oldest first.
     pub minutes: Vec<usize>,
 }
 
@@ -100,7 +100,8 @@ impl Journal {
         }
     }
 
-    /// When an object was last seen to go that was in this namespace, of this definition, or below this owner.
+    /// When a watch last reported the removal of an object in this namespace, an instance of this CRD, or a transitive
+    /// dependent of this owner.
     pub fn last_gone(&self, target: &Coordinate) -> Option<Duration> {
         let is_content = |entry: &Entry| match target.kind.as_str() {
             "Namespace" => *entry.namespace == target.name,

@@ -18,7 +18,8 @@ pub(crate) struct Condition {
     message: String,
 }
 
-/// The status is `True` if there are problems. Each status has a reason and a message.
+/// Builds a condition that is `True` if there are `problems`. `fine` and `problem` are the reason and message for
+/// `False` and `True`.
 fn condition(
     kind: &'static str,
     fine: (&'static str, &str),
@@ -62,7 +63,7 @@ pub(crate) fn conditions(
             ("DiscoveryFailed", &format!("Discovery failed for some groups, {} failing", undiscovered.len())),
             &undiscovered,
         ),
-        // An API version that cannot be parsed counts as not discovered.
+        // Always `False`: an API version that cannot be parsed is reported as a discovery failure.
         condition(
             "NamespaceDeletionGroupVersionParsingFailure",
             ("ParsedGroupVersions", "All legacy kube types successfully parsed"),
@@ -93,8 +94,8 @@ pub(crate) fn conditions(
     ]
 }
 
-/// Replaces the conditions that have changed, and keeps those of others. Returns `None` if nothing has changed. `now`
-/// is the time since the Unix epoch.
+/// Replaces the conditions that have changed, and keeps conditions of other types. Returns `None` if nothing has
+/// changed. `now` is the time since the Unix epoch.
 pub(crate) fn merge(old: &[Value], new: &[Condition], now: Duration) -> Option<Vec<Value>> {
     let mut merged = old.to_vec();
     for Condition { kind, status, reason, message } in new {

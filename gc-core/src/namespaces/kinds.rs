@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::api::{ApiResource, Discovery};
 use crate::watches::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 
-/// The kinds that can have objects in a namespace, according to discovery and to the objects that define kinds. All of
-/// them must be read after the namespace was deleted.
+/// The kinds that can have objects in a namespace, according to discovery, CRDs and APIServices. All three sources must
+/// be read after the deletion of the namespace began.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamespacedKinds {
     /// Resources whose objects can be listed and deleted. kube-controller-manager ignores all others, too.
@@ -46,8 +46,8 @@ impl NamespacedKinds {
         NamespacedKinds { resources, missing_definitions, missing_versions }
     }
 
-    /// The CustomResourceDefinitions whose resource discovery does not return. The namespace stays until discovery
-    /// returns it, or until [`NamespacedKinds::exclude`] is called.
+    /// The CustomResourceDefinitions whose resource is missing from discovery. Each blocks the deletion of the
+    /// namespace until it is discovered, or until [`NamespacedKinds::exclude`] is called.
     pub fn missing_definitions(&self) -> &[String] {
         &self.missing_definitions
     }
@@ -64,7 +64,8 @@ impl NamespacedKinds {
     }
 }
 
-/// Aggregated APIs without stored objects, such as metrics, never keep a namespace.
+/// The group versions that are missing from discovery, each with the reason. Aggregated APIs without stored objects,
+/// such as metrics, are left out, so they never block the deletion of a namespace.
 fn missing_versions(discovery: &Discovery, expected: &ExpectedKinds) -> Vec<(String, String)> {
     let mut missing = discovery.failed.clone();
     let mut known: HashSet<String> = missing.iter().map(|(version, _)| version.clone()).collect();

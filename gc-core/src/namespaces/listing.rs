@@ -10,7 +10,7 @@ use crate::api::MetaRef;
 use crate::patch::remove_finalizer;
 use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target, policy_of_finalizers};
 
-/// The maximum number of deletions that one list leads to. The next list has the rest.
+/// The maximum number of deletions per list. The next list finds the remaining objects.
 const DELETIONS_MAX: usize = 10_000;
 /// The maximum number of different finalizers that are counted. Users choose their names.
 const FINALIZERS_MAX: usize = 50;
@@ -63,8 +63,8 @@ impl Listing {
             name: object.name.to_owned(),
         };
         self.deletions.push(match finalizer {
-            // The garbage collector does not run everywhere, and can ignore this resource. The object's dependents are
-            // deleted with the namespace.
+            // Do not wait for the garbage collector, which may be disabled or ignore this resource. The object's
+            // dependents are deleted with the namespace anyway.
             Some(finalizer) if object.being_deleted => {
                 remove_finalizer(&target, &object.to_owned(), finalizer)
             }

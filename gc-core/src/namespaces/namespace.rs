@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::explain::NAMESPACE_FINALIZER;
 
 /// A namespace as the API server returned it. Updates send the whole object back, because the subresource `finalize`
-/// has no patches, and would remove all metadata that an update leaves out.
+/// does not support PATCH, and would remove all metadata that an update leaves out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Namespace(Value);
 

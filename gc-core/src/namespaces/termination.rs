@@ -19,16 +19,16 @@ const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
 /// The maximum number of deletions in one step. They take less than [`READ_AGE_MAX`] on any server that is not
 /// overloaded.
 const DELETIONS_AT_ONCE: usize = 200;
-/// How often one attempt deletes what a new list shows, before others get their turn.
+/// The maximum number of list-and-delete rounds in one attempt, so that other namespaces get their turn.
 const ROUNDS_MAX: u32 = 10;
 /// An attempt is repeated after an eighth of the time since the deletion, within these limits. kube-controller-manager
 /// also waits up to a minute.
 const DELAY_MIN: Duration = Duration::from_millis(100);
 const DELAY_MAX: Duration = Duration::from_secs(30);
-/// A single response 404 can be wrong (kubernetes#98471), so the namespace is read again after this time.
+/// A single 404 can be wrong (kubernetes#98471), so a second read confirms it after this delay.
 const ABSENCE_CONFIRMED_AFTER: Duration = Duration::from_secs(2);
-/// While objects remain, all kinds are listed again after an eighth of the time since the deletion, but not before
-/// this time. A slow webhook can delay the creation of an object for so long.
+/// The minimum interval between relists of all kinds while objects remain. It grows to an eighth of the time since the
+/// deletion. A slow webhook can delay the creation of an object by this long.
 const LIST_ALL_AFTER: Duration = Duration::from_secs(60);
 
 /// The next step of an attempt.
@@ -36,11 +36,11 @@ const LIST_ALL_AFTER: Duration = Duration::from_secs(60);
 pub enum Step {
     /// Read the namespace, with a quorum read. The reply is [`Reply::Namespace`].
     Read,
-    /// Read which kinds exist. Data from before this step does not count. The reply is [`Reply::Kinds`].
+    /// Discover the kinds, without using data from before this step. The reply is [`Reply::Kinds`].
     FindKinds,
     /// List each of these resources in the namespace. The reply is [`Reply::Listed`].
     List(Vec<Arc<ApiResource>>),
-    /// Send these deletions and patches in any order, but none after this time. The reply is [`Reply::Deleted`].
+    /// Send these deletions and patches in any order, but none after this deadline. The reply is [`Reply::Deleted`].
     Delete(Vec<Request>, Duration),
     /// Replace the status. The reply is [`Reply::Namespace`].
     UpdateStatus(Namespace),
@@ -109,14 +109,15 @@ pub struct Termination {
     finalize_delay: Duration,
     /// When the namespace was first read as terminating.
     since: Option<Duration>,
-    /// The lists that had objects after the last attempt, if nothing else keeps the namespace. Few objects are still
-    /// created in it, so the other kinds are listed rarely until these lists change.
+    /// The non-empty lists of the last attempt, if nothing else blocks the deletion. New objects are rare in a
+    /// terminating namespace, so the other kinds are seldom relisted until these lists change.
     leftover: Vec<Listing>,
     /// When the kinds were last requested. Objects are listed after that.
     began_at: Duration,
     #[serde(skip)]
     stage: Stage,
-    /// Whether the last read was answered with 404. A 404 to an update proves nothing, because it can come from a webhook.
+    /// Whether the last read was answered with 404. A 404 to an update proves nothing, because it can
+    /// come from a webhook.
     is_absent: bool,
     /// When the last step was returned.
     requested_at: Duration,
@@ -150,8 +151,8 @@ impl Termination {
         &self.name
     }
 
-    /// Processes the reply to the last step and returns the next one. `now` is the time since the Unix epoch, from a
-    /// clock that never goes back.
+    /// Processes the reply to the last step and returns the next step. `now` is the time since the Unix epoch, and must
+    /// be monotonic.
     pub fn step(&mut self, now: Duration, reply: Option<Reply>) -> Step {
         let stage = std::mem::take(&mut self.stage);
         let step = match (stage, reply) {
@@ -194,12 +195,12 @@ impl Termination {
         Step::Done(Outcome::Wait((self.age(now) / 8).clamp(DELAY_MIN, DELAY_MAX), reason))
     }
 
-    /// The time since the deletion was first read.
+    /// The time since the namespace was first read as terminating.
     fn age(&self, now: Duration) -> Duration {
         now.saturating_sub(self.since.unwrap_or(now))
     }
 
-    /// Stores a namespace that was just read or updated. Returns an outcome if it is not the one to delete.
+    /// Stores a namespace that was just read or updated. Returns an outcome if it was recreated or is not terminating.
     fn check(&mut self, now: Duration, namespace: Namespace) -> Option<Outcome> {
         let is_same = namespace.name() == self.name && Uid::new(namespace.uid()) == self.uid;
         if !is_same || !namespace.is_terminating() {
@@ -226,7 +227,7 @@ impl Termination {
         }
     }
 
-    /// The time when all API servers have seen the deletion.
+    /// The earliest time to finalize the namespace. By then, all API servers should have seen its deletion.
     fn may_go_at(&self, now: Duration) -> Duration {
         self.since.unwrap_or(now) + self.finalize_delay
     }
@@ -281,8 +282,7 @@ impl Termination {
         let can_delete = self.attempt.failures.is_empty() && self.attempt.rounds < ROUNDS_MAX;
         if !self.attempt.deletions.is_empty() && can_delete {
             self.attempt.rounds += 1;
-            // This proves that the objects in the list belong to this namespace, and not to a new one with its name
-            // (N3).
+            // The second read proves that the listed objects do not belong to a recreated namespace (N3).
             return self.read_again(AfterRead::Delete);
         }
         self.attempt.deletions.clear();
@@ -292,7 +292,7 @@ impl Termination {
         self.read_again(AfterRead::Report)
     }
 
-    /// N3: no other code deletes the contents of a namespace.
+    /// Returns the next batch of deletions. No other code deletes the contents of a namespace (N3).
     fn delete(&mut self, now: Duration) -> Step {
         let read_at = self.read_at();
         if READ_AGE_MAX <= now.saturating_sub(read_at) {
@@ -314,7 +314,7 @@ impl Termination {
     fn deleted(&mut self, now: Duration, replies: Vec<(Request, crate::Reply)>) -> Step {
         use crate::Reply::{Conflict, Deleted, NotFound, Object};
         for (request, reply) in replies {
-            // The next list shows whether an object is gone.
+            // 404 and 409 are not failures: the next list shows whether the object is gone.
             if !matches!(reply, Deleted | Object(_) | NotFound { .. } | Conflict) {
                 let reason = crate::Reply::describe(Some(reply));
                 self.attempt.failures.push(format!("{}: {reason}", request.target()));
@@ -329,7 +329,7 @@ impl Termination {
         self.list(with_objects)
     }
 
-    /// N4: says in the status why the namespace still exists.
+    /// N4: updates the status conditions that explain why the namespace still exists.
     fn report(&mut self, now: Duration) -> Step {
         let Some((namespace, _)) = &self.read else { return self.wait(now, "it was not read".into()) };
         let failures = self.attempt.failures();
@@ -344,7 +344,7 @@ impl Termination {
         }
     }
 
-    /// N5: the namespace goes only if every kind was listed, after its deletion was read, and had no objects.
+    /// N5: finalizes the namespace only if every kind was listed as empty after the namespace was read as terminating.
     fn finalize(&mut self, now: Duration) -> Step {
         let Attempt { kinds, listings, .. } = &self.attempt;
         let failures = self.attempt.failures();

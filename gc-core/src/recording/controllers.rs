@@ -1,4 +1,4 @@
-//! Records and repeats the decisions about finished jobs and deleted namespaces. They do not depend on the ownership graph.
+//! Records and replays the decisions about finished jobs and deleted namespaces. They do not depend on the graph.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::namespaces::{self, Termination};
 use crate::ttl::{self, Job, Profile, Verdict};
 use crate::{ApiResource, ObjectMeta, Reply, Request, Step};
 
-/// The input of a decision that another controller than the garbage collector makes.
+/// The input of a decision of the TTL controller or the namespace controller.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[allow(missing_docs, reason = "the fields are the parameters of the named functions")]

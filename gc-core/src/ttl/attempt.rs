@@ -17,8 +17,8 @@ const DECISIONS_MAX: u32 = 4;
 /// server may use the same resourceVersion for another state of the object (S7). A proof of absence is valid for the
 /// same time.
 const READ_AGE_MAX_MS: i64 = 5_000;
-/// If a job is due by our clock but not by the server's, it is read again after this time at the latest (T6). The
-/// server's clock may have been wrong only once, for example 1970 while its machine started.
+/// The maximum delay before rereading a job that is due by our clock but not by the server's (T6). The server's clock
+/// may have been wrong only briefly, for example at 1970 during a boot.
 const SKEWED_CLOCK_RECHECK_MS: i64 = 60_000;
 
 /// One attempt to delete a job. Call [`Attempt::step`] first with `None`, then with the reply to each request, until it
@@ -40,7 +40,7 @@ pub struct Attempt {
 enum Stage {
     Start,
     Read,
-    /// With the due time, in Unix milliseconds.
+    /// The DELETE is in flight. The value is the due time in Unix milliseconds.
     Delete(i64),
     Done(Outcome),
 }
@@ -52,7 +52,7 @@ pub enum Outcome {
     Deleted {
         /// When the job was due according to the last read, in Unix milliseconds.
         due_ms: i64,
-        /// How much later the job was deleted. kube-controller-manager has the same metric
+        /// The delay between the due time and the deletion. kube-controller-manager has the same metric
         /// (kubernetes/enhancements#2246).
         lateness_ms: i64,
     },
@@ -60,10 +60,10 @@ pub enum Outcome {
     NotDue {
         /// When the job is due, in Unix milliseconds.
         due_ms: i64,
-        /// When to read the job again. If our clock is ahead of the server's, this is later than `due_ms` by the
-        /// difference, but by no more than a minute, because the server's clock may be the wrong one (T6).
+        /// When to read the job again. If our clock is ahead of the server's, the skew is added to `due_ms`. The extra
+        /// wait is at most a minute, because the server's clock may be wrong (T6).
         again_ms: i64,
-        /// By how much our clock is ahead of the server's, if this is the reason.
+        /// How far our clock is ahead of the server's; `None` if it is not known to be ahead.
         ahead_ms: Option<i64>,
     },
     /// The job will not be deleted for now: it has no valid TTL any more, runs again, or is protected.
@@ -80,7 +80,7 @@ pub enum Outcome {
     Failed(String),
     /// The server is overloaded.
     Busy {
-        /// How long to send it no requests.
+        /// How long to wait before the next request.
         retry_after: Duration,
         /// The server's message.
         message: String,
@@ -92,7 +92,7 @@ pub enum Outcome {
 pub enum Gone {
     /// The server says that it does not exist.
     NotFound,
-    /// Another object has the same name now. Its own events are handled separately.
+    /// The object was recreated with a different UID. The new object is handled separately.
     Replaced,
 }
 
@@ -190,7 +190,7 @@ impl Attempt {
                 return Step::Done(Outcome::NotWaiting(other));
             }
         };
-        // Use the clock that is behind.
+        // The job must be due by both our clock and the server's.
         let by_ms = server_time_ms.map_or(now_ms, |server_ms| server_ms.min(now_ms));
         if by_ms < due_ms {
             let ahead_ms = now_ms.saturating_sub(by_ms);
@@ -199,7 +199,7 @@ impl Attempt {
             let ahead_ms = (0 < ahead_ms).then_some(ahead_ms);
             return Step::Done(Outcome::NotDue { due_ms, again_ms, ahead_ms });
         }
-        // This also repeats the read after a clock has jumped.
+        // Repeat the read if it took too long, or if the clock has jumped.
         if !(0..=READ_AGE_MAX_MS).contains(&now_ms.saturating_sub(self.requested_ms)) {
             return self.read_object();
         }
@@ -213,7 +213,7 @@ impl Attempt {
                 "it was read without a resourceVersion, so it is not deleted".into(),
             ));
         }
-        // If a finalizer names another policy, the server could refuse Background for ever.
+        // A finalizer `orphan` or `foregroundDeletion` overrides Background, which the server might refuse for ever.
         let policy = match self.profile.propagation() {
             Propagation::Background => policy_of_finalizers(|finalizer| live.has_finalizer(finalizer)),
             policy => policy,

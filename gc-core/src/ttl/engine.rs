@@ -14,26 +14,26 @@ use crate::ttl::report::ReportHistory;
 use crate::ttl::schedule::Schedule;
 use crate::ttl::{Profile, Reason, Report, Verdict};
 
-/// The first back-off after a failure. It is short, but long enough for a brief disturbance to end.
+/// The initial back-off after a failure. It is short, but outlasts a transient error.
 const RETRY_FIRST_MS: i64 = 200;
-/// The longest back-off after failures of the server. Even after a long outage, a job waits only a minute more.
+/// The maximum back-off after server errors. Even after a long outage, a job is retried within a minute.
 const RETRY_MAX_MS: i64 = 60_000;
 /// The first back-off after errors that usually last longer: a missing permission, a webhook that refuses, or a missing
-/// finish time. If the job itself changes, it is processed at once.
+/// finish time. A change of the job's due time cancels the back-off.
 const REFUSED_FIRST_MS: i64 = 5_000;
-/// The longest back-off after these errors. It is the same as client-go's, a quarter of an hour.
+/// The maximum back-off after such persistent errors: 1,000 s, as in client-go.
 const REFUSED_MAX_MS: i64 = 1_000_000;
-/// After the server has accepted a deletion, the watch usually shows it at once. If it does not do so within this time,
-/// the job is read again, because the server may have been restored from a backup.
+/// If no watch event confirms an accepted deletion within this time, the job is read again: the server may have been
+/// restored from a backup.
 const CONFIRM_FIRST_MS: i64 = 60_000;
-/// After this many responses in a row, at least a minute apart, that a job does not exist, the job is removed, whatever
-/// the watch shows (kubernetes/kubernetes#98471).
+/// After this many consecutive 404s, at least a minute apart, the engine forgets a job even without a `DELETED` event
+/// (kubernetes/kubernetes#98471).
 const NOT_FOUND_MAX: u8 = 2;
 /// Clocks that are synchronized by NTP differ by less than this. A larger difference is reported.
 const SKEW_MS: i64 = 1_000;
 /// If the clock is set back by more than this, it counts as a jump.
 const JUMP_MS: i64 = 1_000;
-/// Memory for this many jobs is kept when there are none.
+/// The capacity to which the job table shrinks when it becomes empty.
 const JOBS_KEPT: usize = 1_000;
 
 /// The limits of an engine.
@@ -42,8 +42,8 @@ pub struct Limits {
     /// The maximum number of jobs. The default is five million. They take a gigabyte of memory, and no etcd can store
     /// more.
     pub jobs_max: usize,
-    /// The maximum number of attempts at the same time. The default is a thousand. Each stores a name and a UID, and
-    /// waits for a worker.
+    /// The maximum number of concurrent attempts. The default is a thousand. Each stores a name and a UID, and waits
+    /// for a worker.
     pub in_flight_max: usize,
 }
 
@@ -85,12 +85,12 @@ pub enum Stage {
     /// The due time is known. It is in the future, or has just passed.
     #[default]
     Waiting,
-    /// There was an error, and the job is tried again later.
+    /// The job is backing off after an error.
     Retrying,
     /// An attempt is running.
     InFlight,
-    /// The server has accepted the deletion, or says that the job does not exist. The watch has not shown this yet. If
-    /// it does not, the job is checked again.
+    /// The server has accepted the deletion or answered 404. Unless a watch event confirms the deletion, the job is
+    /// checked again.
     Confirming,
 }
 
@@ -103,9 +103,9 @@ pub struct Counts {
     pub due: usize,
     /// Jobs with a running attempt.
     pub in_flight: usize,
-    /// Jobs that are tried again after an error.
+    /// Jobs that are backing off after an error.
     pub retrying: usize,
-    /// Jobs whose deletion the server has accepted, but the watch has not shown.
+    /// Deleted jobs that wait for a confirming watch event.
     pub confirming: usize,
 }
 
@@ -121,7 +121,7 @@ pub struct Engine {
     limits: Limits,
     profile: Arc<Profile>,
     jobs: HashMap<Uid, Entry>,
-    /// Has all jobs except those with a running attempt.
+    /// All jobs that are not in flight.
     schedule: Schedule,
     in_flight: usize,
     reported: ReportHistory,
@@ -131,27 +131,28 @@ pub struct Engine {
     paused_until_ms: i64,
 }
 
-/// What the engine stores of a job. There may be millions.
+/// The stored form of a job. It is compact, because there may be millions.
 #[derive(Clone, Debug, Default)]
 struct Entry {
     /// `namespace/name`, or only the name for a cluster-scoped object, like client-go's keys.
     key: Box<str>,
-    /// Never zero, because finish times are after 1970. So the type needs half of the memory.
+    /// Never zero, because finish times are after 1970. `NonZero` halves the size of the `Option`.
     due_ms: Option<NonZero<i64>>,
     /// When the job is processed next, as in [`Engine::schedule`].
     at_ms: i64,
     /// When the job finished, in Unix seconds. This is exact enough to detect a change.
     finished_s: u32,
     stage: Stage,
-    /// Whether a watch has shown the job since its attempt began. This may be older or newer than the attempt's read.
+    /// Whether a watch event for the job arrived during its attempt. The event may be older or newer than the attempt's
+    /// read.
     was_observed: bool,
     /// Number of errors in a row.
     tries: u8,
-    /// How often the server accepted the deletion, or said that the job does not exist, and the watch has not shown it.
+    /// The number of accepted deletions and 404s that no watch event has confirmed.
     unconfirmed: u8,
-    /// How often in a row the server said that the job does not exist.
+    /// The number of consecutive 404s.
     not_found: u8,
-    /// Whether the current list, or a watch event since it began, has shown the job.
+    /// Whether the job has been observed since the current list began.
     is_listed: bool,
 }
 
@@ -175,8 +176,8 @@ impl Entry {
         }
     }
 
-    /// Schedules the next try after a back-off. If a watch has shown a later due time in the meantime, the job waits
-    /// until then.
+    /// Counts a failure, and returns the job's next stage and retry time. If the job's due time is now after the end of
+    /// the back-off, the job waits until it is due.
     fn back_off(&mut self, now_ms: i64, (first_ms, max_ms): (i64, i64)) -> (Stage, i64) {
         let at_ms = now_ms.saturating_add(doubled(first_ms, self.tries, max_ms));
         self.tries = self.tries.saturating_add(1);
@@ -205,8 +206,8 @@ impl Engine {
         }
     }
 
-    /// A list or a watch has shown an object, with the fields of [`Profile::paths`]. A changed due time takes effect at
-    /// once (T2).
+    /// Processes an object from a list or watch. `meta` must have the fields of [`Profile::paths`]. A changed due time
+    /// takes effect at once (T2).
     pub fn observe(&mut self, now_ms: i64, meta: &MetaRef<'_>, reports: &mut Vec<Report>) {
         self.set_now(now_ms);
         // Some aggregated APIs have objects without UIDs. They cannot be deleted with a precondition.
@@ -277,13 +278,13 @@ impl Engine {
         }
     }
 
-    /// A watch has shown that an object was deleted. Another object with the same name stays.
+    /// Forgets a job after its `DELETED` event. Another object with the same name is not affected.
     pub fn delete(&mut self, now_ms: i64, uid: &Uid) {
         self.set_now(now_ms);
         self.remove(uid);
     }
 
-    /// Removes a job that no longer waits. Its attempt may finish.
+    /// Removes a job that no longer waits. A running attempt is not cancelled.
     fn remove(&mut self, uid: &Uid) {
         if let Some(job) = self.jobs.remove(uid) {
             self.schedule.remove(job.namespace(), job.at_ms, uid);
@@ -293,17 +294,17 @@ impl Engine {
         }
     }
 
-    /// A list begins. Objects that it does not show count as deleted when it ends.
+    /// Begins a list. Jobs that are not observed before it ends count as deleted.
     pub fn begin_list(&mut self) {
         self.jobs.values_mut().for_each(|job| job.is_listed = false);
     }
 
-    /// A complete list has ended.
+    /// Ends a complete list, and forgets the jobs that it did not contain.
     pub fn end_list(&mut self) {
         self.remove_all(|job| !job.is_listed);
     }
 
-    /// The profile's kind is no longer served. Its jobs are removed (T4). Running attempts may finish.
+    /// Forgets all jobs, because the profile's kind is no longer served (T4). Running attempts are not cancelled.
     pub fn stop(&mut self) {
         self.remove_all(|_| true);
     }
@@ -323,8 +324,8 @@ impl Engine {
     }
 
     /// Returns the jobs that are due, up to `max` and up to the maximum number of attempts. Namespaces take turns, and
-    /// the earliest job of each comes first. Pass each of them to [`Engine::finish`] afterwards, even if its attempt
-    /// has failed ([`Outcome::Failed`]). Until then, the engine does not return the job again.
+    /// the earliest job of each comes first. Pass each job to [`Engine::finish`] afterwards, even if its attempt has
+    /// failed ([`Outcome::Failed`]). Until then, the engine does not return the job again.
     pub fn take_due(&mut self, now_ms: i64, max: usize, due: &mut Vec<Job>) {
         self.set_now(now_ms);
         let room = self.limits.in_flight_max.saturating_sub(self.in_flight).min(max);
@@ -351,7 +352,7 @@ impl Engine {
             self.paused_until_ms = self.paused_until_ms.max(now_ms.saturating_add(wait_ms));
         }
         let uid = &job.uid;
-        // The job is gone, or was removed and added again, if no attempt is running.
+        // Ignore the outcome if the job was removed, or removed and added again, during the attempt.
         let Some(job) = self.jobs.get_mut(uid).filter(|job| job.stage == Stage::InFlight) else { return };
         match after_attempt(now_ms, job, outcome) {
             Some((stage, at_ms)) => job.schedule(uid, stage, at_ms, &mut self.schedule),
@@ -359,8 +360,7 @@ impl Engine {
         }
     }
 
-    /// The number of jobs in each state. This goes through all jobs, so use it for metrics and not for each
-    /// event.
+    /// The number of jobs in each state. This scans all jobs, so use it for metrics and not for each event.
     pub fn counts(&self, now_ms: i64) -> Counts {
         let mut counts = Counts::default();
         for job in self.jobs.values() {
@@ -377,7 +377,7 @@ impl Engine {
     }
 
     /// All jobs, in no particular order, each with its state and the time at which it is processed next, in Unix
-    /// milliseconds. After an error, this is later than `due_ms`.
+    /// milliseconds. After an error, that time is later than `due_ms`.
     pub fn jobs(&self) -> impl Iterator<Item = (Job, Stage, i64)> {
         self.jobs.iter().map(|(uid, job)| (job.job(uid), job.stage, job.at_ms))
     }
@@ -419,7 +419,7 @@ impl Engine {
         self.report(reports, job.clone(), reason, message);
     }
 
-    /// Adds a report unless it was already made.
+    /// Adds a report unless it is a duplicate.
     fn report(&mut self, reports: &mut Vec<Report>, job: Job, reason: Reason, message: String) {
         let report = Report { job, reason, message };
         if self.reported.add(&report) {
@@ -455,7 +455,7 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
         }
         Outcome::NoFinishTime(_) | Outcome::Refused(_) => {
             if !job.was_observed && matches!(outcome, Outcome::NoFinishTime(_)) {
-                // Any time that a watch shows next must count as a change.
+                // Clear the due time, so that the next one observed counts as a change and cancels the back-off.
                 job.due_ms = None;
             }
             Some(job.back_off(now_ms, (REFUSED_FIRST_MS, REFUSED_MAX_MS)))
@@ -466,7 +466,7 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
     }
 }
 
-/// The delay after this number of tries. It doubles each time.
+/// Exponential back-off: `first_ms`, doubled `tries` times and capped at `max_ms`.
 fn doubled(first_ms: i64, tries: u8, max_ms: i64) -> i64 {
     first_ms.saturating_mul(1 << tries.min(16)).min(max_ms)
 }

@@ -1,6 +1,6 @@
 //! TTL after finished (T1 to T5): deletes objects some time after they have finished.
 //!
-//! The parts are plain data, and the caller controls them:
+//! The parts are plain data structures that the caller drives:
 //!
 //! - A [`Profile`] describes for one kind when an object has finished, and where its finish time and its TTL are
 //!   stored. Two profiles are built in, for Jobs of `batch/v1` and of Volcano. [`Profile::new`] creates others from a
@@ -16,8 +16,8 @@
 //! Times are Unix milliseconds of the wall clock, because finish times are wall-clock times. The clock may jump. Due
 //! times then stay the same, and back-offs do not get longer.
 //!
-//! A watch event never leads to a deletion without another read. So neither a watch that is behind nor a server that
-//! was restored from a backup can cause a wrong deletion. In the worst case, a job is read once more than necessary.
+//! A watch event never leads to a deletion without another read. So neither a stale watch nor a server that was
+//! restored from a backup can cause a wrong deletion. In the worst case, a job is read once more than necessary.
 //!
 //! ```
 //! use std::sync::Arc;

@@ -6,8 +6,8 @@ use hashbrown::{DefaultHashBuilder, HashSet};
 
 use crate::ttl::Job;
 
-/// The number of reports that are remembered, so that none is repeated. If more objects have problems, all reports may
-/// be repeated.
+/// The maximum number of reports that are remembered for deduplication. At the limit the history is cleared, so reports
+/// may repeat.
 const REMEMBERED_MAX: usize = 10_000;
 
 /// A message about one object.
@@ -29,7 +29,7 @@ pub enum Reason {
     InvalidTtl,
     /// The object has finished, but has no valid finish time (T3).
     NoFinishTime,
-    /// The finish time is in the future, because clocks differ (T3). The object waits.
+    /// The finish time is in the future, because of clock skew (T3). The object waits.
     FinishedInFuture,
     /// The finish time has changed, and the due time with it (volcano-sh/volcano#3715).
     FinishTimeMoved,
@@ -37,7 +37,7 @@ pub enum Reason {
     DeleteRefused,
     /// Our clock is ahead of the server's. Objects are deleted only when they are due by the server's clock.
     ClockSkew,
-    /// The maximum number of jobs is reached. The object is checked again with the next list.
+    /// The maximum number of jobs is reached. The object is checked again at the next relist.
     TooManyJobs,
 }
 
@@ -55,13 +55,13 @@ impl Reason {
         }
     }
 
-    /// Whether this concerns the whole cluster, so that one report is enough for all objects.
+    /// Whether the problem concerns the whole cluster, so that one report is enough for all objects.
     fn is_general(self) -> bool {
         matches!(self, Reason::ClockSkew | Reason::TooManyJobs)
     }
 }
 
-/// The reports that were already made, as hashes.
+/// Hashes of earlier reports, for deduplication.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReportHistory {
     known: HashSet<u64>,
@@ -69,8 +69,8 @@ pub(crate) struct ReportHistory {
 }
 
 impl ReportHistory {
-    /// Returns whether this report is new. For an invalid TTL, another message is a new report. Otherwise the message
-    /// is ignored, because a server may word its refusal differently each time.
+    /// Records a report, and returns whether it is new. For an invalid TTL, a different message makes it new. Otherwise
+    /// the message is ignored, because a server may word its refusal differently each time.
     pub(crate) fn add(&mut self, Report { job, reason, message }: &Report) -> bool {
         if REMEMBERED_MAX <= self.known.len() {
             self.known.clear();

@@ -7,8 +7,8 @@ use hashbrown::HashMap;
 
 /// The jobs that wait, each with the time at which it is processed next, in Unix milliseconds.
 ///
-/// If many jobs of one namespace are due at the same time, the jobs of other namespaces do not wait for all of them:
-/// after each of its jobs, a namespace waits as if its next job were due only now.
+/// A namespace with many due jobs cannot starve the others: after each of its jobs, it moves behind all namespaces that
+/// are already due.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Schedule {
     namespaces: HashMap<String, Namespace>,
@@ -18,13 +18,13 @@ pub(crate) struct Schedule {
     turns_given: u64,
 }
 
-/// The time of a turn, and its number, which decides between equal times.
+/// The time of a turn, and a sequence number that breaks ties.
 type Turn = (i64, u64);
 
 #[derive(Clone, Debug)]
 struct Namespace {
     jobs: BTreeSet<(i64, Uid)>,
-    /// `None` only while it changes.
+    /// The namespace's key in `turns`. `None` only during an update.
     next_turn: Option<Turn>,
     /// When its last job was taken.
     last_job_ms: i64,
@@ -45,7 +45,7 @@ impl Schedule {
         }
     }
 
-    /// When it is the next job's turn.
+    /// The earliest time at which `take` returns a job.
     pub(crate) fn next_ms(&self) -> Option<i64> {
         self.turns.first_key_value().map(|((at_ms, _), _)| *at_ms)
     }
@@ -61,7 +61,7 @@ impl Schedule {
         Some(uid)
     }
 
-    /// The clock was set back, so the times of earlier turns mean nothing.
+    /// Forgets when each namespace last had a turn. These times are invalid after the clock was set back.
     pub(crate) fn forget_turns(&mut self) {
         self.namespaces.values_mut().for_each(|namespace| namespace.last_job_ms = i64::MIN);
         let namespaces: Vec<String> = self.namespaces.keys().cloned().collect();

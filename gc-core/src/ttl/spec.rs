@@ -56,15 +56,15 @@ pub struct ProfileSpec {
     pub version: String,
     /// The plural name, for example `jobs`.
     pub resource: String,
-    /// When an object has finished.
+    /// How to detect that an object has finished.
     pub finished: FinishedSpec,
     /// How long an object stays after it has finished.
     pub ttl: TtlSpec,
     /// TTLs for objects that do not set one. There are none by default. An entry for the object's namespace takes
     /// precedence over one without a namespace.
     pub defaults: Vec<DefaultSpec>,
-    /// The minimum time between the end of an object and its deletion, whatever its TTL is, so that clients can read
-    /// the result. There is none by default.
+    /// The minimum time for which a finished object is kept, whatever its TTL is, so that clients can read the result.
+    /// There is none by default.
     pub min: SecondsSpec,
     /// `Foreground` (the default), `Background` or `Orphan`.
     pub propagation: Option<String>,
@@ -72,14 +72,14 @@ pub struct ProfileSpec {
     pub protect_annotation: Option<String>,
 }
 
-/// When an object has finished. Exactly one of `conditions` and `phase` must be set.
+/// How to detect that an object has finished. Exactly one of `conditions` and `phase` must be set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct FinishedSpec {
     /// The path of a list of conditions, usually `status.conditions`. The object has finished when a condition with one
     /// of the types below has the status `True`.
     pub conditions: Option<String>,
-    /// The path of a string. The object has finished when this is one of the phases below.
+    /// The path of the phase field. The object has finished when its value is in `success` or `failure`.
     pub phase: Option<String>,
     /// The condition types or phases of objects that succeeded.
     pub success: Vec<String>,
@@ -108,13 +108,13 @@ pub struct DefaultSpec {
     pub namespace: Option<String>,
     /// How long the objects stay.
     pub seconds: SecondsSpec,
-    /// `alsoControlled`: whether this applies to objects that have a controller. By default it does not, because a
-    /// CronJob keeps a history of its Jobs and limits it itself.
+    /// `alsoControlled`: whether the default TTL applies to objects that have a controller. By default it does not,
+    /// because a CronJob keeps a history of its Jobs and limits it itself.
     #[serde(default)]
     pub also_controlled: bool,
 }
 
-/// Seconds after a success and after a failure. `None` sets nothing. In a file, a single number sets both.
+/// Seconds after a success and after a failure. `None` means unset. In a file, a single number sets both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Seconds")]
 pub struct SecondsSpec {
@@ -197,7 +197,7 @@ impl ProfileSpec {
         }
     }
 
-    /// Returns the first problem.
+    /// Validates the spec, and returns the first error.
     pub(crate) fn check(&self) -> Result<(), ProfileError> {
         check_name("version", &self.version, "v1")?;
         check_name("resource", &self.resource, "jobs")?;
@@ -259,7 +259,8 @@ impl ProfileSpec {
         Ok(())
     }
 
-    /// All paths to read, with their keys, in the order of [`Profile::paths`](crate::ttl::Profile::paths).
+    /// All paths to read, each with its configuration key, in the order of
+    /// [`Profile::paths`](crate::ttl::Profile::paths).
     pub(crate) fn all_paths(&self) -> Vec<(&'static str, Vec<String>)> {
         let FinishedSpec { conditions, phase, time, .. } = &self.finished;
         let given = [

@@ -1,4 +1,4 @@
-//! Decides about an object, as a pure function of its metadata and fields (T1 to T3).
+//! Decides whether and when an object expires, as a pure function of its metadata and fields (T1 to T3).
 
 use serde_json::Value;
 
@@ -33,14 +33,14 @@ pub enum Verdict {
     },
 }
 
-/// The end of an object.
+/// How and when an object finished.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finished {
     /// Whether it succeeded.
     pub end: End,
     /// When it finished, in Unix milliseconds, or why this is unknown.
     pub at_ms: Result<i64, String>,
-    /// The type of the condition, or the phase, that shows the end. For display.
+    /// The condition type or phase that marks the object as finished. For display.
     pub because: String,
 }
 
@@ -55,7 +55,8 @@ pub enum End {
 
 /// Decisions about an object. [`MetaRef::fields`] must contain the values of [`Profile::paths`] in the same order.
 impl Profile {
-    /// Decides about an object. The result does not depend on the current time or on changes of the clock.
+    /// Decides whether and when an object expires. The result does not depend on the current time or on changes of the
+    /// clock.
     ///
     /// ```
     /// use gc_core::api::{Field, MetaRef};
@@ -102,7 +103,7 @@ impl Profile {
     ///
     /// # Errors
     ///
-    /// Why this cannot be determined.
+    /// The conditions or the phase are too large, or were not read.
     pub fn finished(&self, meta: &MetaRef<'_>) -> Result<Option<Finished>, String> {
         let Some(signal) = self.field(meta, 0)? else { return Ok(None) };
         let found = match self.spec.finished.phase {
@@ -130,7 +131,7 @@ impl Profile {
             Value::String(text) if TEXT_FIELDS.iter().any(|it| path.starts_with(it)) => {
                 text.trim().parse().ok()
             }
-            // No number is too large. A value that does not fit into an `i64` means for ever.
+            // Integers above `i64::MAX` saturate, so the object never expires.
             Value::Number(number) => number.as_i64().or(number.as_u64().map(|_| i64::MAX)),
             _ => None,
         };
@@ -153,7 +154,7 @@ impl Profile {
         }
     }
 
-    /// The first condition that shows the end of the object, as in kube-controller-manager. Its status must be `True`.
+    /// The first success or failure condition with the status `True`, as in kube-controller-manager.
     fn finished_condition<'a>(&self, conditions: &'a Value) -> Option<(End, &'a str, Option<&'a Value>)> {
         conditions.as_array()?.iter().find_map(|condition| {
             let kind = condition.get("type")?.as_str()?;
@@ -191,8 +192,8 @@ impl Profile {
     }
 }
 
-/// Parses a finish time. Times of 1970 or earlier are invalid, because some languages write them for a time that was
-/// never set.
+/// Parses a finish time. Times at or before the Unix epoch are invalid, because some languages write them for an unset
+/// time.
 fn finish_time(value: Option<&Value>, place: &str) -> Result<i64, String> {
     let text = match value {
         None | Some(Value::Null) => return Err(format!("{place} is missing")),

@@ -52,11 +52,12 @@ pub(crate) struct ExpectedKinds {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Definition {
     resource_version: String,
-    /// Whether the current list, or a watch event since it began, has shown the object.
+    /// Whether the object has been observed since the current list began.
     is_listed: bool,
-    /// What only a read can show, and the resourceVersion for which it is known. For a CustomResourceDefinition, whether
-    /// the server serves its resource: it does not if another definition already uses the names, or if no version is
-    /// marked as served. For an APIService, whether another server than kube-apiserver serves it.
+    /// A flag that the watched metadata lacks, and the resourceVersion for which it is valid. For a
+    /// CustomResourceDefinition, whether the server serves its resource: it does not if another definition already uses
+    /// the names, or if no version is marked as served. For an APIService, whether another server than kube-apiserver
+    /// serves it.
     status: Option<(bool, String)>,
 }
 
@@ -102,12 +103,12 @@ impl ExpectedKinds {
         self.objects(defines).remove(name);
     }
 
-    /// The kind of the defining objects itself is no longer served.
+    /// Forgets all CRDs or all APIServices, because that resource is no longer served.
     pub(crate) fn clear(&mut self, defines: Defines) {
         self.objects(defines).clear();
     }
 
-    /// Records whether the server serves the resource of a definition, according to this version of it.
+    /// Records whether the server serves the resource of a definition, as of this resourceVersion.
     pub(crate) fn record_served(&mut self, name: &str, resource_version: &str, is_served: bool) {
         if let Some(definition) = self.definitions.get_mut(name) {
             definition.status = Some((is_served, resource_version.into()));
@@ -122,7 +123,7 @@ impl ExpectedKinds {
     /// Records whether an APIService is served by another server than kube-apiserver.
     pub(crate) fn record_aggregated(&mut self, api_service: &str, is_aggregated: bool) {
         if let Some(api_service) = self.api_services.get_mut(api_service) {
-            // If it has changed since it was read, its next change follows soon: the server updates its status.
+            // The flag may be stale. In that case a status update follows soon, and triggers another read.
             api_service.status = Some((is_aggregated, api_service.resource_version.clone()));
         }
     }
@@ -132,8 +133,8 @@ impl ExpectedKinds {
         !self.api_services.values().all(Definition::is_status_known)
     }
 
-    /// Whether any APIService may belong to an unknown aggregated API. Those of custom resources usually belong to
-    /// kube-apiserver.
+    /// Whether any APIService may belong to an unknown aggregated API. APIServices of groups with a CRD are skipped,
+    /// because kube-apiserver usually serves them.
     pub(crate) fn needs_aggregated(&self) -> bool {
         let names = self.definitions.keys().filter_map(|name| name.split_once('.'));
         let defined: HashSet<&str> = names.map(|(_, group)| group).collect();

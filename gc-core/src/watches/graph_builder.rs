@@ -23,12 +23,12 @@ const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
 /// Whether attempts may start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 enum Phase {
-    /// Not yet, because the first lists are not complete (S4).
+    /// Attempts wait for the initial lists (S4).
     #[default]
     Starting,
     /// Attempts may start.
     Collecting,
-    /// Attempts are paused because no server answers. They continue when the watches continue, or after a timeout (S7).
+    /// Attempts are paused because no server answers. They resume when the watches reconnect, or after a timeout (S7).
     Lost,
     /// Attempts are paused because the server was restored from a backup. They continue when all resources have been
     /// listed again, or after a timeout (S7).
@@ -58,7 +58,7 @@ impl GraphBuilder {
     }
 
     /// Whether attempts may start. When this becomes false, the caller must stop new attempts before it unlocks the
-    /// state. Otherwise a worker could decide on outdated data (S7).
+    /// state. Otherwise a worker could decide on stale data (S7).
     pub fn is_collecting(&self) -> bool {
         self.phase == Phase::Collecting
     }
@@ -68,8 +68,8 @@ impl GraphBuilder {
         self.first_lists_due
     }
 
-    /// Applies an event of a watch. The reader received it at `received_at`, so this is the time of the proof if it
-    /// shows a deletion. Events of a watch that was replaced or has ended are ignored.
+    /// Applies an event of a watch. For a deletion, the proof of absence dates from `received_at`. Events of a watch
+    /// that was replaced or has ended are ignored.
     pub fn handle_event(
         &mut self,
         state: &mut State,
@@ -86,10 +86,9 @@ impl GraphBuilder {
         state.set_now(now);
     }
 
-    /// Records that a server answers again after collection was paused without a server. The other watches find it
-    /// within their longest back-off, so the timeout starts again. Before this answer, the timeout does not end the
-    /// pause, even if some watches have not failed, because a connection can be dead without an error. A refusal is an
-    /// answer, too.
+    /// Restarts the timeout at the first response, even a refusal, after collection was paused for lack of a server.
+    /// The other watches reconnect within their maximum back-off. Until that response the pause cannot time out, even
+    /// if some watches have not failed: a connection can die silently.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,
@@ -215,7 +214,7 @@ impl GraphBuilder {
         state.watches.set_missing_kinds(self.monitors.missing());
     }
 
-    /// Requests the parts of definitions and APIServices that their names do not show (S8).
+    /// Requests the fields of CRDs and APIServices that the watched metadata lacks (S8).
     fn look_up_definitions(&self, out: &mut Output) {
         let expected = &self.monitors.expected;
         if let Some(api_services) =
@@ -229,7 +228,7 @@ impl GraphBuilder {
         out.notices.extend(reads.map(|name| Notice::ReadDefinition(definitions.clone(), name.clone())));
     }
 
-    /// The result of [`Notice::ReadDefinition`]: the definition's name, its version, and whether the server has
+    /// The result of [`Notice::ReadDefinition`]: the definition's name, its resourceVersion, and whether the server has
     /// accepted it and serves any of its versions.
     pub fn definition_read(
         &mut self,
@@ -242,7 +241,8 @@ impl GraphBuilder {
         self.collect_if_all_listed(out);
     }
 
-    /// The result of [`Notice::ListApiServices`]: the name of each, and whether it belongs to an aggregated API.
+    /// The result of [`Notice::ListApiServices`]: the name of each APIService, and whether it belongs to an aggregated
+    /// API.
     pub fn api_services_listed(
         &mut self,
         state: &mut State,
@@ -266,8 +266,8 @@ impl GraphBuilder {
         self.resume_if_ready(state.now(), were_all_lost, out);
     }
 
-    /// A watch found that the server's version is older than before. It reports this before it lists again, because new
-    /// writes, mostly by this program, may make the list newer than the old version.
+    /// Handles a decrease of the server's resourceVersion. The watch reports it before relisting, because new writes,
+    /// mostly by this program, could raise the resourceVersion again and hide the restore.
     fn version_decreased(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
         let Some(monitor) = self.monitors.get_mut(id) else { return };
         if monitor.version_decreased(version, &mut out.notices) {
@@ -277,8 +277,8 @@ impl GraphBuilder {
 
     /// The server of this resource returned older data than before (S7). Running attempts start again. If the server is
     /// kube-apiserver, all proofs of absence are discarded, and collection pauses until everything has been listed
-    /// again. An aggregated API has its own storage and often restarts its versions from zero, so only its own proofs
-    /// are discarded and its own resources listed again, and collection continues.
+    /// again. An aggregated API has its own storage and often restarts its resourceVersions from zero, so only its own
+    /// proofs are discarded and its own resources listed again, and collection continues.
     fn start_again(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
         let Some(resource) = self.monitors.get(id).map(|monitor| monitor.resource.clone()) else { return };
         let (first, version) = (out.notices.len(), version.to_owned());
@@ -313,11 +313,11 @@ impl GraphBuilder {
         }
     }
 
-    /// A watch continues, or has completed a list.
+    /// Resumes collection if possible, after a watch has reconnected or completed a list.
     fn resume_if_ready(&mut self, now: Duration, were_all_lost: bool, out: &mut Output) {
         let is_back = were_all_lost && !self.monitors.are_all_lost();
         if is_back && self.phase != Phase::Collecting {
-            // The other watches find the server within their longest back-off, which is as long as this timeout.
+            // The other watches reconnect within their maximum back-off, which is as long as this timeout.
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
         }
         self.collect_if_all_listed(out);
@@ -374,7 +374,7 @@ impl GraphBuilder {
         self.first_lists_due = Some(now + TRY_AGAIN_AFTER);
     }
 
-    /// The reader for [`Notice::Start`] could not be started. The next discovery response starts another one.
+    /// The reader for [`Notice::Start`] could not be started. The next discovery response starts a new reader.
     pub fn could_not_start(&mut self, id: MonitorId) {
         if let Some(monitor) = self.monitors.get_mut(id) {
             monitor.reader_ended();
@@ -421,7 +421,8 @@ fn report_malformed(state: &State, seen: &Observation<'_>, malformed: Malformed,
     }
 }
 
-/// Records the version of an event, and runs discovery if the event may change which resources are served (S2).
+/// Records the resourceVersion of an event, and triggers discovery if the event may change which resources are served
+/// (S2).
 fn record_event(monitor: &mut Monitor, version: &str, out: &mut Output) {
     monitor.record_version(version);
     if monitor.defines_resources() {

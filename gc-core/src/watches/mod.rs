@@ -76,7 +76,7 @@ pub enum Notice {
     Listed(MonitorId, bool),
     /// A list or watch failed. The flag says whether the error differs from the last one.
     Failed(MonitorId, Error, bool),
-    /// The resourceVersions of this watch have gone back too often. From now on this no longer counts as a restore.
+    /// The resourceVersion of this watch has decreased too often. Further decreases do not count as restores.
     VersionsKeepDecreasing(MonitorId),
     /// This object has become malformed, for this reason (S9). It is not deleted or written to until somebody
     /// has repaired it, and its owners wait for it.
@@ -88,13 +88,13 @@ pub enum Notice {
     /// Start no attempts until [`Notice::Collecting`], because no server answers.
     PausedWithoutServer,
     /// Start no attempts until [`Notice::Collecting`], because the server was restored from a backup: the watch of this
-    /// resource got this version, which is older than an earlier one. All resources are listed again.
+    /// resource saw its resourceVersion decrease to this value. All resources are listed again.
     PausedAfterRestore(ApiResource, String),
-    /// An aggregated API was restored or restarted: the watch of this resource got this version, which is older than an
-    /// earlier one. The resources of this API are listed again, and collection continues.
+    /// An aggregated API was restored or restarted: the watch of this resource saw its resourceVersion decrease to this
+    /// value. The resources of this API are listed again, and collection continues.
     ListingAgain(ApiResource, String),
-    /// The time for the first lists is over and none has completed, so there is nothing to collect. The text is the
-    /// last error.
+    /// The initial lists have timed out and none has completed, so there is nothing to collect. The text is the last
+    /// error of one of the watches.
     NothingListed(String),
     /// Attempts may start, for this reason.
     Collecting(&'static str),

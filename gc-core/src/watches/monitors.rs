@@ -20,16 +20,16 @@ const MISSING_FOR: Duration = Duration::from_secs(3);
 /// or they have not been listed yet. An API server that has just started needs several seconds to return its custom
 /// resources.
 const MISSING_FOR_WITHOUT_DEFINITIONS: Duration = Duration::from_secs(15);
-/// How often the resourceVersions of one watch may go back and count as a restore. After that, they are assumed not to
-/// count upwards, as on an aggregated server with a separate counter for each replica. Otherwise such a resource would
-/// pause collection again and again. A restored server affects all of its resources, so another watch notices it.
+/// How many resourceVersion decreases of one watch count as restores. After that, its resourceVersions are assumed not
+/// to be monotonic, as on an aggregated server with a counter per replica; otherwise the resource would keep pausing
+/// collection. A real restore affects all resources, so another watch detects it.
 const RESTORES_MAX: u32 = 3;
 /// A watch has lost its server after this many connection errors in a row. A single error is normal: proxies close idle
 /// connections, and servers close all connections when another one takes over.
 const LOST_MIN: u32 = 2;
 
-/// If discovery has failed for a version for longer, and no watch of it works, the version counts as unknown, as after a
-/// restart of this program. An aggregated API that restarts or is updated returns earlier.
+/// A group version counts as unknown, as after a restart of this program, once its discovery has failed for this long
+/// and none of its watches works. Restarts and upgrades of an aggregated API take less time.
 const FAILING_MAX: Duration = Duration::from_secs(600);
 
 /// The group and the plural name of a resource.
@@ -53,15 +53,15 @@ pub struct Monitor {
     pub(crate) id: MonitorId,
     is_synced: bool,
     last_error: Option<String>,
-    /// The newest resourceVersion that a list, an event or a bookmark has shown.
+    /// The highest resourceVersion seen in a list, an event or a bookmark.
     version: u64,
-    /// How often the server returned an older version than before.
+    /// How often the resourceVersion has decreased.
     restores: u32,
     /// Number of connection errors in a row.
     lost: u32,
     missing_since: Option<Duration>,
-    /// The server answered that the path is not served. When discovery returns the resource again, a new reader starts
-    /// at once, instead of the old one after its back-off.
+    /// The path is not served, or the reader has died. When discovery next returns the resource, a new reader starts at
+    /// once, without back-off.
     is_unserved: bool,
     /// Whether another server than kube-apiserver has served this version. Its APIService may be gone by now.
     is_aggregated: bool,
@@ -108,8 +108,8 @@ impl Monitor {
         Defines::of(&self.resource)
     }
 
-    /// Records the resourceVersion of an event or a bookmark. A new list can be newer than the last list, but older
-    /// than this version. Then the server was restored from a backup.
+    /// Records the resourceVersion of an event or a bookmark. A later list with a lower resourceVersion reveals a
+    /// restore, even if it is newer than the previous list.
     pub(crate) fn record_version(&mut self, version: &str) {
         if let Some(version) = parse_version(version) {
             self.version = self.version.max(version);
@@ -127,8 +127,8 @@ impl Monitor {
         self.last_error = None;
     }
 
-    /// Records that the reader has panicked or could not be started. The next discovery response starts a new one, and
-    /// not earlier, so that a repeated panic does no harm.
+    /// Records that the reader has panicked or could not be started. It is restarted only at the next discovery
+    /// response, so that repeated panics cannot cause a busy loop.
     pub(crate) fn reader_ended(&mut self) {
         self.is_unserved = true;
     }
@@ -149,14 +149,14 @@ impl Monitor {
         }
     }
 
-    /// Records that the server returned an older version than this watch has seen. Returns whether this counts as a
-    /// restore.
+    /// Records that the server returned an lower resourceVersion than this watch has seen. Returns whether this counts
+    /// as a restore.
     pub(crate) fn version_decreased(&mut self, version: &str, notices: &mut Vec<Notice>) -> bool {
         self.version = parse_version(version).unwrap_or_default();
         self.is_restore(notices)
     }
 
-    /// Counts how often the versions went back, and returns whether this counts as a restore.
+    /// Counts a resourceVersion decrease, and returns whether to treat it as a restore.
     fn is_restore(&mut self, notices: &mut Vec<Notice>) -> bool {
         self.restores = self.restores.saturating_add(1);
         if self.restores == RESTORES_MAX + 1 {
@@ -186,7 +186,7 @@ impl Monitor {
 pub(crate) enum Listed {
     /// The first list of this watch.
     First,
-    /// A later list, after a 410 or a broken connection.
+    /// A relist, after a 410 or a broken connection.
     Again,
     /// A list with older data than before. The server was restored from a backup (S7).
     VersionDecreased,
@@ -200,11 +200,11 @@ pub struct Monitors {
     #[serde(with = "crate::recording::pairs")]
     watched: BTreeMap<GroupResource, SourceId>,
     by_source: HashMap<SourceId, Monitor>,
-    /// Sources of watches that have ended.
+    /// The source IDs of ended watches, for reuse.
     free_sources: Vec<SourceId>,
     /// The last discovery response that was processed.
     last: Discovery,
-    /// Since when discovery has failed for each of these versions.
+    /// When discovery began to fail, by group version.
     failing_since: BTreeMap<String, Duration>,
     /// Versions without a watch whose discovery has failed for longer than [`FAILING_MAX`]. Nothing was watched in them
     /// before, so the view of the cluster is complete without them.
@@ -248,7 +248,8 @@ impl Monitors {
         self.by_source.get_mut(&id.source).filter(|monitor| monitor.id == id)
     }
 
-    /// Records the error of a watch. Returns whether the next discovery should change its version (S10).
+    /// Records the error of a watch. Returns whether the next discovery should switch the watch to the storage version
+    /// (S10).
     pub(crate) fn record_stored_version(&mut self, id: MonitorId, error: &Error, now: Duration) -> bool {
         let monitor = self.by_source.get(&id.source).filter(|it| !it.is_aggregated);
         monitor.is_some_and(|it| self.stored_versions.record_error(&it.resource, error, now))
@@ -332,8 +333,8 @@ impl Monitors {
             discovery.resources.iter().filter(|r| self.is_wanted(r)).cloned().collect();
         self.end_missing(&wanted, failed, now, updated, notices);
         for resource in wanted {
-            // If discovery fails for the better version, another version replaces it in the response. Keep the watch as
-            // it is for now.
+            // When discovery fails for the preferred version, the response prefers another version. Keep the existing
+            // watch for now.
             let is_kept = |it: &Monitor| failed.contains(&*it.api_version);
             if self.monitor_of(&resource).is_some_and(is_kept) {
                 continue;
@@ -401,7 +402,7 @@ impl Monitors {
         }
     }
 
-    /// The watched resource whose objects define other resources in this way.
+    /// The watched resource for CRDs or for APIServices, depending on `defines`.
     pub(crate) fn defining(&self, defines: Defines) -> Option<&ApiResource> {
         let monitor = self.iter().find(|monitor| monitor.defines() == Some(defines))?;
         Some(&monitor.resource)
@@ -449,7 +450,7 @@ impl Monitors {
             && !self.ignored.contains(&group_resource(resource))
     }
 
-    /// If discovery fails for a version, its last known kinds are kept (S3).
+    /// Stores the discovered kinds. If discovery fails for a version, its last known kinds are kept (S3).
     fn take_kinds(&mut self, discovery: &Discovery, failed: &HashSet<&str>) {
         self.kinds.retain(|group_version, _| failed.contains(&**group_version));
         for resource in &discovery.resources {
@@ -506,7 +507,8 @@ impl Monitors {
         }
     }
 
-    /// Starts a watch, or replaces its reader if that is necessary or `is_restart` is set.
+    /// Starts a watch. An existing reader is replaced if the resource has changed, if the watch is marked
+    /// `is_unserved`, or if `is_restart` is set.
     fn start(&mut self, resource: ApiResource, is_restart: bool, notices: &mut Vec<Notice>) {
         let (mut version, mut restores) = (0, 0);
         let mut is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);
@@ -554,8 +556,7 @@ fn group_resource(resource: &ApiResource) -> GroupResource {
     (resource.group.clone(), resource.resource.clone())
 }
 
-/// Converts a resourceVersion to a number. Versions are opaque to clients, except that they can be compared:
-/// kube-apiserver's count upwards (KEP-5504).
+/// Parses a resourceVersion for comparison. In kube-apiserver, resourceVersions increase monotonically (KEP-5504).
 fn parse_version(version: &str) -> Option<u64> {
     version.parse().ok()
 }

@@ -16,12 +16,12 @@ const AFTER_CHANGE: [Duration; 5] = [
     Duration::from_secs(2),
     Duration::from_secs(4),
 ];
-/// The delay after a failure. It is doubled with each further one, so a server that is starting is found soon, and a
-/// server that is down does not get many requests.
+/// The initial back-off after a failure. It doubles with each failure, so a starting server is found quickly and an
+/// unavailable server gets few requests.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
 /// The maximum delay after failures. A longer one would delay the start of collection.
 const AFTER_FAILURES_MAX: Duration = Duration::from_secs(8);
-/// The maximum delay after a discovery in which a resource was missing. It is doubled each time.
+/// The initial back-off while a resource is missing from discovery. It doubles each time, up to `INTERVAL`.
 const WHILE_MISSING: Duration = Duration::from_secs(1);
 
 /// Why discovery must run earlier than planned.
@@ -29,7 +29,7 @@ const WHILE_MISSING: Duration = Duration::from_secs(1);
 pub enum DiscoveryTrigger {
     /// A CustomResourceDefinition or an APIService has changed, or a resource must be watched in another version.
     Changed,
-    /// A resource was missing that is expected or was there before.
+    /// An expected or previously served resource was missing.
     Missing,
 }
 
@@ -64,7 +64,7 @@ pub struct Schedule {
     failures: u32,
     /// Number of discoveries in a row in which a resource was missing.
     missing: u32,
-    /// Whether a resource was missing in the last one.
+    /// Whether a resource was missing in the last discovery.
     is_missing: bool,
 }
 
@@ -103,7 +103,7 @@ impl Schedule {
             return after_failure.min(AFTER_FAILURES_MAX);
         }
         self.since_change = (self.since_change + 1).min(AFTER_CHANGE.len());
-        // A group that has been failing for long is checked at the normal interval.
+        // For a group that keeps failing, the back-off grows to the normal interval.
         if result == DiscoveryResult::Partial { after_change.min(after_failure) } else { after_change }
     }
 

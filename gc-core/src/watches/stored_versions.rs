@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery, Error};
 
-/// The minimum time between two changes of a resource's version. If its objects are stored in several versions, each
-/// of them may fail.
+/// The minimum time between two switches of a resource's watched version. This limits flapping if objects are stored in
+/// several versions, all of which fail.
 const CHANGE_INTERVAL: Duration = Duration::from_secs(600);
 
-/// The stored version of watched resources, and when an error has named it, by `resource.group`.
+/// By `resource.group`: the storage version from a conversion error, and the time of that error.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct StoredVersions(BTreeMap<String, (String, Duration)>);
 
@@ -50,8 +50,8 @@ impl StoredVersions {
     }
 }
 
-/// Finds the version in `conversion webhook for example.com/v1, Kind=Widget failed`. If the API server changes these
-/// words, the preferred version is kept.
+/// Finds the version in `conversion webhook for example.com/v1, Kind=Widget failed`. If the API server changes this
+/// message, the preferred version is kept.
 fn stored_version<'a>(resource: &ApiResource, error: &'a Error) -> Option<&'a str> {
     let Error::Status(status) = error else { return None };
     let (_, rest) = status.message.split_once(&format!("conversion webhook for {}/", resource.group))?;

@@ -1,4 +1,4 @@
-//! The limit on mass deletion (R5). The limits are three objects, and no namespace.
+//! The limit on mass deletion (R5). Most tests hold cascades that contain more than three objects, or any Namespace.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -67,7 +67,7 @@ fn r5_grown_cascade_needs_another_release() {
     "#]]);
 }
 
-/// Only objects that can have the owner belong to its cascade.
+/// Objects in another namespace cannot be dependents of the owner, so they are not part of its cascade.
 #[test]
 fn r5_f2_objects_in_another_namespace_do_not_hold_a_cascade() {
     check_with_cascade_limits(expect![[r#"
@@ -84,7 +84,7 @@ fn r5_f2_objects_in_another_namespace_do_not_hold_a_cascade() {
     "#]]);
 }
 
-/// Somebody may be saving one object after the other.
+/// A user may be rescuing the dependents one by one.
 #[test]
 fn r5_a_held_cascade_stays_held_when_it_shrinks() {
     check_with_cascade_limits(expect![[r#"
@@ -237,7 +237,7 @@ fn r5e_few_late_dependents_are_deleted_after_a_minute() {
     "#]]);
 }
 
-/// An owner that is replaced under its name was observed before, so its dependents are not restored objects.
+/// An owner that is recreated with the same name was observed before, so its dependents are not restored objects.
 #[test]
 fn r5e_replaced_owners_hold_nothing() {
     check_with_restore_limit(expect![[r#"
@@ -587,7 +587,7 @@ fn r5f_api_that_returns_empty_is_one_cascade() {
     "#]]);
 }
 
-/// A tenant names the same UID in a way that can never be read.
+/// A tenant refers to the same UID with a kind that is not served, so the virtual node is never removed.
 #[test]
 fn r5e_owner_that_stays_virtual_counts() {
     check_with_restore_limit(expect![[r#"
@@ -704,13 +704,13 @@ fn r5e_cluster_scoped_owner_keeps_its_own_limit() {
     "#]]);
 }
 
-/// An object of a forest: its number, and that of its owner.
+/// The script line for an object of a forest, given its index and its owner's index.
 fn line(verb: &str, (object, owner): (usize, usize)) -> Vec<String> {
     let owners = if owner < object { format!("owners=[cm/{owner}#{owner}]") } else { "owners=[]".into() };
     [verb, &format!("cm/{object}"), "@ns", &format!("uid={object}"), &owners].map(str::to_owned).into()
 }
 
-/// Runs attempts until the queue is empty, and shows each deletion to the graph.
+/// Runs attempts until the queue is empty, and applies each deletion to the graph.
 fn collect(world: &mut World, forest: &[usize]) {
     let mut queue: VecDeque<Effect> = world.effects.drain(..).collect();
     while let Some(effect) = queue.pop_front() {
@@ -731,7 +731,7 @@ fn collect(world: &mut World, forest: &[usize]) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Each object of a forest has one of the objects before it as its owner, or none. The first of them is deleted.
+    /// Each object is either a root or owned by an earlier object. Some of the roots are deleted.
     #[test]
     fn r5_only_large_cascades_are_held(
         owners in prop::collection::vec(0..24_usize, 24),

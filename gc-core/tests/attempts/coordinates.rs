@@ -7,7 +7,7 @@ use gc_graph::Uid;
 use gc_graph::fixture::Fixture;
 
 /// Observes dependents of a missing owner with the UID `u`, and finds its first coordinate absent. Returns the next
-/// one.
+/// coordinate.
 fn next_coordinate(dependents: &str) -> String {
     let (mut state, mut effects) = (State::new(Options::default()), Vec::new());
     let nodes = ApiResource { namespaced: false, ..crate::resource("", "nodes", "Node") };
@@ -35,7 +35,7 @@ fn g9_reference_alternate_owner() {
         "node/1 owners=[node/p#u]\npod/2 @ns1 owners=[xxx/v1/p#u]",
         "node/1 owners=[node/p#u]\npod/2 @ns1 owners=[node/p#u]\npod/3 @ns2 owners=[node/p#u]",
         "node/1 owners=[node/p#u]\npod/2 @ns1 owners=[node/xxx#u]",
-        // The next coordinate in their order, or the first after the last.
+        // Coordinates are tried in sorted order, wrapping around.
         "pod/1 @ns1 owners=[k/v5/p#u, k/v1/p#u, k/v2/p#u, k/v3/p#u, k/v4/p#u]",
         "pod/1 @ns1 owners=[k/v4/p#u, k/v1/p#u, k/v2/p#u, k/v3/p#u, k/v5/p#u]",
         "node/1 owners=[k/v5/p#u, k/v1/p#u, k/v2/p#u, k/v3/p#u, k/v4/p#u]",

@@ -136,7 +136,7 @@ fn d6_cluster_scoped_item_with_namespaced_owner_stays() {
 
 #[test]
 fn d6_item_with_impossible_owner_name_stays() {
-    // No HTTP request has room for the last one.
+    // The last name is too long for an HTTP request.
     for name in ["..", "a%2Fb", &"n".repeat(70_000)] {
         let mut world = World::new(&format!("both cm/child @ns uid=c owners=[cm/{name}#o]"));
         assert_eq!(world.attempt("c"), Outcome::Forget(Why::UnresolvableOwner));
@@ -450,7 +450,8 @@ fn d3_blocking_dependents_are_queued_without_a_request() {
     "#]]);
 }
 
-/// Found by the small worlds. Without this, objects in foreground deletion that block each other would stay for ever.
+/// Found by the small-worlds search. Unless the cycle is broken, objects in foreground deletion that block each other
+/// would stay for ever.
 #[test]
 fn d3_cycle_of_blocking_references_is_broken() {
     check(expect![[r#"
@@ -613,7 +614,7 @@ fn kubernetes_131307_late_dependent_may_name_another_version() {
     "#]]);
 }
 
-/// Found by simulation. While the owner is read, the watch shows that it was orphaned before its deletion.
+/// Found by simulation. While the owner is read, its watch reports that it was deleted with the Orphan policy.
 #[test]
 fn kubernetes_131307_orphaning_seen_during_the_read_counts() {
     check(expect![[r#"
@@ -627,8 +628,8 @@ fn kubernetes_131307_orphaning_seen_during_the_read_counts() {
     "#]]);
 }
 
-/// The watch shows the orphaning while the object is read again after a conflict, or while its references are made
-/// non-blocking.
+/// The owner's Orphan deletion is observed while the object is read again after a conflict, or while its references are
+/// made non-blocking.
 #[test]
 fn kubernetes_131307_orphaning_seen_after_the_decision_counts() {
     check(expect![[r#"
@@ -657,7 +658,7 @@ fn kubernetes_131307_orphaning_seen_after_the_decision_counts() {
 }
 
 /// Found by simulation. A user deleted the owner with Orphan, then with Foreground, and then with Orphan again. The
-/// worker removed the finalizer in the last of these states. The watch is behind and shows the one before.
+/// worker removed the finalizer in the last of these states. The stale watch still reports the Foreground state.
 #[test]
 fn kubernetes_131307_stale_watch_event_does_not_undo_orphaning() {
     check(expect![[r#"
@@ -675,8 +676,8 @@ fn kubernetes_131307_stale_watch_event_does_not_undo_orphaning() {
     "#]]);
 }
 
-/// Found by simulation. A finalizer held an orphaned owner, a user then deleted it with Foreground, and a restore from
-/// a backup undid that.
+/// Found by simulation. An owner deleted with Orphan was blocked by another finalizer. A user then deleted it with
+/// Foreground, and a restore from a backup undid the second deletion.
 #[test]
 fn kubernetes_131307_s7_restore_brings_back_the_orphaned_state() {
     check(expect![[r#"
@@ -990,8 +991,8 @@ fn d16_kubernetes_104342_incomplete_404_status_proves_nothing() {
     assert!(!proves(&|status| status.is_status = false));
     assert!(!proves(&|status| status.reason = "Gone".into()));
     assert!(!proves(&|status| status.name = "other".into()));
-    // The missing object may be another one with the same name, which a webhook or the storage of an aggregated server
-    // needs.
+    // The 404 may refer to an object of another kind with the same name, which a webhook or an aggregated server tried
+    // to read.
     assert!(!proves(&|status| status.kind = "secrets".into()));
     assert!(!proves(&|status| status.kind.clear()));
     assert!(!proves(&|status| status.code = 410) && !proves(&|status| status.code = 403));
@@ -1151,7 +1152,7 @@ fn d7_g9_unserved_kind_is_awaited_if_alternatives_are_absent() {
     assert_eq!(kind, "Late");
 }
 
-/// A watch has shown the owner before the finding is applied.
+/// The owner is observed before the finding is applied.
 #[test]
 fn d7_g9_observed_owner_is_not_queued_again() {
     let (mut world, late) = owner_with_unserved_and_served_kind();

@@ -21,7 +21,7 @@ fn d16_kubernetes_98471_one_404_does_not_skip_finalizer_removal() {
     "#]]);
 }
 
-/// Without this, each deletion that a read shows before the watch would leave an entry.
+/// Otherwise, an entry would leak whenever a read sees a deletion before the watch does.
 #[test]
 fn d16_unconfirmed_absence_is_forgotten_after_the_deletion() {
     let mut world = World::new("graph cm/c @ns uid=c owners=[cm/gone#g]");
@@ -67,7 +67,7 @@ fn d16_o2_kubernetes_98471_one_404_for_a_dependent_keeps_its_owner() {
     "#]]);
 }
 
-/// It is the same object, whichever version of its kind the reference names.
+/// The owner is the same object, whichever API version the reference uses.
 #[test]
 fn d16_kubernetes_98471_owner_in_another_version_needs_no_read() {
     check(expect![[r#"

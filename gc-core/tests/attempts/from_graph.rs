@@ -164,8 +164,8 @@ fn d15_earlier_reads_survive_a_shared_read() {
     "#]]);
 }
 
-/// An attempt waits for a read that another one has sent, and that takes longer than a proof is valid. In the meantime,
-/// the server was restored from a backup and has the first owner again.
+/// An attempt waits for another attempt's read, and its proof expires meanwhile. During the wait, a restore from a
+/// backup brings back the first owner.
 #[test]
 fn d15_s7_proofs_expire_while_waiting_for_shared_reads() {
     check_from_graph(expect![[r#"
@@ -182,7 +182,7 @@ fn d15_s7_proofs_expire_while_waiting_for_shared_reads() {
 }
 
 /// The deletion of the first owner was observed three seconds earlier. Another attempt needs three more seconds to read
-/// the second owner. By then, the proof for the first owner is too old, and the one for the second is still valid.
+/// the second owner. By then, the proof for the first owner has expired, but the proof for the second has not.
 #[test]
 fn d15_s7_older_proof_expires_during_a_shared_read() {
     check_from_graph(expect![[r#"
@@ -227,8 +227,8 @@ fn d15_owner_leaving_foreground_deletion_keeps_its_dependents() {
     "#]]);
 }
 
-/// Found by the small worlds. According to the graph and the cache, the owner is in foreground deletion. A later read
-/// shows that it is not.
+/// Found by the small-worlds search. According to the graph and the cache, the owner is in foreground deletion. A later
+/// read shows that it is not.
 #[test]
 fn d15_later_read_overrides_cached_foreground_deletion() {
     check_from_graph(expect![[r#"
@@ -318,7 +318,7 @@ fn d15_proofs_in_the_graph_outlive_cache_eviction() {
 }
 
 /// Two watches may show the same object as two kinds, with different content. The graph has the content of the last
-/// event. The version is the same in both, so the server would not refuse the delete.
+/// event. The resourceVersion is the same in both, so the server would not refuse the delete.
 #[test]
 fn d15_object_listed_under_two_kinds_is_read() {
     let mut world = World::deciding_from_graph(
@@ -360,7 +360,7 @@ fn d15_object_listed_under_two_kinds_is_read() {
 }
 
 /// Found by simulation (seed 13,835). An answer said that the owner was in foreground deletion. When it arrived, the
-/// owner was already being orphaned. A second dependent was deleted all the same.
+/// policy had already changed to Orphan. A second dependent was deleted all the same.
 #[test]
 fn d15_s7_foreground_state_is_as_old_as_its_request() {
     check_from_graph(expect![[r#"
@@ -376,7 +376,7 @@ fn d15_s7_foreground_state_is_as_old_as_its_request() {
     "#]]);
 }
 
-/// The answer that the owner is absent takes longer than a proof is valid.
+/// The owner's 404 arrives so late that the proof has already expired.
 #[test]
 fn d15_s7_absence_is_as_old_as_its_request() {
     check_from_graph(expect![[r#"

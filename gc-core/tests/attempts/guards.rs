@@ -21,8 +21,8 @@ fn d2_recreated_item_is_another_object() {
 
 #[test]
 fn d3_d13_cycle_is_broken_only_in_foreground_deletion() {
-    // The live object does not wait for its dependents any more: only another finalizer is left, or the object is to be
-    // orphaned.
+    // The live object does not wait for its dependents any more: only another finalizer is left, or its policy is now
+    // Orphan.
     for finalizers in ["hold", "foregroundDeletion,orphan", "orphan"] {
         let mut world = World::new(&format!(
             "graph cm/a @ns uid=a finalizers=[foregroundDeletion] deleting owners=[cm/a#a!]
@@ -145,7 +145,7 @@ fn d9_webhook_that_restores_blocking_references_prevents_nothing() {
     "#]]);
 }
 
-/// The owner exists as long as another finalizer holds it, whatever policy it was deleted with (D5).
+/// The owner exists as long as another finalizer blocks its deletion, whatever policy it was deleted with (D5).
 #[test]
 fn d5_owner_outside_foreground_deletion_counts_as_existing() {
     for owner in ["finalizers=[hold] deleting", "finalizers=[foregroundDeletion]"] {
@@ -191,7 +191,8 @@ fn d5_absence_is_kept_when_the_owner_changes() {
     "#]]);
 }
 
-/// The owner has been orphaned, and only another finalizer holds it. A dependent that is observed this late must stay.
+/// The owner was deleted with the Orphan policy, and only another finalizer blocks it. A dependent that is observed
+/// this late must not be deleted.
 #[test]
 fn kubernetes_131307_orphaned_owner_with_finalizer_stays_orphaned() {
     check(expect![[r#"
@@ -206,8 +207,8 @@ fn kubernetes_131307_orphaned_owner_with_finalizer_stays_orphaned() {
     "#]]);
 }
 
-/// The watch of the dependent was behind when the owner was released, and another finalizer holds the owner. After a
-/// restart, it would not be known that the owner was orphaned.
+/// The dependent is observed after the `orphan` finalizer was removed, while another finalizer blocks the owner. Its
+/// reference must be removed at once, because a restart would forget the owner's Orphan policy.
 #[test]
 fn o3_late_dependent_is_released_at_once() {
     check(expect![[r#"
@@ -310,7 +311,8 @@ fn g9_d17_absent_cluster_scoped_owner_is_not_read_again() {
     assert!(!effects.contains("RateLimited"), "p has been read, from another namespace: {effects}");
 }
 
-/// The server has not processed the request, whatever it was. Everything may have changed by the time of the next one.
+/// After a 429, the server has not processed the request. The attempt ends, because its reads may be stale by the time
+/// of the retry.
 #[test]
 fn d14_too_many_requests_ends_the_attempt() {
     let worlds = [
@@ -353,7 +355,7 @@ fn d14_s7_delete_after_429_is_decided_again() {
 }
 
 /// A proof is valid for five seconds after its request. If the next answer takes longer, the owners that were read
-/// before it must be read again. The owner in this answer need not.
+/// before it must be read again. The slow answer itself still counts.
 #[test]
 fn s7_proofs_expire_while_waiting_for_responses() {
     let transcript_at = |slow_by_ms: u64, more: &str| {
@@ -480,7 +482,7 @@ fn f2_proofs_from_parallel_reads_expire_too() {
     }
 }
 
-/// An owner can be absent under all of its coordinates. The age of this proof is that of the oldest one.
+/// If an owner is absent under all of its coordinates, the combined proof is as old as the oldest read.
 #[test]
 fn s7_oldest_absence_determines_the_proofs_age() {
     let mut world = World::deciding_from_graph(
@@ -555,7 +557,7 @@ fn d6_g9_absence_without_namespace_is_not_reused() {
     assert_eq!(world.attempt("c"), Outcome::Forget(Why::OwnerAlive));
 }
 
-/// The delete was based on the graph, which is outdated: the owner exists again. The reference has both flags, as
+/// The delete was based on the graph, which is stale: the owner exists again. The reference has both flags, as
 /// controllers set them.
 #[test]
 fn d15_conflict_discards_proofs_from_the_graph() {
@@ -570,8 +572,8 @@ fn d15_conflict_discards_proofs_from_the_graph() {
     assert_eq!(world.transcript().matches("delete ").count(), 1, "the one that met the conflict");
 }
 
-/// Found by simulation. If a kind is not served, it is not known whether it is namespaced. The orphaned owner was
-/// searched only in the namespace of the dependent.
+/// Found by simulation. If a kind is not served, it is not known whether it is namespaced. The owner's Orphan deletion
+/// was looked up only in the namespace of the dependent.
 #[test]
 fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
     check(expect![[r#"
@@ -590,7 +592,7 @@ fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
 }
 
 /// The owner cannot be read, because its kind is no longer served. But the watch has shown its deletion before. This
-/// still counts after a controller with an outdated cache has created another dependent.
+/// still counts after a controller with a stale cache has created another dependent.
 #[test]
 fn d7_observed_deletion_proves_absence_of_unserved_owner() {
     let options = Options { absent_owners_max: 1, ..Options::default() };
@@ -610,8 +612,8 @@ fn d7_observed_deletion_proves_absence_of_unserved_owner() {
     }
 }
 
-/// Somebody deletes a CustomResourceDefinition. Discovery lacks the kind at once, but for a few seconds it could also be an
-/// answer of a server that has just started.
+/// Somebody deletes a CustomResourceDefinition. Discovery lacks the kind at once, but for a few seconds this is
+/// indistinguishable from a server that has just started.
 #[test]
 fn d7_s8_dependents_are_deleted_although_their_owners_kind_is_gone() {
     check_from_graph(expect![[r#"
@@ -651,8 +653,8 @@ fn s7_old_proof_is_not_sufficient_while_definitions_are_unknown() {
     "#]]);
 }
 
-/// An aggregated API has a storage of its own. Since the owner's kind is no longer served, nothing could prove its
-/// absence again.
+/// An aggregated API has separate storage, so its restart must not discard proofs about other groups. This owner's kind
+/// is no longer served, so its absence could not be proved again.
 #[test]
 fn s7_restarted_aggregated_api_keeps_proofs_about_other_owners() {
     check_from_graph(expect![[r#"
@@ -699,7 +701,7 @@ fn d7_owner_that_nobody_has_seen_in_any_version_is_not_absent() {
     "#]]);
 }
 
-/// A webhook refuses the deletion, and passes on the answer to a read of its own, for an object with the same name.
+/// A webhook refuses the deletion by forwarding a 404 that it got for another object with the same name.
 #[test]
 fn d16_refused_deletion_does_not_prove_absence() {
     check_from_graph(expect![[r#"
@@ -716,7 +718,7 @@ fn d16_refused_deletion_does_not_prove_absence() {
     "#]]);
 }
 
-/// In the second part, nobody has noticed the restore.
+/// In the second script, the collector does not detect the restore.
 #[test]
 fn s7_restored_owner_no_longer_counts_as_orphaned() {
     check(expect![[r#"
@@ -741,7 +743,7 @@ fn s7_restored_owner_no_longer_counts_as_orphaned() {
     "#]]);
 }
 
-/// The watch has shown the owner in the preferred version of its kind. Its dependents may name another one.
+/// The owner was observed in the preferred version of its kind. Its dependents may refer to another version.
 #[test]
 fn d7_proof_for_a_deleted_kind_counts_in_every_version() {
     check_from_graph(expect![[r#"

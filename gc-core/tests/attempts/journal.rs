@@ -68,7 +68,7 @@ fn r5b_refused_deletion_is_not_recorded_as_deletion() {
     "#]]);
 }
 
-/// Another garbage collector deletes the same object. The watch can show this before or after the request is sent.
+/// Another garbage collector deletes the same object. The watch event can arrive before or after the request is sent.
 #[test]
 fn r5b_lost_race_keeps_the_root_cause() {
     for (is_watch_first, reply) in [(true, Reply::Conflict), (false, Reply::Conflict), (false, Reply::DryRun)]
@@ -192,7 +192,7 @@ fn r5b_owners_in_a_cycle_end_the_cascade() {
     "#]]);
 }
 
-/// The entries of the owners are dropped long before those of the last dependents.
+/// The owners' entries are evicted long before the entries of the last dependents.
 #[test]
 fn r5b_full_journal_still_names_the_first_deletion() {
     const BYTES_MAX: usize = 100_000;

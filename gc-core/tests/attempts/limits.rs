@@ -1,4 +1,4 @@
-//! The limits of an attempt. When one is reached, the attempt ends and the queue repeats it with back-off.
+//! The limits of an attempt. At a limit, the attempt ends and is retried with back-off.
 
 use std::fmt::Write as _;
 
@@ -51,7 +51,7 @@ fn o1_dependent_patch_is_retried_ten_times() {
     }
 }
 
-/// Otherwise, anybody who names a cluster-scoped owner again and again could keep it for ever.
+/// Otherwise, anybody could block the deletion of a cluster-scoped owner for ever by creating more and more dependents.
 #[test]
 fn o1_f2_new_dependents_keep_the_owner_for_a_few_rounds() {
     let mut script =
@@ -64,7 +64,7 @@ fn o1_f2_new_dependents_keep_the_owner_for_a_few_rounds() {
     assert!(8 <= world.transcript().matches("owner references removed").count());
 }
 
-/// The search has not shown whether older dependents are left.
+/// A truncated search cannot rule out older dependents, so the owner keeps its finalizer.
 #[test]
 fn o3_incomplete_searches_keep_the_owner() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
@@ -93,8 +93,7 @@ fn d11_changing_owners_end_the_attempt_after_ten_decisions() {
     assert_eq!(world.transcript().matches("delete ").count(), 10);
 }
 
-/// Users decide how long a chain of owners is. The number of owners that are checked while the state is locked has a
-/// limit.
+/// Users control the length of an owner chain, and the search holds the state lock, so it must be bounded.
 #[test]
 fn d3_cycle_search_visits_ten_thousand_owners() {
     // Each object waits for the next one, and the last one waits for the first.
@@ -114,7 +113,7 @@ fn d3_cycle_search_visits_ten_thousand_owners() {
     assert_eq!(circle_of(10_002), Outcome::Forget(Why::WaitsForDependents));
 }
 
-/// A tenant can name one owner by thousands of names that no object can have.
+/// A tenant can refer to one owner UID by thousands of invalid names.
 #[test]
 fn f2_d17_many_impossible_coordinates_need_one_attempt() {
     let mut script = String::new();
@@ -130,7 +129,7 @@ fn f2_d17_many_impossible_coordinates_need_one_attempt() {
     assert_eq!(world.effects(), "");
 }
 
-/// Without this, a hundred owners that are deleted at once would patch each of their dependents a hundred times.
+/// Otherwise, a hundred owners that are deleted at once would patch each of their dependents a hundred times.
 #[test]
 fn f2_o1_one_patch_removes_all_orphaned_owners() {
     let mut world = World::new(
@@ -174,7 +173,7 @@ fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     }
 }
 
-/// A waiting dependent takes a few bytes, and one that is being released takes some hundred.
+/// The limit bounds memory: a waiting dependent takes a few bytes, but a release in progress takes hundreds.
 #[test]
 fn o1_at_most_1000_dependents_are_released_at_once() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
@@ -193,7 +192,7 @@ fn o1_at_most_1000_dependents_are_released_at_once() {
     }
 }
 
-/// A tenant can create objects that name 10,000 living owners, even in a version that is not served, and queue all of
+/// A tenant can create objects that name 10,000 existing owners, even in a version that is not served, and queue all of
 /// them with one request. The state is locked while their owners are checked.
 #[test]
 fn f2_living_owners_are_checked_without_copies() {
@@ -226,7 +225,7 @@ fn f2_living_owners_are_checked_without_copies() {
     );
 }
 
-/// No watch shows these objects. The first one names the owner more often than the result of a search has entries.
+/// Only the search finds these dependents. The first has enough references to the owner to fill the search result.
 #[test]
 fn o3_object_with_impossible_name_hides_no_dependent() {
     let (name, owners) = ("a".repeat(20_001), ["cm/o#o"; 1_000].join(" "));

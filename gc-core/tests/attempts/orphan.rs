@@ -54,7 +54,8 @@ fn o1_missing_or_recreated_dependent_counts_as_released() {
     "#]]);
 }
 
-/// Its reference leads to no owner. Otherwise, anybody could keep an owner by adding such references again and again.
+/// A cross-namespace reference is invalid. If it counted, anybody could block an owner's deletion by adding such
+/// references repeatedly.
 #[test]
 fn o1_f2_object_in_another_namespace_does_not_keep_the_owner() {
     check(expect![[r#"
@@ -65,7 +66,7 @@ fn o1_f2_object_in_another_namespace_does_not_keep_the_owner() {
     "#]]);
 }
 
-/// A Role can have such a name. No request can change or delete it, so it needs no release.
+/// A Role can have such a name. No request can change or delete the object, so it need not be orphaned.
 #[test]
 fn o1_f2_dependent_with_a_very_long_name_does_not_keep_the_owner() {
     let name = "n".repeat(30_000);
@@ -263,7 +264,7 @@ fn d12_no_patch_without_uid_or_resource_version() {
 }
 
 /// Found by simulation. A dependent was released and then got the owner reference again. It must be released again as
-/// long as the owner is being orphaned.
+/// long as the owner has the `orphan` finalizer.
 #[test]
 fn o2_dependent_that_regains_the_reference_is_released_again() {
     check(expect![[r#"
@@ -346,7 +347,7 @@ fn o3_dependents_are_searched_before_the_finalizer_is_removed() {
     "#]]);
 }
 
-/// The version that was read can belong to another state of the owner.
+/// After a restore, the resourceVersion that was read may identify a different state of the owner.
 #[test]
 fn s7_owner_read_before_restore_keeps_its_finalizer() {
     check(expect![[r#"

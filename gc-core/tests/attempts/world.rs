@@ -36,7 +36,7 @@
 //! received 46 ago               the events that follow have waited for so long
 //! ```
 //!
-//! A UID and a resourceVersion are printed as `c v5`, and only ConfigMaps without their resource.
+//! A UID and a resourceVersion are printed as `c v5`. The resource name is omitted for ConfigMaps.
 //!
 //! Kinds: `cm` (v1 ConfigMap), `node` and `ns` (v1 Node and Namespace, cluster-scoped), `w` (example.com/v1 Widget,
 //! without support for strategic merge patches), `v0` (example.com/v0 Widget, a version that is no longer served).
@@ -111,7 +111,7 @@ static KIND_INFOS: LazyLock<Vec<KindInfo>> = LazyLock::new(|| {
 });
 
 impl KindInfo {
-    /// The watch that shows the objects of this kind to the journal.
+    /// The source ID under which the journal observes this kind.
     fn source(&self) -> SourceId {
         let number = KIND_INFOS.iter().position(|kind| kind.short == self.short).unwrap();
         SourceId(10 + number as u16)
@@ -197,7 +197,7 @@ pub struct World {
     server: BTreeMap<Key, ObjectMeta>,
     /// The resources that cannot be listed.
     unlisted: BTreeSet<&'static str>,
-    /// Each search shows only one dependent.
+    /// Each search returns only one dependent.
     pub search_shows_one: bool,
     replies: BTreeMap<usize, String>,
     after: Vec<(usize, Vec<String>)>,
@@ -211,7 +211,7 @@ pub struct World {
     transcript: String,
 }
 
-/// Runs a script that reads everything (D2 to D11), as if the graph had no proofs.
+/// Runs a script whose attempts read every object (D2 to D11), as if the graph had no proofs.
 #[track_caller]
 pub fn check(script: Expect) {
     run(World::new, script);
@@ -256,7 +256,7 @@ impl World {
         World::with_options(text, Options::default())
     }
 
-    /// Reads everything (D2 to D11), as if the graph had no proofs.
+    /// Attempts read every object (D2 to D11), as if the graph had no proofs.
     pub fn with_options(text: &str, options: Options) -> World {
         World::build(text, Options { decides_from_graph: false, ..options })
     }
@@ -266,7 +266,8 @@ impl World {
         World::build(text, Options::default())
     }
 
-    /// Like [`World::deciding_from_graph`], and holds cascades of more than three objects or with a namespace (R5).
+    /// Like [`World::deciding_from_graph`], and holds cascades of more than three objects or that contain a Namespace
+    /// (R5).
     pub fn with_cascade_limits(text: &str) -> World {
         World::with_limits(text, [(None, 3), (Some("namespaces"), 0)])
     }
@@ -396,7 +397,7 @@ impl World {
 
     fn unserve(&mut self, kind: &KindInfo) {
         let (source, api_version) = (kind.source(), kind.resource.api_version());
-        // The kind's own watch shows its objects first.
+        // First observe the objects through the kind's own source, so that `unserve` applies to them.
         for (at, live) in &self.server {
             if *at == key(&kind.resource.resource, &live.namespace, &live.name) {
                 live.lend(&[], |it| {
@@ -630,7 +631,7 @@ impl World {
         records.iter().map(show_record).collect()
     }
 
-    /// A minute is written as its number, and the deletions in it.
+    /// Formats the journal's summary. Each minute with deletions is printed as `minute:count`.
     fn show_summary(&self) -> String {
         let summary = self.journal.summary(self.now);
         let minutes = |counts: &[usize]| {
@@ -651,7 +652,7 @@ impl World {
         all + &causes.collect::<String>()
     }
 
-    /// Sends a request, and records it.
+    /// Sends a request, and records it in the journal.
     fn call_for(&mut self, request: &Request, reason: Reason<'_>) -> Reply {
         let number = self.journal.record(self.now, request, reason);
         let reply = self.call(request);
@@ -659,7 +660,7 @@ impl World {
         reply
     }
 
-    /// Answers a request like the server.
+    /// Answers a request with its scripted reply or from the server's objects, then runs its `after` lines.
     pub fn call(&mut self, request: &Request) -> Reply {
         self.requests += 1;
         let number = self.requests;
@@ -722,7 +723,7 @@ impl World {
     }
 }
 
-/// Applies a patch, as far as the attempts use it.
+/// Applies a patch. Only the operations that attempts use are supported.
 fn patch(live: &mut ObjectMeta, patch: &Value) -> Reply {
     match patch.as_array() {
         Some(operations) => json_patch(live, operations),
@@ -840,7 +841,8 @@ fn show_request(request: &Request) -> String {
     }
 }
 
-/// A strategic merge patch as it is, and a JSON patch as in `c v7 test ownerReferences/0/uid=o remove ownerReferences/0`.
+/// Prints a strategic merge patch verbatim, and a JSON patch as in
+/// `c v7 test ownerReferences/0/uid=o remove ownerReferences/0`.
 fn show_patch(body: &str) -> String {
     let patch: Value = serde_json::from_str(body).unwrap();
     let Some(operations) = patch.as_array() else { return body.to_owned() };

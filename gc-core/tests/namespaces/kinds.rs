@@ -1,4 +1,4 @@
-//! Which kinds must be listed before a namespace can go (S8).
+//! Which kinds must be listed before a namespace can be finalized (S8).
 
 use expect_test::expect;
 use gc_core::api::{ApiResource, Discovery};

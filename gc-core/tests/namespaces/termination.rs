@@ -1,4 +1,4 @@
-//! What a termination deletes, when it finalizes the namespace, and what keeps it from both.
+//! What a termination deletes, when it finalizes the namespace, and what blocks either step.
 
 use std::time::Duration;
 
@@ -60,8 +60,8 @@ fn n1_d10_finalizers_of_the_garbage_collector_are_removed() {
     .assert_eq(&deletions.join("\n").replace(", configmaps", "\nconfigmaps"));
 }
 
-/// A finalizer can wait for an object that is still being created when the namespace is deleted, as that of a CephCluster
-/// for its CephBlockPools.
+/// A finalizer can wait for an object that is still being created when the namespace is deleted, as a CephCluster's
+/// finalizer waits for its CephBlockPools.
 #[test]
 fn n1_objects_that_appear_late_are_deleted() {
     let mut world = World::new("widget/cluster finalizers=[x]");
@@ -199,7 +199,7 @@ fn n5_an_empty_namespace_is_finalized_after_the_delay() {
     "#]]
     .assert_eq(&world.attempt());
     world.now += Duration::from_secs(5);
-    // Its kinds are listed again: an API server may have accepted objects since.
+    // All kinds are relisted: an API server may have accepted objects since.
     expect![[r#"
         7 read; 8 find kinds; 9 list pods; 10 list configmaps widgets.example.com; 11 read
         12 finalize, leaving ["example.com/own"]; = Finalized

@@ -24,19 +24,19 @@ pub struct World {
     pub definitions: Vec<String>,
     pub api_services: Vec<(String, bool)>,
     pub discovery: Discovery,
-    /// The replies to lists of these resources and to deletions of these objects are errors.
+    /// The resources whose lists fail, and the objects whose deletions fail.
     pub failing: Vec<String>,
     /// The server answers 404 for the namespace.
     pub is_hidden: bool,
     /// How long the server takes for each step.
     pub latency: Duration,
-    /// Changes just before the step with this number.
+    /// The change to apply before each step, by step number.
     changes: BTreeMap<usize, Change>,
     steps: usize,
     pub termination: Termination,
 }
 
-/// Objects without a namespace are in `ns`.
+/// Parses fixture objects. The server lists all of them in `ns`.
 pub fn objects(text: &str) -> Vec<Object> {
     Fixture::new().objects(text).unwrap()
 }

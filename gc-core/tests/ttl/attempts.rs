@@ -325,7 +325,7 @@ fn d16_t3_each_error_response_has_its_outcome() {
     "#]]
     .assert_eq(&text);
     assert_eq!(refused(404, "another", None), Reply::NotFound { proof: false });
-    // The server asks for a delay, which may be too long.
+    // `Retry-After` is honoured up to `RETRY_AFTER_MAX`.
     for (asked, waits) in
         [(Some(0), Duration::ZERO), (Some(7), Duration::from_secs(7)), (Some(33), RETRY_AFTER_MAX)]
     {

@@ -1,4 +1,4 @@
-//! Clocks that differ, and clocks that jump.
+//! Clock skew and clock jumps.
 
 use super::world::check;
 use expect_test::expect;

@@ -205,7 +205,7 @@ fn t2_job_missing_in_a_list_is_not_retried() {
 
 #[test]
 fn t2_old_attempt_does_not_affect_a_recreated_job() {
-    // Attempts for both objects are running. The one for the old object ends first.
+    // Attempts for both objects are running. The old object's attempt ends first.
     let mut world = World::new(profiles(), Limits::default());
     world.run("both job/a @ns uid=old Complete=12:00:00 ttl=0");
     let (mut old, mut new) = (Vec::new(), Vec::new());

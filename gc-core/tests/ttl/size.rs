@@ -5,7 +5,8 @@ use gc_core::ttl::{Engine, Limits, Profile};
 use serde_json::json;
 use std::sync::Arc;
 
-/// The engine's documentation states the size of a job with its name: usually, and just after the tables have grown.
+/// Checks the sizes per job in the documentation of `Engine`: the typical size, and the peak just after the tables have
+/// grown.
 #[test]
 fn t2_waiting_job_takes_200_bytes() {
     for (jobs, bytes_per_job_max) in [(12_500, 200), (16_875, 300)] {

@@ -25,7 +25,7 @@
 //! `@namespace`, `uid=`, `rv=`, a condition such as `Complete=12:00:00` (`!Complete` with status False, `?Complete`
 //! with status Unknown), `phase=` with `since=`, `ttl=` (JSON), `annotation=value`, and the words `deleting`,
 //! `controlled`, `held` (has another finalizer), `orphan` and `foregroundDeletion` (has the finalizer with this name).
-//! A time is on that day, or is any other text.
+//! Clock times refer to 1 January 2026; any other text is used verbatim.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -195,7 +195,7 @@ pub struct World {
     kinds: Vec<Kind>,
     now_ms: i64,
     live: BTreeMap<(String, String, String), Object>,
-    /// The objects that the watches have shown last.
+    /// The last observed state of each object.
     shown: BTreeMap<(String, String, String), Object>,
     requests: usize,
     answers: BTreeMap<usize, String>,
@@ -322,7 +322,7 @@ impl World {
         panic!("time does not pass:\n{}", self.transcript);
     }
 
-    /// An attempt to delete a Job of `batch/v1`.
+    /// Runs an attempt to delete a Job of `batch/v1`.
     pub fn attempt(&mut self, due: Job) {
         self.attempt_of(0, due);
     }
@@ -387,7 +387,7 @@ impl World {
         let Some(live) = self.live.get_mut(&key) else { return refused(target, 404, "not found") };
         match request {
             Request::Read(_) | Request::Patch { .. } => {
-                // The header has a resolution of one second.
+                // The `Date` header has a resolution of one second.
                 let server_time = |ahead_ms: i64| (self.now_ms + ahead_ms).div_euclid(1_000) * 1_000;
                 Reply::Fields(live.read(&profile, self.server_ahead_ms.map(server_time)))
             }
@@ -469,7 +469,7 @@ impl World {
     }
 }
 
-/// An error as a Status, like that of an API server.
+/// The reply for a `Status` error with this code and message.
 fn refused(target: &Target, code: u16, message: &str) -> Reply {
     let status = Status {
         code,

@@ -1,4 +1,4 @@
-//! After each lost connection, objects that are already in the graph are listed again. This must not allocate memory.
+//! A relist of objects that are already in the graph must not allocate memory per object.
 
 use std::time::Duration;
 

@@ -4,9 +4,9 @@ use expect_test::expect;
 
 use super::view::check;
 
-/// Found by simulation. All watches lost their server before collection had started. When the time for the first lists
-/// was over, collection started, although only one watch had found the server again. Another watch then noticed that
-/// the server had been restored from a backup.
+/// Found by simulation. All watches lost their server before collection had started. When the initial lists timed out,
+/// collection started, although only one watch had found the server again. Another watch then noticed that the server
+/// had been restored from a backup.
 #[test]
 fn s4_s7_collection_starts_after_all_watches_reconnect() {
     check(expect![[r#"
@@ -58,8 +58,7 @@ fn s7_silent_watch_does_not_resume_collection() {
     "#]]);
 }
 
-/// A watch may lose its server for ever (S3). The others continue as soon as one of them has received something from
-/// theirs.
+/// A watch may lose its server for ever (S3). Collection resumes 30 s after another watch has received a response.
 #[test]
 fn s3_s7_one_lost_watch_pauses_others_for_30_s() {
     check(expect![[r#"
@@ -77,7 +76,7 @@ fn s3_s7_one_lost_watch_pauses_others_for_30_s() {
     "#]]);
 }
 
-/// A refused request is an answer, too. If there is no other one, it has to be sufficient.
+/// A 403 also proves that a server responds, and may be the only response.
 #[test]
 fn s3_s7_refused_request_shows_that_a_server_responds() {
     check(expect![[r#"

@@ -1,5 +1,5 @@
 //! When the view of the cluster is complete (S4, S8), and what waits for it (O3, S7). The lines of a script consist of
-//! times in seconds, discovery responses and watch events. Only the last one in a line may have results.
+//! times in seconds, discovery responses and watch events. Only the last entry of a line may produce output.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -239,7 +239,7 @@ pub fn check(script: Expect) {
     });
 }
 
-/// The first discovery response is that of a server that has just started.
+/// The first discovery response comes from a server that has just started.
 #[test]
 fn s8_collection_waits_for_kinds_that_are_defined() {
     check(expect![[r#"
@@ -344,7 +344,7 @@ fn s3_version_that_fails_for_long_is_replaced() {
     "#]]);
 }
 
-/// For example, kcp is such a server.
+/// kcp, for example, serves no CustomResourceDefinitions.
 #[test]
 fn s2_server_without_definitions_relies_on_discovery() {
     check(expect![[r#"
@@ -359,7 +359,8 @@ fn s2_server_without_definitions_relies_on_discovery() {
     "#]]);
 }
 
-/// Another definition uses its names, or none of its versions is served. This can change.
+/// A definition is not served if its names conflict with another definition, or if it has no served version. An update
+/// can change that.
 #[test]
 fn s8_unserved_definition_delays_nothing() {
     check(expect![[r#"
@@ -376,7 +377,7 @@ fn s8_unserved_definition_delays_nothing() {
     "#]]);
 }
 
-/// After half a minute, collection starts without it, but no owner is orphaned.
+/// After 30 s, collection starts without the aggregated API, but owners keep their `orphan` finalizer.
 #[test]
 fn s8_unavailable_aggregated_api_may_have_dependents() {
     check(expect![[r#"
@@ -431,7 +432,7 @@ fn s7_restarted_aggregated_api_does_not_pause_others() {
     "#]]);
 }
 
-/// Somebody installs a server for a kind that was a custom resource before. Its versions begin at 1.
+/// An aggregated API server takes over a former custom resource. Its resourceVersions begin at 1.
 #[test]
 fn s7_an_api_may_become_aggregated_later() {
     check(expect![[r#"

@@ -178,7 +178,7 @@ fn s9_events_on_many_objects_do_not_suppress_others() {
     }
     assert_eq!(recent.admit(&note("one more", "1"), later), Admission::Post);
     assert_eq!(recent.admit(&note("one more", "1"), later), Admission::Repeat);
-    // The oldest object was forgotten.
+    // The oldest object was evicted.
     assert_eq!(recent.admit(&note("0", "1"), later), Admission::Post);
     assert_eq!(recent.objects.len(), OBJECTS_MAX);
 }

@@ -9,16 +9,16 @@ use gc_core::namespaces::NamespacedKinds;
 use crate::discovery::{Definition, list_api_services};
 use crate::threads::lock;
 
-/// The maximum number of definitions that are read. When a server has just started, hundreds are missing in discovery for a
-/// few seconds. The namespaces stay until then.
+/// The maximum number of CRDs that are read individually because discovery lacks them. Just after a server has started,
+/// hundreds are missing for a few seconds. Namespaces are not finalized until discovery has caught up.
 const DEFINITIONS_READ_MAX: usize = 20;
 
-/// The last kinds that were read. When many namespaces are deleted at once, they share the requests.
+/// Caches the last result, so that namespaces that are deleted at the same time share the discovery requests.
 #[derive(Debug, Default)]
 pub(super) struct KindsCache(Mutex<Option<(Instant, NamespacedKinds)>>);
 
 impl KindsCache {
-    /// Returns kinds whose requests began after this call.
+    /// Returns the current kinds. The cached result is used only if its requests began after this call.
     pub(super) fn read(&self, client: &Client) -> Result<NamespacedKinds, Error> {
         let asked_at = Instant::now();
         let mut last = lock(&self.0);
@@ -54,13 +54,14 @@ fn read(client: &Client) -> Result<NamespacedKinds, Error> {
     Ok(kinds)
 }
 
-/// The resources that define others have the same path on every API server. They are read even if discovery does not return
-/// them.
+/// The resource of CRDs or of APIServices. Both have the same path on every API server, so they are listed even if
+/// discovery omits them.
 fn defining(group: &str, resource: &str, kind: &str) -> ApiResource {
     ApiResource::new(group, "v1", resource, kind)
 }
 
-/// Some API servers have no custom resources, or no aggregated APIs. Then discovery does not return this resource either.
+/// Converts a 404 to `None` if discovery does not return the resource either. Some API servers support no custom
+/// resources, or no aggregated APIs.
 fn unless_unserved<T>(
     discovery: &Discovery,
     resource: &ApiResource,
@@ -75,7 +76,7 @@ fn unless_unserved<T>(
     }
 }
 
-/// Whether a definition is served and namespaced. One that was just deleted has no objects.
+/// Whether a CRD is served and namespaced. Returns false if the CRD has been deleted meanwhile.
 fn can_have_objects(client: &Client, crds: &ApiResource, name: &str) -> Result<bool, Error> {
     match Definition::read(client, crds, name) {
         Err(Error::Status(status)) if status.proves_absent(crds, name) => Ok(false),

@@ -1,12 +1,12 @@
-//! Deletes terminating namespaces (N1 to N5). This module has the threads of the controller: one that watches namespaces,
-//! and workers that run the attempts.
+//! Deletes terminating namespaces (N1 to N5). This module has the threads of the controller: one that watches
+//! namespaces, and workers that run the attempts.
 //!
 //! ```text
 //! watch ─terminating namespace─▶ queue ─▶ workers (gc_core::namespaces) ─▶ API server
 //! ```
 //!
-//! `gc_core::namespaces` decides what is deleted, and when a namespace can go. It reads and lists everything that it needs, so
-//! a watch that is behind can only delay a deletion.
+//! `gc_core::namespaces` decides what is deleted, and when a namespace is finalized. It reads everything that it needs
+//! from the API server, so a stale watch can only delay a deletion.
 
 mod kinds;
 mod worker;
@@ -48,7 +48,7 @@ struct Shared {
     terminations: Mutex<HashMap<Uid, Termination>>,
     kinds: KindsCache,
     is_listed: AtomicBool,
-    /// The wall clock when `start` was read. Decisions need a clock that never goes back, and conditions the date.
+    /// The wall-clock time at `start`. Decisions need a monotonic clock, and status conditions need the date.
     start_since_epoch: Duration,
     start: Instant,
 }
@@ -97,7 +97,8 @@ impl NamespaceController {
         self.shared.is_listed.load(Ordering::SeqCst) && !self.watch.is_failing()
     }
 
-    /// Drops the queue items of namespaces that are gone (F3). Until this instance leads, no worker does it.
+    /// Drops the queue items of namespaces that no longer exist (F3). On a standby instance, no worker drains the
+    /// queue.
     pub fn drop_void_items(&self) {
         let terminations = lock(&self.shared.terminations);
         self.shared.queue.retain(|uid| terminations.contains_key(uid));
@@ -121,8 +122,8 @@ impl Shared {
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) if meta.being_deleted => {
                 let uid = Uid::new(meta.uid);
                 let mut terminations = lock(&self.terminations);
-                // Later changes, such as our own status updates, do not matter: the worker reads the namespace again by
-                // itself.
+                // Later changes, such as our own status updates, are ignored, because the worker rereads the namespace
+                // anyway.
                 if !terminations.contains_key(&uid) {
                     debug!("namespace {} is being deleted", meta.name);
                     let delay = self.context.flags.namespace_finalize_delay;

@@ -1,4 +1,5 @@
-//! Decides who may read a page on the secure port (R13). As for kube-controller-manager, the API server knows the answer.
+//! Authentication and authorization for the secure port (R13). As in kube-controller-manager, both are delegated to the
+//! API server.
 
 use std::cell::Cell;
 use std::sync::Mutex;
@@ -11,29 +12,31 @@ use serde_json::{Value, json};
 
 use crate::threads::lock;
 
-/// How long a permission counts after the API server has confirmed it, as in kube-controller-manager.
+/// How long a granted permission is cached, as in kube-controller-manager.
 const PERMISSION_LASTS: Duration = Duration::from_secs(10);
-/// The maximum number of permissions that are remembered. There are a few readers, with a few pages each. With the
-/// longest possible tokens, this takes less than 1 MB.
+/// The maximum number of cached permissions. There are usually a few clients, with a few pages each. Even with the
+/// longest possible tokens, the cache takes less than 1 MB.
 const PERMISSIONS_MAX: usize = 100;
-/// The maximum wait for the API server. A page needs two answers, and Prometheus gives up after 10 s by default.
+/// The timeout of a review. A page needs a TokenReview and a SubjectAccessReview, and Prometheus times out after 10 s
+/// by default.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(3);
-/// The maximum number of questions per second, so that nobody can slow down the API server by trying tokens.
+/// The rate limit for reviews, so that nobody can overload the API server by trying tokens.
 const REVIEWS_PER_SECOND: f32 = 20.0;
-/// The maximum number of questions about the objects of one response. Other objects stay hidden until a later response.
+/// The maximum number of access reviews for the objects in one response. Unreviewed objects stay hidden until a later
+/// response.
 const REVIEWS_PER_RESPONSE_MAX: u32 = 20;
-/// How long an answer about objects counts. An open page can collect 300 answers in this time.
+/// How long the result of an access review for objects is cached. An open live page can cause 300 reviews in this time.
 const DECISION_LASTS: Duration = Duration::from_secs(30);
-/// More answers than the rate limit allows within [`DECISION_LASTS`].
+/// The capacity of the decision cache: more reviews than the rate limit allows within [`DECISION_LASTS`].
 const DECISIONS_MAX: usize = 1_000;
 
 /// Asks the API server who may read which page.
 pub struct Access {
     client: Client,
-    /// The tokens and paths that were allowed, since when, and for which user. Refusals are not stored, so that a new
-    /// permission works at once, and so that nobody can fill this memory with invalid tokens.
+    /// Granted permissions by token and path, with their time and user. Denials are not cached, so that a new
+    /// permission works at once, and so that nobody can fill the cache with invalid tokens.
     allowed: Mutex<HashMap<(String, String), (Instant, Value)>>,
-    /// The answers to the questions of [`Viewer`], by the text of the question.
+    /// The cached results of the access reviews of [`Viewer`], keyed by the serialized spec.
     decisions: Mutex<HashMap<String, (Instant, bool)>>,
 }
 
@@ -59,7 +62,7 @@ impl Viewer<'_> {
         self.may("resourceAttributes", json!({ "verb": "list", "group": "*", "resource": "*" }))
     }
 
-    /// Whether the client may get another page.
+    /// Whether the client may get this non-resource URL.
     pub fn may_get(&self, path: &str) -> bool {
         self.may("nonResourceAttributes", json!({ "verb": "get", "path": path }))
     }
@@ -73,7 +76,7 @@ impl Viewer<'_> {
         {
             return *is_allowed;
         }
-        // After a failure, none are left, so that a response waits for one timeout at most.
+        // The budget stays at zero if the review fails, so that a response waits for at most one timeout.
         let Some(left) = reviews_left.take().checked_sub(1) else { return false };
         let Ok(status) = access.client.review(Review::SubjectAccess, &spec) else { return false };
         reviews_left.set(left);
@@ -97,7 +100,7 @@ fn access_review(user: &Value, field: &str, attributes: Value) -> Value {
 pub type Refusal = (u16, String);
 
 impl Access {
-    /// Prepares a client of its own, which never waits for the requests of the controllers.
+    /// Creates a separate API client, so that reviews never wait behind the controllers' requests.
     ///
     /// # Errors
     ///
@@ -111,11 +114,11 @@ impl Access {
         Ok(Access { client, allowed: Mutex::default(), decisions: Mutex::default() })
     }
 
-    /// Checks whether the owner of the token in the header `Authorization` may get this path.
+    /// Checks whether the bearer token in the `Authorization` header grants access to this path.
     ///
     /// # Errors
     ///
-    /// The page must not be served. This is also the case if the API server does not answer.
+    /// The token is missing or invalid (401), access is denied (403), or a review has failed (503).
     pub fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<Viewer<'_>, Refusal> {
         let Some(token) = bearer_token(authorization) else {
             return Err((401, "send a token in the header: Authorization: Bearer TOKEN".to_owned()));
@@ -164,7 +167,7 @@ impl Access {
         Ok(user.clone())
     }
 
-    /// Ends all waiting for the API server.
+    /// Aborts all reviews in flight.
     pub fn stop(&self) {
         self.client.shut_down();
     }

@@ -14,7 +14,7 @@ use crate::threads::lock;
 /// The files are read again at most this often. Certificates are replaced long before they expire.
 const READ_EVERY: Duration = Duration::from_secs(10);
 
-/// The certificate and its key, from two files or made by this process.
+/// The certificate and its key, either loaded from files or self-signed.
 pub struct Certificate {
     files: Option<Files>,
     /// The last valid certificate, and when the files were last read.
@@ -24,7 +24,7 @@ pub struct Certificate {
 /// The files of `--tls-cert-file` and `--tls-private-key-file`, in PEM.
 #[derive(Clone, Debug)]
 pub struct Files {
-    /// The certificate, followed by those that have signed it.
+    /// The certificate chain, leaf first.
     pub certificate: PathBuf,
     /// Its private key.
     pub key: PathBuf,
@@ -41,7 +41,7 @@ impl Certificate {
         Ok(Certificate { files, current: Mutex::new((config, Instant::now())) })
     }
 
-    /// The configuration for a new connection. It has the new certificate soon after the files have changed.
+    /// The TLS configuration for a new connection. Rereads the files periodically, to pick up a rotated certificate.
     pub fn server_config(&self, now: Instant) -> Arc<ServerConfig> {
         let mut current = lock(&self.current);
         let (config, read_at) = &mut *current;

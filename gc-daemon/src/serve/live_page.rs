@@ -1,6 +1,6 @@
 //! The live page (R14): its files, and the data that its script reads.
 //!
-//! The data names only objects that the client may list (R14b). The state is never locked while the API server is asked.
+//! The data contains only objects that the client may list (R14b). The state is never locked during an access review.
 
 use std::collections::BTreeSet;
 
@@ -19,12 +19,12 @@ use crate::threads::lock;
 pub const EVENTS: &str = "text/event-stream";
 /// The content type of the page itself.
 pub const HTML: &str = "text/html; charset=utf-8";
-/// The names of objects are hostile input. The page never converts text to HTML, and the browser would refuse it. It also
-/// refuses all scripts and styles that are not in this program, and all requests to other addresses.
+/// The page's Content-Security-Policy. Object names are untrusted input, so the policy forbids turning strings into
+/// HTML. It also forbids inline and third-party scripts and styles, and requests to other origins.
 pub const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
-/// Returns a file of the page. Everybody may read it, because it has no data.
+/// Returns a static file of the page. These files are public, because they contain no cluster data.
 pub fn file(path: &str) -> Option<Answer> {
     let (content_type, text) = match path {
         "/ui" => (HTML, include_str!("live_page/page.html")),
@@ -75,7 +75,7 @@ impl View<'_> {
         }
     }
 
-    /// The messages of `/status` can name any object. Without the permission for that page, only numbers are left.
+    /// The messages in `/status` can mention any object, so a client that may not get that page sees counts instead.
     fn status(&self) -> Value {
         let mut status = json!(Status::new(&self.pages.sources, &self.pages.lease));
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
@@ -112,8 +112,8 @@ impl View<'_> {
         summary
     }
 
-    /// Hidden objects must not displace visible ones, because the number of results would reveal their names. So the
-    /// permissions are checked first, and only for the namespaces in the text, which limits the number of requests.
+    /// Hidden objects must not displace visible ones, because the number of results would leak their names. So
+    /// permissions are checked first. To limit the number of reviews, only namespaces in the search text are checked.
     fn search(&self, text: &str) -> Vec<Coordinate> {
         if self.viewer.may_list_all() {
             return search(lock(&self.pages.sources.state).graph(), text, |_| true);
@@ -148,7 +148,8 @@ impl View<'_> {
         let mut records =
             self.pages.sources.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
         records.retain(|record| self.viewer.may_list(&record.resource, &record.namespace));
-        // An owner reference can lead to another namespace, and the journal does not have the namespaces of owners.
+        // Hide owners and causes: they may be in another namespace, and the journal does not store the namespaces of
+        // owners.
         for record in records.iter_mut().filter(|_| !self.viewer.may_list_all()) {
             (record.owners, record.causes) = Default::default();
         }

@@ -30,7 +30,7 @@ fn start(pages: Pages) -> Server {
     Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, None).expect("loopback has a free port")
 }
 
-/// Sends a request, closes the sending direction, and reads the whole response.
+/// Sends a request and reads the whole response.
 fn ask(server: &Server, request: &[u8]) -> String {
     let mut stream = TcpStream::connect(server.local_addr()).expect("connect");
     stream.set_read_timeout(Some(Duration::from_secs(20))).expect("set a time-out");
@@ -166,7 +166,7 @@ fn r14_live_page_has_a_strict_policy() {
         require-trusted-types-for 'script';
         trusted-types 'none'"#]]
     .assert_eq(&policy.unwrap().replace("; ", ";\n"));
-    // The policy forbids scripts and styles in the page, and all other addresses.
+    // The policy forbids inline scripts and styles, and other origins.
     for forbidden in ["<style", "style=", "onclick", "http:", "https:", "//"] {
         assert!(!page.contains(forbidden), "{forbidden}");
     }
@@ -195,7 +195,7 @@ fn r14_parts_of_the_page_are_json() {
         let answer = get(&server, path);
         assert!(answer.contains("\r\nContent-Type: application/json\r\n"), "{answer}");
         let mut json: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
-        // This differs in each run.
+        // The timestamp differs in each run.
         json.as_object_mut().and_then(|it| it.remove("since"));
         actual += &format!("{path}\n> {json}\n");
     }
@@ -283,7 +283,7 @@ fn r14_r13_only_the_files_of_the_page_are_public() {
     let paths =
         ["/ui", "/ui/page.js", "/ui/page.css", "/ui/waiting", "/ui/deletions", "/ui/search", "/ui/relatives"];
     let codes = paths.map(|path| client.send(&Request::get(path, "")).unwrap().code);
-    // The API server cannot be asked.
+    // The API server is unreachable, so all paths that need authorization return 503.
     assert_eq!(codes, [200, 200, 200, 503, 503, 503, 503]);
 }
 
@@ -395,7 +395,7 @@ fn r2_more_clients_than_threads_are_all_answered() {
         stream.read_to_string(&mut answer).ok()?;
         (!answer.is_empty()).then(|| outline(&answer))
     };
-    // On a busy machine, a connection may be closed for a newer one before its thread has run.
+    // Retry, because on a busy machine a connection may be evicted before its thread has run.
     let get = || std::iter::repeat_with(try_get).flatten().next();
     std::thread::scope(|scope| {
         for _ in 0..3 * CONNECTIONS_MAX {
@@ -438,7 +438,7 @@ fn r6_stopping_ends_idle_connections() {
     let idle: Vec<_> = (0..2 * CONNECTIONS_MAX).map(|_| TcpStream::connect(address).unwrap()).collect();
     let begin = Instant::now();
     drop(server);
-    // The connections did not end by their own timeout.
+    // The shutdown must close the connections, and not wait until they time out.
     assert!(begin.elapsed() < HEAD_TIMEOUT);
     for mut stream in idle {
         let ended = stream.read(&mut [0]);
@@ -479,10 +479,10 @@ fn r13_silent_clients_do_not_delay_health_checks() {
         (0..2 * SECURE_CONNECTIONS_MAX).map(|_| TcpStream::connect(server.local_addr()).unwrap()).collect();
     let begin = Instant::now();
     let answer = secure_client(server.local_addr(), "x").send(&Request::get("/readyz", "")).unwrap();
-    // A silent client is disconnected after this time, even if it is the only one.
+    // The response must arrive before the silent clients time out.
     assert!(begin.elapsed() < HEAD_TIMEOUT, "{:?}", begin.elapsed());
     drop(silent);
-    // Everybody can read this, so it has no names of objects.
+    // `/readyz` needs no token, so it must not contain object names.
     expect![[r#"
         503: [+]ping ok
         [+]event-loop ok
@@ -520,7 +520,7 @@ fn r13_api_server_decides_who_reads_a_page() {
         check("Bearer a", 0, std::slice::from_ref(&jane)),
         check("Bearer a", 0, &[jane.clone(), may(false)]),
         check("bearer a", 0, &[jane.clone(), may(true)]),
-        // The permission is remembered for 10 s, but for no other token.
+        // The permission is cached for 10 s, and only for this token.
         check("Bearer a", 9, &[]),
         check("Bearer b", 9, &[]),
         check("Bearer a", 10, &[]),
@@ -571,7 +571,7 @@ fn r13_replaced_certificate_is_used() {
     std::fs::write(&files.key, &old.1).unwrap();
     let certificate = Certificate::new(Some(files.clone())).unwrap();
     let later = |seconds| certificate.server_config(Instant::now() + Duration::from_secs(seconds));
-    // The key does not belong to the old certificate.
+    // The new key does not match the old certificate, so the previous pair stays in use.
     std::fs::write(&files.key, &new.1).unwrap();
     assert!(is_trusted(later(20), &old.0));
     let error = Certificate::new(Some(files.clone())).err().unwrap_or_default();

@@ -80,7 +80,7 @@ pub(crate) fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, St
     Ok(profiles)
 }
 
-/// An error begins with the key that caused it.
+/// Validates a spec and builds its profile. Error messages begin with the offending key.
 fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, String> {
     add_built_in(&mut spec);
     let profile = Profile::new(&spec).map_err(|error| error.to_string())?;
@@ -199,8 +199,8 @@ mod tests {
         }
     }
 
-    /// Shows the minimum age in each file, or its error. JOB stands for the resource of jobs, and REPORT for one that is not
-    /// built in.
+    /// Parses each line as a file, and prints its minimum age or its error. `JOB` expands to the `batch/v1` Job
+    /// resource, and `REPORT` to a custom resource.
     #[track_caller]
     fn check_files(script: &Expect) {
         let report = "group: example.org, version: v1, resource: reports, \

@@ -1,6 +1,6 @@
 //! The TTL controller of one resource. A watch passes its jobs to an engine, and workers delete those that are due.
 //!
-//! Each resource has its own workers, so one that does not answer does not delay others (F1).
+//! Each resource has its own workers, so an unresponsive resource does not delay the others (F1).
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
@@ -26,7 +26,7 @@ const IN_FLIGHT_PER_WORKER: usize = 2;
 /// The number of objects per page of a list. A job has several kilobytes, and the server builds the whole page in
 /// memory.
 const PAGE_SIZE: u32 = 500;
-/// The wall clock is read at least this often, to notice when somebody has changed it.
+/// The wall clock is read at least this often, to notice clock jumps.
 const CLOCK_CHECK_MS: i64 = 5_000;
 
 /// A controller that deletes the finished jobs of one resource when their TTL has expired.
@@ -52,7 +52,7 @@ struct State {
     resource: Option<Arc<ApiResource>>,
     status: Status,
     watch: Option<Watch>,
-    /// The number of watches so far. Events of a watch that was replaced are ignored.
+    /// The generation of the current watch. Events from earlier generations are ignored.
     watches: u64,
     /// When [`TtlController::schedule`] checks for due jobs again, in Unix milliseconds.
     wakes_at_ms: i64,
@@ -73,7 +73,7 @@ enum Status {
 }
 
 impl TtlController {
-    /// Creates a controller without a watch. It starts after the first discovery.
+    /// Creates a controller. Its watch starts after the first discovery.
     pub(super) fn new(settings: Settings, context: &Arc<Context>) -> Result<TtlController, String> {
         let Settings { name, workers, profile, is_allowed } = settings;
         let profile = Arc::new(profile);
@@ -106,7 +106,7 @@ impl TtlController {
         let mut state = lock(&self.state);
         while !self.context.is_stopping() {
             if !self.context.leadership.is_leader() {
-                // Jobs that another instance deletes would stay in the queue.
+                // A standby queues nothing, because jobs that the leader deletes would pile up in its queue.
                 drop(state);
                 self.context.leadership.wait(|| self.context.is_stopping());
                 state = lock(&self.state);
@@ -182,7 +182,7 @@ impl TtlController {
         self.after_change(&mut state, reports);
     }
 
-    /// Handles an event of a watch, which has this number.
+    /// Handles a watch event. `watch` is the generation of the watch that sent it.
     fn handle_event(&self, watch: u64, event: &WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
         let (mut guard, mut reports) = (lock(&self.state), Vec::new());
         let state = &mut *guard;
@@ -276,7 +276,7 @@ impl TtlController {
         };
     }
 
-    /// The resource that this discovery has found. If the discovery of its group failed, nothing changes.
+    /// Finds the profile's resource in a discovery result. Returns `known` if the discovery of its group failed.
     fn find_resource(
         &self,
         discovery: &Discovery,
@@ -323,7 +323,7 @@ impl TtlController {
         }
     }
 
-    /// Whether the resource has been listed and is watched, if it is served.
+    /// Whether the resource has been listed and is watched, or needs no watch because it is not served or was refused.
     pub(super) fn is_watched(&self) -> bool {
         let state = lock(&self.state);
         matches!(state.status, Status::Listed | Status::NotServed | Status::Refused)

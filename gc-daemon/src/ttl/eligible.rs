@@ -18,7 +18,7 @@ const STATES_IN_USE: &str = "\
     provisioned provisioning ready reconciled running scheduled starting started successcriteriamet \
     suspended synced unknown up updated updating valid waiting";
 
-/// Why the objects of a profile cannot be finished jobs: the key in the profile that shows this, and the reason.
+/// Checks that a profile describes finished jobs. If not, returns the offending key and the reason.
 pub fn objection(spec: &ProfileSpec) -> Option<(&'static str, String)> {
     let ProfileSpec { group, resource, finished, .. } = spec;
     let is_job = JOBS_OF_KUBERNETES.contains(&(group.as_str(), resource.as_str()));

@@ -55,7 +55,7 @@ impl TtlMetrics {
         }
     }
 
-    /// Adds a profile to the metrics, with zeros.
+    /// Initializes the time series of a profile to zero.
     pub(crate) fn begin(&self, profile: &str) {
         if profile == Profile::batch_job().name() {
             drop(self.reference.get_or_create(&[]));

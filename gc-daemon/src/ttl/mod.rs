@@ -54,7 +54,7 @@ pub struct Controllers {
 }
 
 impl Controllers {
-    /// Starts the controllers. Those for TTLs do nothing before the first call of [`Controllers::discovered`].
+    /// Starts the controllers. The TTL controllers are idle until the first call of [`Controllers::discovered`].
     ///
     /// # Errors
     ///
@@ -106,8 +106,8 @@ impl Controllers {
         self.namespaces.iter().for_each(NamespaceController::drop_void_items);
     }
 
-    /// Stops the controllers after `Context::begin_stop`. Returns the threads that end after their current request, and
-    /// those of the watches, which end when the client is shut down.
+    /// Stops the controllers after `Context::begin_stop`. Returns the worker threads, which exit after their current
+    /// request, and the watch threads, which exit when the client is shut down.
     pub fn stop(self) -> (Vec<JoinHandle<()>>, Vec<JoinHandle<()>>) {
         let namespaces = self.namespaces.map(NamespaceController::stop);
         let watches =

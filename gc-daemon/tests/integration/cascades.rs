@@ -1,4 +1,4 @@
-//! R5: deletions that would take too many objects along are held.
+//! R5: cascades that would delete too many objects are held.
 
 use gc_tests::sim::Request;
 use serde_json::json;

@@ -1,5 +1,5 @@
-//! When collection starts. Tests start in alphabetical order, and this module's name puts it first, because one of its
-//! tests takes 30 s.
+//! Tests of when collection starts. One test takes 30 s, so the module's name sorts early: tests start in alphabetical
+//! order.
 
 use std::time::{Duration, Instant};
 

@@ -18,7 +18,7 @@ fn r4_dry_run_logs_decisions_and_writes_nothing() {
     ] {
         world.until(line, |world| world.daemon.log_count(line) == 1);
     }
-    // Another garbage collector deletes one of them. The dry run follows.
+    // Another garbage collector deletes a dependent. The dry run must keep working.
     world.delete("cm/child @ns", "Background");
     world.load("cm/next @ns owners=[cm/nobody#v]");
     world.until("it goes on", |world| world.daemon.log_count("would delete configmaps ns/next") == 1);

@@ -36,8 +36,8 @@ fn d16_kubernetes_104342_unserved_path_proves_nothing() {
 #[test]
 fn d11_frequently_updated_object_is_deleted() {
     let world = World::new("cm/owner @ns\nsecret/busy @ns owners=[cm/owner]");
-    // Somebody changes the object right before each of these deletions. An attempt makes ten of them, so a second one
-    // follows.
+    // The object changes right before each of the first 12 DELETEs. An attempt sends at most ten, so a second attempt
+    // is needed.
     let busy = FaultRule::new(&path("secret/busy @ns"), Effect::ChangeBefore);
     world.fault(busy.for_method(Method::Delete).times(12));
     world.delete("cm/owner @ns", "Background");

@@ -1,4 +1,4 @@
-//! One tenant, or kinds that do not answer, must not delay the others (F1, F2).
+//! Neither a tenant nor unresponsive kinds may delay the collection of other objects (F1, F2).
 
 use std::time::{Duration, Instant};
 
@@ -7,19 +7,19 @@ use serde_json::json;
 
 use crate::world::{World, define, path, path_of, write};
 
-/// Longer than any test lasts.
+/// A delay that outlasts the test.
 const NEVER: Effect = Effect::Delay(Duration::from_secs(60));
-/// Others are slower than usual if the machine is busy, but do not wait for a request that hangs.
+/// The deadline for collecting unaffected objects. It allows for a busy machine, but not for waiting on a hung request.
 const OTHERS_WITHIN: Duration = Duration::from_secs(8);
 
-/// Waits until an object in a namespace that has no part in the attack is gone.
+/// Asserts that an object in an unaffected namespace is deleted in time.
 fn others_are_collected(world: &World, object: &str) {
     let start = Instant::now();
     world.until("others are collected", |world| !world.show().contains(object));
     assert!(start.elapsed() < OTHERS_WITHIN, "after {} s", start.elapsed().as_secs());
 }
 
-/// More kinds than there are workers.
+/// More kinds hang than there are workers.
 #[test]
 fn f1_many_hanging_kinds_delay_others_only_briefly() {
     const KINDS: usize = 30;
@@ -55,7 +55,7 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
     let world = World::new(&(all.join("\n") + "\ncm/owner @others\n"));
     world.fault(FaultRule::new("/api/v1/namespaces/slow-*/secrets?*", NEVER));
     all.iter().for_each(|owner| world.delete(owner, "Orphan"));
-    // If waiting owners occupied workers, there would be none for the last ones.
+    // If waiting owners occupied workers, no worker would be left to read the last owners.
     world.until("each owner is read", |world| {
         let requests = world.requests();
         all.iter()

@@ -20,8 +20,8 @@ fn d17_healthy_objects_cost_only_their_lists() {
     let world = World::with("cm/owner @ns", &[], |server| {
         define_things(server);
         server.load(gc_tests::sim::Timestamp::now(), &healthy(1_000)).unwrap();
-        // Objects that wait for ever: one has an impossible owner, the other a finalizer that nobody removes. If the
-        // daemon processed them again and again, the number of requests would show it.
+        // Two objects that are stuck forever: a cluster-scoped object with a namespaced owner, and an object with a
+        // finalizer that nobody removes. If the daemon kept retrying them, the number of requests would show it.
         let waiting = "clusterrole/c owners=[cm/owner]\ncm/held @ns owners=[cm/nobody#u] finalizers=[example.com/hold]\n";
         server.load(gc_tests::sim::Timestamp::now(), waiting).unwrap();
     });

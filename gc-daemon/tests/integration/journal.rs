@@ -22,7 +22,7 @@ fn r5b_the_journal_explains_a_cascade() {
     let world = World::new(CHAIN);
     world.delete("cm/top @ns", "Background");
     let find = |world: &World| journal(world, "resource=configmaps&namespace=ns&name=bottom");
-    // The watch can show the deletion before the answer to the request arrives.
+    // The watch event can arrive before the response to the DELETE, so wait for both.
     world.until("the last object is gone", |world| {
         find(world).first().is_some_and(|entry| entry["gone"] != "" && entry["answer"] != "")
     });

@@ -8,7 +8,7 @@ use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 use crate::process::{DEADLINE, Daemon, eventually};
 use crate::world::{World, for_daemon};
 
-/// Short durations, so that an expired Lease does not take long.
+/// Short durations, so that the Lease expires quickly.
 const ELECTION: [&str; 4] = [
     "--leader-elect",
     "--leader-elect-lease-duration=4s",

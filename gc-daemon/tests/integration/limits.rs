@@ -55,11 +55,11 @@ fn r8_daemon_exits_if_a_thread_cannot_start() {
     let mut kilobytes = 10 << 10;
     while kilobytes < 200 << 10 {
         let mut command = limited(&format!("-v {kilobytes}"));
-        // With one heap for all threads. Otherwise each thread reserves 64 MB of address space.
+        // Use a single malloc arena. Otherwise each thread reserves 64 MB of address space.
         command.env("MALLOC_ARENA_MAX", "1").arg("--kubeconfig").arg(&config);
         command.args(["--metrics-bind-address", "127.0.0.1:0", "--concurrent-gc-syncs", "1"]);
         let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
-        // A daemon that starts successfully does not exit. Then this test fails.
+        // If the daemon starts successfully, it never exits, and this wait times out.
         let end = eventually(&format!("it ends; before: {ends:#?}"), DEADLINE, || child.try_wait().unwrap());
         let mut printed = String::new();
         child.stderr.take().unwrap().read_to_string(&mut printed).unwrap();
@@ -70,7 +70,7 @@ fn r8_daemon_exits_if_a_thread_cannot_start() {
             assert!(last.starts_with("gc-daemon: "), "{last}");
             return std::fs::remove_file(&config).unwrap();
         }
-        // Less than the stack of one thread, so that none is skipped.
+        // Once threads fail to start, use steps smaller than a thread's stack, so that no thread is skipped.
         kilobytes += if last.contains("cannot start thread") { 128 } else { 1 << 10 };
         ends.push(last);
     }

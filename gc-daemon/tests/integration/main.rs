@@ -1,8 +1,8 @@
 //! Runs the daemon as a process against a simulated API server. Each test has its own server and daemon.
 //!
-//! The objects on the server are written as text, both before and after. Tests wait for conditions with a time limit.
-//! To check that something does *not* happen, a test uses a fence: an object that the daemon deletes only after it has
-//! processed everything before.
+//! The initial and the expected objects are written as text. Tests poll for conditions with a timeout. To check that
+//! something does *not* happen, a test uses a fence: an object that the daemon deletes only after it has processed all
+//! earlier events of the same kind.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // A test fails by panicking.
 
 #[path = "../flag_table.rs"]

@@ -12,7 +12,7 @@ const BOTH: &[&str] = &[
 ];
 const ALONE: &[&str] = &["--controllers=namespace-controller", "--namespace-finalize-delay=0", "-v=4"];
 
-/// The server's own namespace controller is off.
+/// Starts a world in which the simulator's built-in namespace controller is disabled.
 fn world(text: &str, flags: &[&str]) -> World {
     World::with(text, flags, |server| {
         server.switches.namespace_controller = false;
@@ -91,8 +91,8 @@ fn n5_s8_a_list_that_fails_keeps_the_namespace() {
     is_gone(&world, "old");
 }
 
-/// The server has just started, so discovery does not return custom resources yet. A proxy answers 404 for everything that it
-/// does not know.
+/// The server has just started, so discovery does not return custom resources yet. A proxy answers 404 for everything
+/// that it does not know.
 #[test]
 fn n5_s8_a_404_does_not_prove_that_definitions_are_unserved() {
     let world = world("cm/a @old", ALONE);

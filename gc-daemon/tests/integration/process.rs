@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, WaitOptions, waitpid};
 use serde_json::json;
 
-/// The time limit for conditions that usually become true within milliseconds. It allows for a machine that is busy
-/// with a build.
+/// The timeout for conditions that usually become true within milliseconds. It allows for a machine that is busy with a
+/// build.
 pub const DEADLINE: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The maximum number of log lines that a failing test prints.
@@ -53,7 +53,7 @@ impl Daemon {
     fn start_as(mut command: Command, url: &str, flags: &[&str]) -> Daemon {
         let kubeconfig = write_kubeconfig(&kubeconfig(url));
         command.arg("--kubeconfig").arg(&kubeconfig).args(["--metrics-bind-address", "127.0.0.1:0"]);
-        // A killed process would hold up its successor. The tests of the election turn it on again.
+        // The Lease of a killed process would delay its successor. The leader election tests override this flag.
         command.arg("--leader-elect=false");
         let mut child = command.args(flags).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let (log, stderr) = (Arc::new(Mutex::new(Vec::new())), child.stderr.take().unwrap());
@@ -101,20 +101,20 @@ impl Daemon {
         self.log.lock().unwrap().iter().filter(|line| line.contains(text)).count()
     }
 
-    /// The first log line that contains a text, from that text on.
+    /// The first log line that contains `text`, starting at the match.
     pub fn first_line_with(&self, text: &str) -> String {
         let log = self.log.lock().unwrap();
         let line = log.iter().find(|line| line.contains(text)).expect("it was said");
         line[line.find(text).unwrap()..].to_owned()
     }
 
-    /// Sends a signal such as `TERM` with the shell's `kill`, because the standard library cannot send it. After `STOP`,
-    /// all threads have stopped.
+    /// Sends a signal such as `TERM` with the shell's `kill`, because the standard library cannot send it. For `STOP`,
+    /// blocks until all threads have stopped.
     pub fn signal(&self, signal: &str) {
         let kill = format!("kill -{signal} {}", self.child.id());
         assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
         if signal == "STOP" {
-            // Before all threads have stopped, one can still send a request.
+            // Signals are asynchronous: until the process has stopped, a thread can still send a request.
             waitpid(Some(Pid::from_child(&self.child)), WaitOptions::UNTRACED).unwrap();
         }
     }

@@ -1,4 +1,4 @@
-//! R5d: a recording repeats the decisions on another machine.
+//! R5d: recorded decisions can be replayed without a cluster.
 
 use std::fs;
 use std::path::PathBuf;
@@ -16,7 +16,7 @@ const OBJECTS: &str = "cm/top @ns\ncm/middle @ns owners=[cm/top]\ncm/bottom @ns 
                        cm/first @ns\ncm/blocks @ns owners=[cm/first!]\n\
                        cm/left @ns\ncm/stays @ns owners=[cm/left]";
 
-/// A directory for a recording, which is removed at the end.
+/// A temporary directory for a recording, which is removed on drop.
 struct Dir(PathBuf);
 
 impl Dir {
@@ -32,7 +32,7 @@ impl Dir {
         self.0.join("00000001.jsonl")
     }
 
-    /// Returns the output and the error.
+    /// Replays the recording. Returns the output and the error, if any.
     fn replay(&self, flags: &[&str]) -> (String, Option<String>) {
         let args = [self.path()].into_iter().chain(flags.iter().copied());
         let mut out = Vec::new();

@@ -213,7 +213,7 @@ fn r7_invalid_configuration_gets_a_one_line_fix() {
     );
 }
 
-/// The flags that this file and these arguments set, or the error.
+/// Parses the flags from a configuration file with the contents `file`, and from `args`.
 fn with_config(file: &str, args: &[&str]) -> Result<Flags, String> {
     let path = write_kubeconfig(file);
     let flags = Flags::from_args(["gc-daemon", "--config", path.to_str().unwrap()].iter().chain(args));
@@ -284,7 +284,7 @@ fn r7_an_address_in_use_is_one_line() {
         .assert_eq(&format!("{:?} {printed}", run.status.code()));
 }
 
-/// A server that is not an API server. It sends these bytes on every connection, and closes it.
+/// A server that is not an API server. It sends a fixed response on every connection, and closes it.
 struct FakeServer {
     url: String,
     connections: Arc<AtomicUsize>,

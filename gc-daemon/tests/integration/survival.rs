@@ -83,7 +83,7 @@ fn s7_restored_server_voids_every_proof() {
         world.becomes(&expect![[r#"
             cm/late @ns
         "#]]);
-        // gc-daemon notices the restore only if its watch has shown a newer version.
+        // gc-daemon notices the restore only if it has seen a resourceVersion that is newer than the backup.
         world.fence("secret");
         // After the restore, all objects that were proved absent exist again. One more dependent is added.
         world.server(|server| {
@@ -128,8 +128,8 @@ fn s7_restore_during_a_cascade_deletes_no_restored_object() {
     world.front.cut_connections();
     world.until("it has noticed", |world| world.daemon.log_count("no API server responds") > 0);
     assert_eq!(world.daemon.page("/readyz").0, 503);
-    // A real restore takes longer than an attempt. Every request fails at once now, so each attempt ends, or waits until a
-    // server responds.
+    // A real restore takes longer than an attempt. Every request fails at once now, so each attempt ends, or waits
+    // until a server responds.
     world.until("no attempt runs", World::is_idle);
     world.server(|server| server.restore(&backup));
     world.no_more_faults();
@@ -182,9 +182,9 @@ fn s6_two_daemons_at_once_do_no_harm() {
     assert!(second.wait(Duration::from_secs(5)).success());
 }
 
-/// When the API server restarted, it refused to list and watch one kind, because its cache for that kind was not ready.
-/// In the meantime, an owner was deleted with Orphan. Its finalizer was removed before the daemon knew the dependent of
-/// that kind, and the next daemon deleted the dependent. `cargo xtask chaos --only mixed` found this.
+/// A regression test for a bug that `cargo xtask chaos --only mixed` found. After a restart, the API server refused to
+/// list one kind while an owner was deleted with the Orphan policy. The daemon removed the finalizer before it knew the
+/// dependent of that kind, and the next daemon deleted the dependent.
 #[test]
 fn o3_s6_an_orphaned_owner_waits_for_a_refused_kind() {
     let mut world =

@@ -155,8 +155,7 @@ fn t3_invalid_jobs_get_events_and_stay() {
     wait_until_deleted(&world, VOLCANO, "timeless");
 }
 
-/// With the garbage collector, discovery runs as soon as a definition changes. Without it, discovery runs only every 30
-/// s.
+/// With the garbage collector, discovery runs as soon as a CRD changes, instead of only every 30 s.
 #[test]
 fn t4_profile_starts_and_stops_with_its_kind() {
     let world = World::with("ns/ns", ALL, |_| {});
@@ -175,7 +174,7 @@ fn t4_profile_starts_and_stops_with_its_kind() {
     }
 }
 
-/// Without the garbage collector, only discovery shows new definitions, and it runs every 30 s.
+/// Without the garbage collector, new CRDs are found only by the periodic discovery, every 30 s.
 #[test]
 fn t4_new_kind_is_found_without_garbage_collector() {
     let world = World::with("ns/ns", ALONE, |_| {});

@@ -153,7 +153,7 @@ fn s2_unserved_kind_proves_nothing() {
     });
     let owner = world.server(|server| blocking_reference(server, "thing/owner @ns"));
     world.server(|server| serve_things(server, false));
-    // A definition without a served version expects no objects, but it does not prove that there are none.
+    // The daemon stops watching a CRD without a served version, but its objects may still exist.
     world.until("its watch has ended", |world| world.daemon.log_count("is no longer served") > 0);
     // This dependent gets its owner reference while the owner's kind is not served.
     world.patch("cm/seen @ns", &json!({"metadata": {"ownerReferences": [owner]}}));
@@ -219,7 +219,7 @@ fn check_unavailable_group(aggregated_discovery: bool) {
     world.front.cut_connections();
     // A change of the definition triggers a discovery.
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "b"}}}));
-    // Wait longer than the time after which a resource that is missing from discovery is given up.
+    // Wait past the grace period for resources that are missing from discovery.
     let (discovery, start) = (world.count(Method::Get, "/apis"), Instant::now());
     world.until("it has looked", |world| {
         world.count(Method::Get, "/apis") >= discovery + 3 && start.elapsed() > Duration::from_secs(4)

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::process::{DEADLINE, Daemon, eventually};
 
-/// The beginning of the daemon's user agent in the server's request log.
+/// The prefix of the daemon's user agent in the server's request log.
 pub const DAEMON: &str = "gc-daemon/";
 
 /// The API server and the daemon. The daemon is dropped first, so it ends first.
@@ -57,7 +57,7 @@ impl World {
         self.daemon.wait_until_ready();
     }
 
-    /// Reads or changes the server.
+    /// Runs `act` while the server is locked.
     pub fn server<R>(&self, act: impl FnOnce(&mut ApiServer) -> R) -> R {
         self.front.with(act)
     }
@@ -172,8 +172,8 @@ impl World {
         self.server(|server| server.faults.push(for_daemon(rule)));
     }
 
-    /// The server carries out this many more requests of the daemon with this method, and answers 429 to all others.
-    /// This replaces all fault rules.
+    /// Lets the daemon's next `count` requests with this method through, and answers later ones with 429. Replaces all
+    /// fault rules and clears the request log.
     pub fn allow(&self, method: Method, count: u32) {
         let busy = Effect::Status {
             code: 429,
@@ -189,7 +189,7 @@ impl World {
         });
     }
 
-    /// Whether the daemon has used up what [`World::allow`] has allowed.
+    /// Whether the daemon has exceeded the budget of [`World::allow`] and received a 429.
     pub fn is_refused(&self) -> bool {
         self.requests().iter().any(|entry| entry.code == 429)
     }

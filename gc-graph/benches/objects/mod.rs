@@ -1,5 +1,5 @@
-//! Objects like those of a large cluster: groups of an owner and 19 dependents, such as a ReplicaSet and its Pods, with random
-//! UIDs and names of 24 characters.
+//! Objects like those of a large cluster: groups of an owner and 19 dependents, such as a ReplicaSet and its Pods, with
+//! random UIDs and names of 24 characters.
 
 #![allow(dead_code, reason = "each program that includes this uses its part")]
 #![allow(clippy::unwrap_used, reason = "the input of benchmarks and tests")]
@@ -11,13 +11,13 @@ pub const GROUP: usize = 20;
 /// The number of objects in a namespace.
 const NAMESPACE: usize = 100;
 
-/// An object with everything that an `Observation` borrows.
+/// An object that owns the data that an `Observation` borrows.
 #[derive(Clone)]
 pub struct Object {
     uid: [u8; 36],
     name: [u8; 24],
     namespace: [u8; 16],
-    /// UID and name.
+    /// The owner's UID and name.
     owner: Option<([u8; 36], [u8; 24])>,
 }
 
@@ -40,7 +40,7 @@ pub fn objects(count: usize) -> Vec<Object> {
     (0..count).map(object).collect()
 }
 
-/// Shuffles the objects, also in memory. The order is the same each time.
+/// Returns a deterministically shuffled copy, so that a benchmark still reads its input sequentially.
 pub fn shuffled(objects: &[Object]) -> Vec<Object> {
     let mut random = Random(0x2545_f491_4f6c_dd1d);
     let mut shuffled = objects.to_vec();
@@ -104,7 +104,7 @@ fn text(bytes: &[u8]) -> &str {
     std::str::from_utf8(bytes).unwrap()
 }
 
-/// A xorshift generator. It returns the same numbers each time.
+/// A deterministic xorshift generator.
 struct Random(u64);
 
 impl Random {

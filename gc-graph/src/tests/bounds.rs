@@ -35,7 +35,8 @@ fn g2_references_fit_up_to_the_limit() {
     assert!(fits(limits, full) && !fits(limits, one_more));
 }
 
-/// Each reference can add coordinates of its own, and can change those of the owner's node, which adds others.
+/// Each reference can add two aliases: one for its own coordinates, and one if it changes the coordinates of the
+/// owner's node.
 #[test]
 fn g2_written_coordinates_fit_up_to_the_limit() {
     let world = "cm/owner @ns\ncm/a @ns owners=[cm/wrong#owner]\n";
@@ -141,7 +142,7 @@ fn g12_graph_is_rebuilt_below_half_use() {
     fixture.run(&lines("delete", 0..9_000)).unwrap();
     let nodes = &fixture.graph.store.nodes;
     assert_eq!(nodes.slots.len(), 20_000);
-    // Only the lists of free nodes and free namespaces have grown.
+    // Only the free lists of nodes and namespaces have grown.
     assert_eq!(fixture.graph.memory_bytes() - full, 2 * nodes.free.capacity() * size_of::<u32>());
     fixture.run(&lines("delete", 9_000..13_000)).unwrap();
     assert!(fixture.graph.store.nodes.slots.len() < 11_000);

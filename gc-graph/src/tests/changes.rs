@@ -130,7 +130,7 @@ fn g5b_object_listed_under_two_kinds_keeps_its_kind() {
     "#]]);
 }
 
-/// The virtual owner is removed with the last reference to it, so no worker looks for it.
+/// The virtual owner is removed with the last reference to it, so no worker tries to read it.
 #[test]
 fn g6_changed_references_update_both_owners() {
     check(expect![[r#"
@@ -187,7 +187,7 @@ fn g6_one_blocking_reference_blocks_the_owner() {
     "#]]);
 }
 
-/// An attempt at the owner queues all of its dependents again.
+/// Attempts are throttled, because each attempt for the owner queues all of its dependents again.
 #[test]
 fn g7_f2_changes_of_a_large_owner_cause_few_attempts() {
     let mut fixture = Fixture::new();
@@ -277,7 +277,7 @@ fn g9_virtual_node_stays_while_others_name_it() {
     "#]]);
 }
 
-/// Only dependents that name the owner by its last coordinate have the proof.
+/// The proof of absence applies only to references that use the owner's last known coordinate.
 #[test]
 fn d15_reference_stores_the_proof_of_absence() {
     check(expect![[r#"
@@ -308,7 +308,7 @@ fn s7_forgotten_absence_queues_the_owner() {
 }
 
 /// Found by simulation. A dependent of an owner in foreground deletion was deleted. The server was restored from a
-/// backup before the watch had shown the deletion. The new list showed the dependent unchanged, so no event led to a
+/// backup before the watch had reported the deletion. The relist returned the dependent unchanged, so no event led to a
 /// check.
 #[test]
 fn s7_restore_queues_dependents_of_waiting_owners() {
@@ -324,7 +324,7 @@ fn s7_restore_queues_dependents_of_waiting_owners() {
 }
 
 /// Found by simulation. A worker removed a reference after reading its owner. The server was restored from a backup
-/// before the watch had shown the change. The new list showed the object unchanged, so no event led to a check.
+/// before the watch had reported the change. The relist returned the object unchanged, so no event led to a check.
 #[test]
 fn s7_restore_queues_objects_with_questionable_references() {
     check(expect![[r#"

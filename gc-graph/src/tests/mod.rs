@@ -18,8 +18,8 @@ use crate::fixture::{Change, Fixture, Object, print};
 use crate::{Effect, OwnerReference};
 
 /// Runs a script of changes. The expected text contains the script: each change is followed by `=>` and its effects, in
-/// an indented line if they are long. After `---`, it has the nodes of the graph. Those that are like the last
-/// observation of their object are only named. `UPDATE_EXPECT=1 cargo test` writes everything except the changes.
+/// an indented line if they are long. The nodes of the graph follow after `---`. Nodes that match their last
+/// observation are listed by UID only. `UPDATE_EXPECT=1 cargo test` writes everything except the changes.
 #[expect(clippy::needless_pass_by_value, reason = "expect![] stands in the argument list without a sigil")]
 fn check(expect: Expect) {
     let script = expect.data().split("---").next().unwrap_or_default();
@@ -49,7 +49,7 @@ fn check(expect: Expect) {
     expect.assert_eq(&printed);
 }
 
-/// A change and its effects. Consecutive effects of the same kind are a list.
+/// Formats a change and its effects. Consecutive effects of the same kind are merged into a comma-separated list.
 fn with_effects(change: &str, effects: &[Effect]) -> String {
     let (mut shown, mut last_kind) = (String::new(), String::new());
     for effect in effects.iter().map(ToString::to_string) {

@@ -1,4 +1,4 @@
-//! The graph as plain maps. Each answer is found by searching everything, so it is slow but easy to verify.
+//! A reference model of the graph, built from plain maps. It uses linear searches, so it is slow but easy to verify.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ pub(super) struct Model {
     listing: BTreeSet<SourceId>,
     /// Owners that were in foreground deletion before the last change, with the number of references to each.
     waited: BTreeMap<Uid, usize>,
-    /// Owners to queue after the last change. The graph may queue them later, when more dependents have gone.
+    /// Owners to queue after the last change. The graph may queue them later, when more dependents have been removed.
     deferred: BTreeSet<Uid>,
 }
 
@@ -128,8 +128,8 @@ impl Model {
             .count()
     }
 
-    /// Queues an owner after a dependent has gone or no longer blocks it. The graph may do so later if many references
-    /// name the owner and some of its dependents are not being deleted yet.
+    /// Queues an owner after a dependent was removed or no longer blocks it. The graph may do so later if many
+    /// references name the owner and some of its dependents are not being deleted yet.
     fn queue_owner(&self, owner: &Uid, effects: &mut Effects) {
         let references = self.waited.get(owner).map(|before| before + self.references_to(owner));
         if self.waits_for_idle(owner) && references.is_some_and(|references| REFERENCES_MIN <= references) {
@@ -201,7 +201,7 @@ impl Model {
             let (old, new) = (&known.coordinate, &object.coordinate);
             let another_kind = old.kind != new.kind || group(&old.api_version) != group(&new.api_version);
             if known.source != object.source && another_kind {
-                // The node stays with the watch that has shown it first.
+                // The node stays with the watch that reported it first.
                 seen = before.as_ref().and_then(|node| node.observed.as_ref()).is_some_and(|it| it.seen);
                 (object.coordinate, object.source) = (known.coordinate.clone(), known.source);
             } else if another_kind || old.name != new.name || old.namespace != new.namespace {
@@ -287,7 +287,7 @@ impl Model {
 
     fn check_dependents(&self, owner: &Coordinate, effects: &mut Effects) {
         for dependent in self.dependents(&owner.uid) {
-            // An object that owns itself has moved together with its owner.
+            // For an object that owns itself, `dependent` still has the old namespace, so use the owner's.
             let is_owner = dependent.coordinate.uid == owner.uid;
             let namespace = if is_owner { &owner.namespace } else { &dependent.coordinate.namespace };
             let Some(observed) = &dependent.observed else {

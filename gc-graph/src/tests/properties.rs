@@ -1,4 +1,4 @@
-//! Random scripts. They are compared with the model, and checked for leaks.
+//! Property tests: random changes must have the same results in the graph and in the model, and must leak no memory.
 
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
@@ -71,7 +71,8 @@ fn change() -> impl Strategy<Value = Change> {
     ]
 }
 
-/// Workers report the coordinate of a virtual node. Random coordinates rarely match one.
+/// Redirects some virtual deletions to the coordinate of an existing node, as a worker would report it. Random
+/// coordinates rarely match a node.
 fn with_existing_coordinate(change: &Change, graph: &Graph) -> Change {
     let Change::VirtualDelete(at) = change else { return change.clone() };
     let node = graph.get(&at.uid).filter(|_| at.name == "x");

@@ -299,7 +299,7 @@ fn d15_proof_of_absence_has_its_time() {
         ["early", "late", "read", "never", "a", "unheard"].map(|uid| graph.absent_since(&coordinate(uid)))
     };
     assert_eq!(since(&fixture.graph), [Some(7), Some(8), Some(8), None, None, None]);
-    // Only the complete coordinate is proved absent.
+    // The proof applies only if every field of the coordinate matches.
     for other in [
         Coordinate { namespace: "elsewhere".into(), ..coordinate("late") },
         Coordinate { namespace: String::new(), ..coordinate("late") },
@@ -374,12 +374,12 @@ fn g9_g11_coordinates_of_a_virtual_node() {
         "ConfigMap.v1 ns/o (o), Secret.v1 ns/x (o), ConfigMap.v1 elsewhere/o (o)"
     );
     assert_eq!(coordinates("cm/a @ns owners=[cm/o]\n cm/b @ns owners=[cm/o]", "o"), "ConfigMap.v1 ns/o (o)");
-    // An observed node has only the coordinates that the watch has shown.
+    // Once the owner is observed, no coordinates are left to check.
     assert_eq!(coordinates(&format!("{named_in_two_ways}\n cm/o @ns"), "o"), "");
 }
 
-/// Each check of the owner goes through all dependents. So it is queued only after each eighth that has gone, or after
-/// each one if all that remain are being deleted.
+/// Each attempt for the owner iterates over all dependents, so the owner is queued only after an eighth of them has
+/// been deleted. If all remaining dependents are terminating, it is queued after every deletion.
 #[test]
 fn g11_waiting_owner_is_queued_after_each_eighth() {
     let looks_for = |of_64: &str| {

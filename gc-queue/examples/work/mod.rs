@@ -1,4 +1,5 @@
-//! The measured work. `xtask/rig/queue` does the same with client-go's work queue. Items have 16 bytes, like a UID.
+//! The benchmark workloads. `xtask/rig/queue` runs the same workloads on client-go's work queue. Items have 16 bytes,
+//! like a UID.
 
 use std::time::Duration;
 
@@ -8,10 +9,10 @@ const MILLION: u64 = 1_000_000;
 /// The number of delayed items.
 const DELAYED: u64 = 200_000;
 
-/// Does the work, with or without timing metrics, and returns the number of items.
+/// Runs a workload, with or without timing metrics, and returns the number of items.
 pub type Work = fn(timing: bool) -> u64;
 
-/// All kinds of work, with their names.
+/// All workloads, with their names.
 pub const ALL: [(&str, Work); 6] = [
     ("alone", alone),
     ("duplicates", duplicates),
@@ -21,7 +22,7 @@ pub const ALL: [(&str, Work); 6] = [
     ("after", after),
 ];
 
-/// Random items, so that their order has no effect.
+/// Maps a number to a pseudo-random item, so that sequential keys do not affect the results.
 fn item(number: u64) -> u128 {
     (u128::from(number) + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835)
 }
@@ -41,7 +42,7 @@ fn alone(timing: bool) -> u64 {
     MILLION
 }
 
-/// Each item is added ten times before it is handed out, and once more while it is.
+/// Each item is added ten times before it is handed out, and once more while it is being processed.
 fn duplicates(timing: bool) -> u64 {
     let queue = queue(timing);
     for _ in 0..MILLION / 1_000 {

@@ -1,5 +1,5 @@
-//! Tests of the blocking queue with threads. They read from the queue's state which threads sleep, instead of waiting
-//! for some time. If a wake-up is lost, a test hangs or its drain times out.
+//! Tests of the blocking queue with threads. Instead of sleeping for a fixed time, they poll the queue's state to see
+//! which threads are blocked. If a wake-up is lost, a test hangs or its drain times out.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -11,7 +11,7 @@ use crate::rate_limiter::Limit;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Much longer than any test takes. A drain that needs this time has lost a wake-up.
+/// Much longer than any test takes. A drain that reaches this timeout has lost a wake-up.
 const DEADLINE: Duration = Duration::from_secs(60);
 
 fn manual<T: Eq + Hash + Clone>() -> Queue<T> {
@@ -29,7 +29,7 @@ fn wait_until<T: Eq + Hash + Clone>(queue: &Queue<T>, condition: impl Fn(&State<
     }
 }
 
-/// Number of sleeping getters, as followers and as timekeeper.
+/// The number of sleeping followers, and of sleeping timekeepers (0 or 1).
 fn sleeping_getters<T>(state: &State<T>) -> (usize, usize) {
     let keeps_time = state.timekeeper.as_ref().is_some_and(|keeper| !keeper.woken);
     (state.sleeping_followers, usize::from(keeps_time))
@@ -172,8 +172,8 @@ fn q1_follower_replaces_the_leaving_timekeeper() {
             scope.spawn(move || {
                 let guard = queue.get().unwrap();
                 sender.send(*guard).unwrap();
-                // No thread calls `get` again or is done. So the other getter must become the timekeeper for the second
-                // item.
+                // Keep the guard, so that no further `get` or `done` wakes the other getter. It must still become the
+                // timekeeper for the second item.
                 both_handed_out.wait();
             });
         }
@@ -187,7 +187,7 @@ fn q1_follower_replaces_the_leaving_timekeeper() {
     });
 }
 
-/// With the system's clock, and sooner than the longest sleep of the timekeeper.
+/// Uses the system clock. The item must arrive before `LONGEST_SLEEP`, when the timekeeper would wake anyway.
 #[test]
 fn q1_earlier_deadline_wakes_the_timekeeper() {
     let queue = Queue::default();
@@ -201,7 +201,7 @@ fn q1_earlier_deadline_wakes_the_timekeeper() {
     assert!((Duration::from_millis(1)..LONGEST_SLEEP).contains(&start.elapsed()));
 }
 
-/// The timekeeper wakes on its own and leaves with its item. A follower must then become the timekeeper.
+/// The timekeeper wakes by timeout and leaves with its item. A follower must then become the timekeeper.
 #[test]
 fn q1_follower_replaces_a_timekeeper_that_wakes_itself() {
     let queue = Queue::default();
@@ -441,7 +441,7 @@ fn q4_system_clock_cannot_be_advanced() {
     assert!(queue.lock().queue.now() < HOUR);
 }
 
-/// The first delayed item of an idle queue, which has no timekeeper yet.
+/// An idle queue has no timekeeper, so its first delayed item must wake a follower.
 #[test]
 fn q1_first_delayed_item_wakes_an_idle_getter() {
     let queue = Queue::default();
@@ -452,7 +452,7 @@ fn q1_first_delayed_item_wakes_an_idle_getter() {
     });
 }
 
-/// The operating system may wake a thread without a reason. It must sleep again, and the numbers of sleepers must stay
+/// After a spurious wake-up, a getter must block again, and the counts of sleeping and waking followers must stay
 /// correct.
 #[test]
 fn q1_spurious_wake_up_does_not_end_the_wait() {

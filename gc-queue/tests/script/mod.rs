@@ -5,8 +5,8 @@
 //! unit `us`, `ms`, `s`, `m` or `h`.
 //!
 //! The script contains the expected trace: the time before each operation, and the result and the state of the queue
-//! after it. `r` items are ready, `w` are waiting, `p` are being processed, and `next` is the time until the next item
-//! is ready. `UPDATE_EXPECT=1 cargo test` writes everything except the operations.
+//! after it. `r` items are ready, `w` are waiting, `p` are being processed, and `next` is the time at which the next
+//! item is ready. `UPDATE_EXPECT=1 cargo test` writes everything except the operations.
 #![expect(clippy::panic, clippy::unwrap_used, reason = "a script that is wrong fails its test")]
 
 use std::fmt::Write;
@@ -21,7 +21,7 @@ pub fn check(expected: &Expect) {
     with(RateLimiter::new(limit)).check(expected);
 }
 
-/// Scripts for a queue with this rate limiter.
+/// Creates a script runner for a queue with this rate limiter.
 pub fn with(rate_limiter: RateLimiter) -> Scripted {
     Scripted(WorkQueue::new(rate_limiter))
 }
@@ -38,7 +38,7 @@ fn compare(mut queue: WorkQueue<String>, expected: &Expect) {
     let mut now = Duration::ZERO;
     let mut trace = String::new();
     for line in expected.data().lines().map(str::trim).filter(|line| !line.is_empty()) {
-        // After the time, which has eight columns.
+        // The operation follows the time column, which is eight characters wide.
         let line = line.get(8..).unwrap_or(line).trim_start().split("  ").next().unwrap_or_default();
         let answer = run(&mut queue, &mut now, line);
         queue.advance(now);

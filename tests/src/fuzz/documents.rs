@@ -120,7 +120,7 @@ fn is_plain_path(path: &str) -> bool {
         && path.split('/').skip(1).all(|part| !part.is_empty() && part != "." && part != "..")
 }
 
-/// The responses of the simulated API server, in the aggregated form and in the older one.
+/// The responses of the simulated API server, in the aggregated form and in the legacy form.
 fn discovery_corpus() -> Vec<Vec<u8>> {
     let mut server = ApiServer::new(1);
     let mut answers = |accept: &str, paths: &[&str]| {

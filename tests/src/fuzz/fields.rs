@@ -1,4 +1,4 @@
-//! A fuzz target for selected fields, which are read from JSON while it arrives.
+//! A fuzz target for the extraction of selected fields from streamed JSON.
 
 use std::io::Read;
 use std::ops::ControlFlow;
@@ -96,7 +96,7 @@ fn check(input: &[u8]) -> Result<String, String> {
     let (object, list, watch) = &whole;
     for at in places(input) {
         let cut = self::list(&fields, input.get(..at).unwrap_or_default());
-        // Without the bytes after its end, a list is complete. With them it is an error, but has the same objects.
+        // Truncation may remove only trailing garbage, and so make the list valid. The objects must then be the same.
         let is_expected = cut.1.is_err() || cut.0 == list.0;
         ensure(is_expected, || format!("cut after {at} bytes: {cut:?} and not {list:?}"))?;
     }
@@ -107,8 +107,8 @@ fn check(input: &[u8]) -> Result<String, String> {
     }
     let plain = super::wire::list(Format::Json, input);
     let metas: Vec<&ObjectMeta> = list.0.iter().map(|(meta, _)| meta).collect();
-    // With and without fields, reading stops at the same object, unless only one of them parses the invalid part (for
-    // example, an invalid number).
+    // Compare only the common prefix. One decoder may stop earlier, at an invalid value (such as a bad number) that the
+    // other decoder skips.
     let shorter = metas.len().min(plain.0.len());
     ensure(plain.0.iter().take(shorter).eq(metas.into_iter().take(shorter)), || {
         format!("without fields {plain:?}, with them {list:?}")

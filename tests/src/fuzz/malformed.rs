@@ -58,7 +58,7 @@ fn protobuf_list(metadata: &[u8]) -> Vec<u8> {
     [&b"k8s\0"[..], &field(1, &kind), &field(2, &list)].concat()
 }
 
-/// Encodes a string or a message.
+/// Encodes a length-delimited protobuf field: a string or a message.
 fn field(number: u8, content: &[u8]) -> Vec<u8> {
     let mut bytes = varint(u64::from(number) << 3 | 2);
     bytes.extend(varint(content.len() as u64));
@@ -128,7 +128,7 @@ fn metadata_in_json(dice: &mut ByteSource<'_>) -> String {
     metadata + "}"
 }
 
-/// A value of any type. Its objects have the keys of an owner reference.
+/// A random JSON value of any type. Objects in it use the keys of an owner reference.
 fn any_value(dice: &mut ByteSource<'_>, depth: u8) -> String {
     const VALUES: [&str; 10] = [
         "null",

@@ -1,4 +1,4 @@
-//! Fuzz tests for everything that parses bytes from outside.
+//! Fuzz tests for everything that parses untrusted input.
 //!
 //! A [`Target`] describes a parser, and a property that must hold for *any* input ([`Target::check`]). No instrumented
 //! build is needed: the fuzzer starts with valid inputs (recorded responses and encoded objects) and mutates them. It
@@ -39,7 +39,7 @@ pub struct Target {
     pub check: fn(&[u8]) -> Result<String, String>,
 }
 
-/// A limit on the memory that a check uses at any time, including its own copies.
+/// A limit on the peak memory of a check, including the copies that the check itself makes.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory {
     /// The part that does not depend on the input.
@@ -92,7 +92,7 @@ pub fn outline(message: &str) -> String {
 ///
 /// # Errors
 ///
-/// The message.
+/// If `holds` is false.
 pub fn ensure(holds: bool, words: impl FnOnce() -> String) -> Result<(), String> {
     if holds { Ok(()) } else { Err(words()) }
 }

@@ -4,7 +4,7 @@ use crate::simulation::random::Random;
 
 /// The maximum size of an input. Even a short input can test length limits, because it can announce a large length.
 const INPUT_BYTES_MAX: usize = 48 << 10;
-/// How often a piece or an opening bracket is repeated at most.
+/// The maximum number of repetitions of a byte range or an opening bracket.
 const REPEATED_MAX: u32 = 3_000;
 /// Delimiters, control characters and bytes that are invalid in UTF-8.
 const ODD_BYTES: &[u8] =
@@ -88,7 +88,7 @@ fn damage(random: &mut Random, bytes: &mut Vec<u8>, corpus: &[Vec<u8>], words: &
     }
 }
 
-/// How often a piece of this length still fits into the input.
+/// How many copies of a piece of this length still fit into the input.
 fn room(bytes: &[u8], piece: usize) -> u32 {
     let left = INPUT_BYTES_MAX.saturating_sub(bytes.len());
     u32::try_from(left.checked_div(piece).unwrap_or_default()).unwrap_or_default()
@@ -123,7 +123,7 @@ fn number(random: &mut Random, bytes: &mut Vec<u8>, from: usize) {
 
 /// Reduces a failing input: removes parts of it, and replaces bytes with `0` or `a`, as long as it still fails.
 pub(super) fn shrink(input: &[u8], mut fails: impl FnMut(&[u8]) -> bool) -> Vec<u8> {
-    /// A check takes between microseconds and milliseconds.
+    /// Bounds the time spent on shrinking. One check takes microseconds to milliseconds.
     const TRIES_MAX: u32 = 4_000;
     let mut best = input.to_vec();
     let mut tries = 0;

@@ -38,8 +38,8 @@ impl Default for Plan {
     }
 }
 
-/// Runs a function, and returns the maximum number of bytes that it used at any time, or 0 if this is not measured. The
-/// caller passes it, because this package must not contain an allocator that counts.
+/// Runs a function and returns its peak memory use in bytes, or 0 if memory is not measured. The caller provides the
+/// measurement, because this library must not install a counting allocator.
 pub type Measure<'m> = &'m (dyn Fn(&mut dyn FnMut()) -> u64 + Sync);
 
 /// Runs the plan in a test, and panics with all failures. Each target runs in one thread, first with its corpus and then
@@ -60,7 +60,7 @@ pub fn check(targets: &[Target], plan: &Plan, measure: Measure<'_>) {
     let names: Vec<&str> = targets.iter().map(|target| target.name).collect();
     assert!(!chosen.is_empty(), "no target is called {:?}; there are {names:?}", plan.target);
     if !setting.is_empty() {
-        // Each attempt to reduce a failing input would print its panic.
+        // Silence panics. Otherwise every attempt to shrink a failing input would print a message.
         std::panic::set_hook(Box::new(|_| {}));
     }
     let (next, failures) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
@@ -120,7 +120,7 @@ impl<'t> TargetRunner<'t> {
         TargetRunner { target, measure, random, corpus, outcomes: BTreeSet::new() }
     }
 
-    /// Returns the first failure.
+    /// Runs the corpus, then mutated inputs. Stops at the first failure.
     fn run(mut self, plan: &Plan) -> Result<(), String> {
         if let Some(input) = &plan.input {
             return self.try_one(input);
@@ -137,7 +137,7 @@ impl<'t> TargetRunner<'t> {
         Ok(())
     }
 
-    /// Runs one case, and keeps the input if its outcome is new. A failure has the smallest input that fails.
+    /// Runs one case, and keeps the input if its outcome is new. On failure, shrinks the input and reports it.
     fn try_one(&mut self, input: &[u8]) -> Result<(), String> {
         if let Ok(outcome) = self.attempt(input) {
             if self.outcomes.len() < KEPT_MAX && self.outcomes.insert(outcome) {
@@ -174,7 +174,7 @@ impl<'t> TargetRunner<'t> {
     }
 }
 
-/// The CPU time of this thread, which does not depend on what else the machine does.
+/// The CPU time of this thread, which does not depend on the machine's load.
 fn cpu_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

@@ -83,7 +83,7 @@ fn check_kubeconfig(input: &[u8]) -> Result<String, String> {
         };
         let shown = format!("{config:?}");
         ensure(!shown.contains(&format!("token: {SECRET}")), || format!("a secret is shown: {shown}"))?;
-        // Other servers need the system's root certificates, which take milliseconds to read.
+        // Skip HTTPS servers: they need the system's root certificates, which take milliseconds to read.
         if config.server().starts_with("http://")
             && let Err(error) = Client::new(&config, &Options::default())
         {

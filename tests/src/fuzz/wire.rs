@@ -12,7 +12,7 @@ use super::{ByteSource, Memory, Target, ensure, outline};
 use crate::conversation::{self, RECORDED};
 use crate::encode::{self, EncodeMeta};
 
-/// The memory of the decoders, which is buffers and one object, and of the objects that a check keeps.
+/// The memory limit. It covers a decoder's buffers and current object, and the objects that a check collects.
 const MEMORY: Memory = Memory { fixed_bytes: 256 << 10, per_input_byte: 600 };
 
 pub(super) const WORDS: &[&[u8]] = &[
@@ -105,7 +105,7 @@ pub(super) fn ways(bytes: &[u8]) -> Vec<Pieces<'_>> {
     ways
 }
 
-/// Some positions in the bytes, including the last ten.
+/// Positions at which to split or truncate the input: twelve pseudo-random offsets, and the last ten.
 pub(super) fn places(bytes: &[u8]) -> Vec<usize> {
     let sum = bytes.iter().fold(bytes.len(), |sum, b| sum.wrapping_mul(31).wrapping_add(usize::from(*b)));
     let spread = (0..12).map(|n: usize| sum.wrapping_mul(2 * n + 1) >> 7);

@@ -11,8 +11,8 @@ use super::object;
 use super::registry::{Actor, Part, Registry, Scope};
 use super::resources::{Resource, from_definition};
 
-/// The maximum number of rounds of one [`Registry::settle`]. Each round deletes something. The longest case is a
-/// namespace that is deleted together with a CustomResourceDefinition whose objects it contains.
+/// The maximum number of rounds of one [`Registry::settle`]. It stops early when a round changes nothing. The longest
+/// case is a namespace that is deleted together with a CustomResourceDefinition whose objects it contains.
 const ROUNDS: usize = 4;
 
 impl Registry {

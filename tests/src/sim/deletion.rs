@@ -1,5 +1,5 @@
 //! DELETE: options, preconditions, the three propagation policies, graceful deletion of pods, and the deletion of
-//! namespaces and definitions, which wait for their content.
+//! namespaces and CRDs, which wait until their objects are deleted.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use super::resources::{DefaultPolicy, Resource};
 use super::route::check_dry_run;
 use super::status::{ApiError, Named};
 
-/// The finalizer that holds a definition until its instances are gone.
+/// The finalizer that blocks the removal of a CRD until its custom resources are deleted.
 pub(crate) const CLEANUP: &str = "customresourcecleanup.apiextensions.k8s.io";
 
 /// `DeleteOptions` of meta.k8s.io/v1.
@@ -149,7 +149,7 @@ impl Registry {
         if object::same_content(&new, old) { old.clone() } else { self.put(actor, resource, key, new) }
     }
 
-    /// The first DELETE of a namespace only changes its phase. Its contents are deleted first.
+    /// The first DELETE of a namespace only marks it as terminating, because its contents must be deleted first.
     fn start_namespace_deletion(
         &mut self,
         actor: Actor<'_>,
@@ -167,7 +167,7 @@ impl Registry {
         self.put(actor, resource, key, new)
     }
 
-    /// The first DELETE of a definition adds the finalizer that waits for its objects.
+    /// The first DELETE of a CRD marks it as terminating and adds the `CLEANUP` finalizer.
     fn start_definition_deletion(
         &mut self,
         actor: Actor<'_>,
@@ -205,7 +205,7 @@ fn check_preconditions(
     if is_other(&options.uid, object::uid(old))
         || is_other(&options.resource_version, object::resource_version(old))
     {
-        // Namespaces and definitions have their own checks, which name the resource instead of the kind.
+        // Namespaces and CRDs have separate precondition checks, whose errors name the resource instead of the kind.
         let has_own_check = ["namespaces", "customresourcedefinitions"].contains(&resource.plural.as_str());
         let named = if has_own_check && !resource.custom { Named::Resource } else { Named::Kind };
         return Err(ApiError::conflict(resource, named, name, "the precondition does not match the object"));
@@ -213,8 +213,8 @@ fn check_preconditions(
     Ok(())
 }
 
-/// The finalizers of the object after this DELETE, as in `deletionFinalizersForGarbageCollection`: both finalizers of
-/// garbage collection are removed, and that of the propagation policy is added at the end.
+/// The finalizers of the object after this DELETE, as in `deletionFinalizersForGarbageCollection`: `orphan` and
+/// `foregroundDeletion` are removed, and the propagation policy's finalizer, if any, is appended.
 fn finalizers_for_deletion(resource: &Resource, old: &Value, options: &DeleteOptions) -> Vec<String> {
     let before = object::finalizers(old);
     let mut after: Vec<String> =
@@ -257,7 +257,7 @@ fn deletes_in_foreground(resource: &Resource, finalizers: &[String], options: &D
     }
 }
 
-/// Sets the deletion time, unless it is set already. Only Pods have a grace period.
+/// Sets `deletionTimestamp` unless it is already set, and a grace period of 0. Only Pods are deleted gracefully.
 fn mark_as_deleting(object: &mut Value, now: Timestamp) {
     if !object::being_deleted(object) {
         bump_generation(object);
@@ -277,11 +277,12 @@ enum Grace {
     None,
     /// The deletion has begun, and this request does not shorten the grace period.
     Pending,
-    /// Sets this time and period.
+    /// Starts or shortens a graceful deletion, with this deletion timestamp and grace period.
     Start { deletion: Timestamp, period_s: i64 },
 }
 
-/// Pods on a node have a grace period (`rest.BeforeDelete` and the strategy of pods).
+/// Decides the grace period of a DELETE, like `rest.BeforeDelete` with the Pod strategy. Only scheduled Pods that have
+/// not finished get a period above 0.
 fn graceful(resource: &Resource, old: &Value, options: &DeleteOptions, now: Timestamp) -> Grace {
     if resource.custom || resource.plural != "pods" {
         return Grace::None;

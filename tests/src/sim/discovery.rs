@@ -1,4 +1,4 @@
-//! Responses for discovery, in the aggregated form (`apidiscovery.k8s.io`) and the older one, and for `/version`.
+//! Responses for discovery, in the aggregated form (`apidiscovery.k8s.io`) and the legacy form, and for `/version`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,7 +49,7 @@ pub(crate) fn root(state: &State, switches: &Switches, core: bool, accept: &str)
             &json!({"kind": "APIVersions", "versions": versions, "serverAddressByClientCIDRs": []}),
         );
     }
-    // In the older form, a server that is starting returns only the group of the aggregator.
+    // In legacy discovery, a server that is starting returns only the aggregator's group.
     let is_named = |group: &str| !switches.is_starting || group == "apiregistration.k8s.io";
     let groups: Vec<Value> = groups
         .iter()

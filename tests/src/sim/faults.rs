@@ -51,7 +51,7 @@ pub enum Effect {
     CutBefore,
     /// Carries out the request, then cuts the connection without a response.
     CutAfter,
-    /// Changes the object, as if another client had been faster, and then carries out the request.
+    /// Changes the object, as if another client had won a race, and then carries out the request.
     ChangeBefore,
     /// Carries out the request at once, but delays the response.
     Delay(Duration),

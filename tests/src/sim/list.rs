@@ -149,7 +149,7 @@ fn check_match(version: &str, version_match: &str, token: &str, request: &Reques
     Err(ApiError::invalid("meta.k8s.io", "ListOptions", "", why))
 }
 
-/// Parses a resourceVersion. An empty one is 0.
+/// Parses a resourceVersion. An empty string is 0.
 pub(crate) fn parse_version(text: &str) -> Result<u64, String> {
     if text.is_empty() {
         return Ok(0);
@@ -157,7 +157,7 @@ pub(crate) fn parse_version(text: &str) -> Result<u64, String> {
     text.parse().map_err(|_| format!("resourceVersion: Invalid value: {text:?}"))
 }
 
-/// Parses a limit. An empty or negative one is 0, which means no limit.
+/// Parses a limit. An empty or negative value is 0, which means no limit.
 fn parse_limit(text: &str) -> Result<usize, ApiError> {
     if text.is_empty() {
         return Ok(0);

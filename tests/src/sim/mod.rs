@@ -72,7 +72,7 @@ use watch::Watch;
 
 /// The maximum number of open watches. gc-daemon opens one for each resource, and a test opens a few more.
 const MAX_WATCHES: usize = 4_096;
-/// The size of the request log that tests can read. The oldest entries are removed first.
+/// The capacity of the request log that tests can read. The oldest entries are evicted first.
 const REQUESTS_KEPT: usize = 100_000;
 
 /// Settings that change the behaviour of the server. The defaults are a healthy kube-apiserver, and a
@@ -100,15 +100,14 @@ pub struct Switches {
     pub namespace_controller: bool,
     /// How long it takes until a new CustomResourceDefinition is served.
     pub establish_delay: Duration,
-    /// The resourceVersion of a stale watch cache, or `None` if the cache is up to date. Watches do not show newer
+    /// The resourceVersion of a stale watch cache, or `None` if the cache is up to date. Watches deliver no newer
     /// changes, and reads and lists with `resourceVersion=0` return the cached state (kubernetes/kubernetes#59848).
     pub cache_at: Option<u64>,
-    /// Whether the server was started a moment ago. It then serves built-in resources and CustomResourceDefinitions,
-    /// but discovery does not name custom resources yet, and their paths return 503. With 300 definitions this lasts
-    /// for about 6 s.
+    /// Whether the server is still starting. It then serves built-in resources and CustomResourceDefinitions, but
+    /// discovery omits custom resources, and their paths return 503. On a real server with 300 CRDs, this lasts about 6
+    /// s.
     pub is_starting: bool,
-    /// Whether a watch that reaches its time limit ends without sending the events that its client has not received
-    /// yet. The client gets them from its next watch.
+    /// Whether a watch that times out drops its unsent events. The client gets them from its next watch.
     pub drops_events_at_end: bool,
 }
 
@@ -169,7 +168,7 @@ impl ApiServer {
         ApiServer::started_at(seed, Timestamp::UNIX_EPOCH)
     }
 
-    /// Like [`ApiServer::new`], with another creation time of the namespaces.
+    /// Like [`ApiServer::new`], but creates the namespaces at `now`.
     pub fn started_at(seed: u64, now: Timestamp) -> ApiServer {
         let mut server = ApiServer {
             switches: Switches::default(),
@@ -217,7 +216,7 @@ impl ApiServer {
         self.poll(now, id, true)
     }
 
-    /// Like [`ApiServer::poll_watch`], without the encoded bytes, which take most of the time.
+    /// Like [`ApiServer::poll_watch`], but skips encoding the events, which is the slow part.
     pub(crate) fn poll_watch_decoded(&mut self, now: Timestamp, id: WatchId) -> WatchPoll {
         self.poll(now, id, false)
     }
@@ -234,7 +233,7 @@ impl ApiServer {
         poll
     }
 
-    /// When this watch will send a bookmark or end, if nothing is written before. `None` if the watch is not open.
+    /// When this watch sends its next bookmark or times out. `None` if the watch is not open.
     pub fn watch_wakes_at(&self, id: WatchId) -> Option<Timestamp> {
         self.watches.get(&id).map(Watch::next_wake)
     }
@@ -259,7 +258,7 @@ impl ApiServer {
         self.registry.state.resource_version
     }
 
-    /// Removes the history up to a resourceVersion. Watches and continue tokens from before it get a 410 response.
+    /// Compacts the history up to a resourceVersion. Watches and continue tokens with older versions get a 410.
     pub fn compact(&mut self, resource_version: u64) {
         self.registry.state.compact(resource_version);
     }
@@ -277,7 +276,7 @@ impl ApiServer {
         self.close_all_watches();
     }
 
-    /// Raises the resourceVersion and removes the history before it, like `etcdutl snapshot restore --bump-revision
+    /// Bumps the resourceVersion and compacts the history, like `etcdutl snapshot restore --bump-revision
     /// --mark-compacted`.
     pub fn move_forward(&mut self, resource_version: u64) {
         self.registry.state.resource_version = resource_version;

@@ -74,7 +74,7 @@ pub(crate) fn set_top(object: &mut Value, key: &str, value: Value) {
     }
 }
 
-/// Removes what Go does not write for typed objects: nulls, and empty values in `metadata`.
+/// Removes nulls, empty values and `selfLink` from `metadata`, because kube-apiserver omits them.
 pub(crate) fn tidy(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.retain(|_, v| match v {
@@ -100,12 +100,12 @@ pub(crate) fn drop_repeated_references(object: &mut Value) {
     set_meta(object, "ownerReferences", unique.into());
 }
 
-/// Formats a time like Kubernetes, in whole seconds with `Z`.
+/// Formats a time like Kubernetes: RFC 3339, in UTC and whole seconds.
 pub(crate) fn rfc3339(time: Timestamp) -> String {
     time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-/// Whether two objects are equal apart from their resourceVersion. Such an update does not write anything.
+/// Whether two objects are equal apart from their resourceVersion. Used to skip no-op updates.
 pub(crate) fn same_content(a: &Value, b: &Value) -> bool {
     let (mut a, mut b) = (a.clone(), b.clone());
     for object in [&mut a, &mut b] {
@@ -174,7 +174,7 @@ fn is_reference(value: &Value) -> bool {
     value.as_object().is_some_and(|m| m.iter().all(fits))
 }
 
-/// The rule for names of a resource.
+/// The format that the object names of a resource must have.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NameRule {
     Subdomain,
@@ -182,7 +182,7 @@ pub(crate) enum NameRule {
     PathSegment,
 }
 
-/// The checks that apply to every object (apimachinery `pkg/api/validation`). Returns what is invalid.
+/// Validates the metadata, like `pkg/api/validation` in apimachinery. The error describes the invalid field.
 pub(crate) fn validate(object: &Value, rule: NameRule) -> Result<(), String> {
     let name = name(object);
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();

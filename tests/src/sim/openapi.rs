@@ -2,7 +2,7 @@
 //! objects itself.
 //!
 //! The documents are generated from the served resources. They describe only the metadata that garbage collection uses,
-//! because the simulator has no schemas. The schema of a custom resource is that of its definition.
+//! because the simulator has no schemas. The schema of a custom resource comes from its CRD.
 
 use serde_json::{Map, Value, json};
 

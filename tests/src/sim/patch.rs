@@ -6,11 +6,11 @@ use serde_json::{Map, Value, json};
 use super::resources::Resource;
 use super::status::ApiError;
 
-/// Larger JSON patches are rejected, as by kube-apiserver.
+/// The maximum number of operations in a JSON patch, as in kube-apiserver.
 const MAX_OPERATIONS: usize = 10_000;
 
-/// Lists that a strategic merge patch merges by a key: the name of the list, and the key. All lists that matter for
-/// garbage collection are here, and the most common others.
+/// The merge keys of strategic merge patches, as (list field, key). Covers all lists that matter for garbage
+/// collection, and a few other common lists.
 const MERGE_KEYS: &[(&str, &str)] = &[
     ("ownerReferences", "uid"),
     ("conditions", "type"),
@@ -79,7 +79,8 @@ impl Patch {
     }
 }
 
-/// kube-apiserver rejects unsupported patch types in two places. One of them gives no details.
+/// The 415 error for a patch type. Like kube-apiserver, omits `details` if the type is known but the resource is
+/// custom.
 fn unsupported(resource: &Resource, media_type: &str) -> ApiError {
     const KNOWN: [&str; 2] = ["application/strategic-merge-patch+json", "application/apply-patch+yaml"];
     let details = if resource.custom && KNOWN.contains(&media_type) { Value::Null } else { json!({}) };
@@ -151,7 +152,7 @@ fn strategic_field(map: &mut Map<String, Value>, key: &str, value: &Value) -> Re
     };
     let merge_key = MERGE_KEYS.iter().find(|(field, _)| *field == key).map(|(_, merge_key)| *merge_key);
     let Some(present) = map.get(key).and_then(Value::as_array).cloned() else {
-        // The object has no such list yet, so there is nothing to merge. Only the directives are left out.
+        // The object has no such list yet, so use the patch's list without its `$patch` directives.
         let plain: Vec<Value> = patch.iter().filter(|item| item.get("$patch").is_none()).cloned().collect();
         map.insert(key.into(), plain.into());
         return Ok(());

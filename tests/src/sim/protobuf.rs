@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::render::INVALID_TEXT;
 
-/// The bytes before each envelope.
+/// The magic prefix of the Kubernetes protobuf envelope.
 const MAGIC: &[u8] = b"k8s\0";
 
 /// How a protobuf field is written in JSON.
@@ -16,7 +16,7 @@ const MAGIC: &[u8] = b"k8s\0";
 enum Type {
     Text,
     Texts,
-    /// A number that may be 0. Fields in which 0 means that there is no value are not in [`FIELDS`].
+    /// A number for which 0 is a real value. [`FIELDS`] omits fields in which 0 means unset.
     Number,
     Flag,
     TextMap,
@@ -26,8 +26,8 @@ enum Type {
     Messages(&'static str),
 }
 
-/// The message, the number of the field, its name, and its type. These are metadata, delete options, and the fields
-/// that `kubectl create` sets in the kinds that it is used for most often.
+/// The decoded fields, as (message, field number, JSON name, type). Covers metadata, delete options, and the fields
+/// that `kubectl create` sets for common kinds.
 const FIELDS: &[(&str, u64, &str, Type)] = &[
     ("ObjectMeta", 1, "name", Type::Text),
     ("ObjectMeta", 2, "generateName", Type::Text),
@@ -136,7 +136,7 @@ fn message(name: &str, bytes: &[u8]) -> Option<Map<String, Value>> {
 fn add(map: &mut Map<String, Value>, key: &str, kind: Type, bytes: &[u8]) -> Option<()> {
     match kind {
         Type::Number | Type::Flag => return None,
-        // An empty text means that there is no value.
+        // An empty string means that the field is unset.
         Type::Text if bytes.is_empty() => {}
         Type::Text => {
             map.insert(key.into(), text(bytes)?.into());

@@ -44,10 +44,10 @@ pub(crate) enum Part {
 pub(crate) struct Registry {
     pub state: State,
     pub writes: std::collections::VecDeque<Write>,
-    /// How long a new definition of a custom resource waits until its resources are served.
+    /// The delay until a new CRD is established and its resource is served.
     pub establish_delay: jiff::SignedDuration,
-    /// The resourceVersion at which the controllers had nothing to do, and whether the namespace controller was one of
-    /// them. `None` if time alone can give them work.
+    /// The resourceVersion at which the controllers were last idle, and whether the namespace controller was enabled.
+    /// `None` if they may get work without a write, for example when a delay expires.
     pub settled_at: Option<(u64, bool)>,
     random: u64,
 }
@@ -190,7 +190,7 @@ impl Registry {
         format!("{}-{}-{}-{}-{}", part(0, 8), part(8, 12), part(12, 16), part(16, 20), part(20, 32))
     }
 
-    /// Five letters that cannot form a word, which are appended to `generateName`.
+    /// Five random characters to append to `generateName`. There are no vowels, so they cannot form a word.
     fn random_suffix(&mut self) -> String {
         const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
         (0..5)
@@ -201,7 +201,7 @@ impl Registry {
             .collect()
     }
 
-    /// The algorithm splitmix64, which gives the same numbers on every machine.
+    /// The next number from splitmix64, which gives the same sequence on every machine.
     fn next_random(&mut self) -> u64 {
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.random;
@@ -254,7 +254,7 @@ fn check_shape(resource: &Resource, object: &Value) -> Result<(), ApiError> {
     Err(ApiError::bad_request(&message))
 }
 
-/// Sets the namespace of the object to that of the path. Another one is an error.
+/// Defaults the object's namespace to the namespace in the request path. Fails if the two differ.
 fn check_namespace(scope: &Scope, object: &mut Value) -> Result<(), ApiError> {
     let given = object::meta_text(object, "namespace").to_string();
     let wanted = if scope.resource.namespaced { scope.namespace.as_str() } else { "" };
@@ -269,7 +269,7 @@ fn check_namespace(scope: &Scope, object: &mut Value) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Checks that the resourceVersion, if there is one, is the current one.
+/// Rejects an update whose resourceVersion is stale, or is missing although the resource requires it.
 fn check_version(resource: &Resource, name: &str, new: &Value, old: &Value) -> Result<(), ApiError> {
     let given = object::resource_version(new);
     if given.is_empty() || given == "0" {
@@ -318,14 +318,14 @@ fn prepare_for_create(resource: &Resource, object: &mut Value) {
     }
 }
 
-/// Every namespace has a label with its name, also after an update that leaves it out.
+/// Sets the label `kubernetes.io/metadata.name`, which every namespace has even if an update omits it.
 fn label_namespace(namespace: &mut Value) {
     let mut labels = object::meta(namespace, "labels").cloned().unwrap_or_else(|| json!({}));
     labels["kubernetes.io/metadata.name"] = object::name(namespace).into();
     object::set_meta(namespace, "labels", labels);
 }
 
-/// The only default value of a `spec` that the simulator sets: `kubectl describe` crashes without it.
+/// Defaults `spec.replicas` to 1, because `kubectl describe` crashes without it.
 fn set_replicas(object: &mut Value) {
     if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
         spec.entry("replicas").or_insert_with(|| 1.into());
@@ -349,7 +349,7 @@ fn prepare_for_update(resource: &Resource, part: Part, new: &mut Value, old: &Va
             *new = old.clone();
             object::set_top(new, "status", status);
             if !resource.custom {
-                // A status update of a built-in resource can change metadata, but not that of a custom resource.
+                // Status updates can change the metadata of built-in resources only.
                 object::set_top(new, "metadata", metadata);
             }
         }
@@ -387,7 +387,7 @@ fn prepare_for_update(resource: &Resource, part: Part, new: &mut Value, old: &Va
     }
 }
 
-/// Whether the object is being deleted, and nothing holds it after this update.
+/// Whether this update completes a pending deletion: no finalizer or grace period is left.
 fn is_finished(resource: &Resource, new: &Value, old: &Value) -> bool {
     let held_by_namespace = !resource.custom
         && resource.plural == "namespaces"

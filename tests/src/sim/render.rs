@@ -233,7 +233,7 @@ fn json_line(kind: &str, object: &Value) -> Vec<u8> {
 }
 
 /// Converts a stored object to the requested version. For custom resources only `apiVersion` changes, as with the
-/// conversion strategy `None`. Events have two fields with other names in `events.k8s.io`.
+/// conversion strategy `None`. For Events in `events.k8s.io`, two fields are also renamed.
 pub(crate) fn full(resource: &Resource, version: &str, object: &Value) -> Value {
     let mut out = object.clone();
     object::set_top(&mut out, "apiVersion", resource.api_version(version).into());
@@ -266,7 +266,7 @@ fn partial(object: &Value) -> Value {
     json!({"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": metadata})
 }
 
-/// A table as `kubectl get` prints it: the columns Name and Age, and for a few kinds another one between them.
+/// A table as `kubectl get` prints it: Name, Age and, for a few kinds, one kind-specific column.
 fn table(objects: &[&Value], metadata: &Value, now: Timestamp, columns: bool) -> Value {
     let column = |name: &str, format: &str| json!({"name": name, "type": "string", "format": format, "description": name, "priority": 0});
     let mut definitions = vec![column("Name", "name"), column("Age", "")];
@@ -287,7 +287,7 @@ fn table(objects: &[&Value], metadata: &Value, now: Timestamp, columns: bool) ->
     })
 }
 
-/// The name and the cell of a column that only this kind has.
+/// The header and value of the kind-specific column, if this kind has one.
 fn own_column(object: &Value) -> Option<(&'static str, String)> {
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
     match (text("/apiVersion"), text("/kind")) {
@@ -409,7 +409,7 @@ pub fn object_meta(object: &Value) -> ObjectMeta {
     lend_meta(object, |meta| meta.to_owned())
 }
 
-/// Like [`object_meta`], but borrowed from the object.
+/// Like [`object_meta`], but passes borrowed metadata to `call`.
 pub(crate) fn lend_meta<T>(object: &Value, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
     let list = |key| object::meta(object, key).and_then(Value::as_array).into_iter().flatten();
     let finalizers: Vec<&str> = list("finalizers").filter_map(Value::as_str).collect();

@@ -1,4 +1,4 @@
-//! The served resources: a table of built-in ones, and those of CustomResourceDefinitions.
+//! The served resources: built-in resources from a table, and custom resources from their CRDs.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -77,7 +77,7 @@ impl Resource {
         self.versions.iter().any(|v| v == version)
     }
 
-    /// The verbs, in the order of discovery.
+    /// The supported verbs, in the order in which discovery lists them.
     pub fn verbs(&self) -> &'static [&'static str] {
         match (self.custom, self.plural.as_str()) {
             _ if self.traits.read_only => &["get", "list"],

@@ -40,7 +40,7 @@ pub(crate) enum Route {
     Unknown,
 }
 
-/// A path of one or all objects of a resource. Missing parts are empty.
+/// The parsed path of an object or a collection. Missing parts are empty.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Target {
     pub group: String,
@@ -117,7 +117,7 @@ fn objects(group: &str, version: &str, rest: &[&str]) -> Route {
     })
 }
 
-/// A request for objects whose path and headers are valid.
+/// An object or collection request, after its path and headers were validated.
 struct Call<'r> {
     actor: Actor<'r>,
     request: &'r Request,
@@ -298,7 +298,7 @@ impl ApiServer {
         let full = Form { protobuf: false, shape: Shape::Full };
         let page = list::list(&self.registry.state, None, scope, request, full, actor.now)?.value();
         if form.shape == Shape::PartialList && !form.protobuf && page["items"] == json!([]) {
-            // In Go, an empty list that was never allocated is encoded as null.
+            // Go encodes a nil slice as null.
             let mut value = listed.value();
             value["items"] = Value::Null;
             listed = Response::json(200, &value);

@@ -24,7 +24,7 @@ pub(crate) const OPTIMISTIC_LOCK: &str =
     "the object has been modified; please apply your changes to the latest version and try again";
 
 impl ApiError {
-    /// Any `Status`. `reason` is left out if it is empty, `details` if it is null.
+    /// Builds an error with a `Status` body. An empty `reason` and null `details` are omitted.
     pub fn status(code: u16, reason: &str, message: &str, details: Value) -> ApiError {
         let mut body = json!({
             "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": message, "code": code,
@@ -84,7 +84,7 @@ impl ApiError {
         ApiError::status(409, "AlreadyExists", &message, details(resource, name))
     }
 
-    /// Most conflicts name the resource, a few name its kind.
+    /// A 409 Conflict. `named` selects whether the error mentions the resource, as most do, or its kind.
     pub fn conflict(resource: &Resource, named: Named, name: &str, why: &str) -> ApiError {
         let mut details = details(resource, name);
         let shown = match named {
@@ -103,7 +103,7 @@ impl ApiError {
         ApiError::status(403, "Forbidden", &message, details(resource, name))
     }
 
-    /// `group` and `kind` belong to the invalid object.
+    /// A 422 for an object of this group and kind that failed validation.
     pub fn invalid(group: &str, kind: &str, name: &str, why: &str) -> ApiError {
         let mut details = Map::new();
         insert_unless_empty(&mut details, "name", name);

@@ -12,8 +12,8 @@ use super::resources::{Resource, built_in};
 /// How many changes of one resource are kept for watches and lists of earlier versions. Requests for older ones get a
 /// 410 response, as from a kube-apiserver whose watch cache no longer has them.
 pub(crate) const EVENTS_PER_RESOURCE: usize = 20_000;
-/// The size of the log of writes that tests can read. The oldest are removed first. A simulation run writes a few
-/// thousand.
+/// The capacity of the write log that tests can read. The oldest entries are evicted first. A simulation run has a few
+/// thousand writes.
 pub(crate) const WRITES_KEPT: usize = 200_000;
 
 /// The part of the server that [`ApiServer::snapshot`](super::ApiServer::snapshot) saves.
@@ -29,7 +29,7 @@ pub(crate) struct State {
 pub(crate) struct Store {
     pub objects: BTreeMap<String, Arc<Value>>,
     pub events: VecDeque<Change>,
-    /// The newest resourceVersion whose changes were removed.
+    /// The history is compacted up to and including this resourceVersion.
     pub forgotten: u64,
 }
 

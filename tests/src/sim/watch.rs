@@ -1,4 +1,4 @@
-//! Open watches. A watch stores up to which resourceVersion it has sent the changes.
+//! Open watches. Each tracks the resourceVersion up to which it has sent changes.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use super::select::Selector;
 use super::status::ApiError;
 use super::store::{Change, State, in_namespace};
 
-/// The duration of a watch without `timeoutSeconds`. kube-apiserver chooses at least this.
+/// The timeout of a watch without `timeoutSeconds`: the minimum that kube-apiserver would choose.
 const DEFAULT_LIFE_S: i64 = 1800;
 /// How long before the end of a watch its last bookmark is sent.
 const BOOKMARK_BEFORE_END: SignedDuration = SignedDuration::from_secs(2);
@@ -110,7 +110,7 @@ impl Watch {
         Ok(watch)
     }
 
-    /// The error 410, if changes that this watch has not sent yet are no longer stored.
+    /// Returns a 410 error if changes that this watch has not sent yet were compacted.
     fn expired(&self, state: &State) -> Option<ApiError> {
         let forgotten = state.stores.get(&self.scope.resource.store)?.forgotten;
         (self.seen < forgotten)
@@ -126,7 +126,7 @@ impl Watch {
         self.form.watch_content_type()
     }
 
-    /// When this watch sends its next bookmark or ends, if nothing is written before.
+    /// When this watch sends its next bookmark or times out.
     pub fn next_wake(&self) -> Timestamp {
         if self.bookmarks { self.next_bookmark.min(self.deadline) } else { self.deadline }
     }

@@ -76,7 +76,7 @@ impl ApiServer {
     ///
     /// # Errors
     ///
-    /// The first line that is invalid or rejected. The objects of the lines before it exist.
+    /// Returns the first line that is invalid or rejected. Objects from earlier lines are not rolled back.
     pub fn load(&mut self, now: Timestamp, text: &str) -> Result<(), WorldError> {
         for line in text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#')) {
             let failed = |cause: String| WorldError { line: line.into(), cause };
@@ -86,8 +86,8 @@ impl ApiServer {
         Ok(())
     }
 
-    /// Prints all objects, one per line. Namespaces are left out unless they are being deleted. `~` marks an owner
-    /// whose UID no object has.
+    /// Prints all objects, one per line. Namespaces are omitted unless they are being deleted. `~` marks a dangling
+    /// owner reference.
     pub fn show(&self) -> String {
         let state = &self.registry.state;
         let known: HashSet<&str> =

@@ -27,7 +27,8 @@ use super::worker::Worker;
 /// The group and name of a resource.
 pub(super) type Name = (String, String);
 
-/// In one of this many simulations, the collector continues from a recording of its state after each discovery.
+/// For every seed divisible by this number, the collector's state is round-tripped through a recording after each
+/// discovery.
 const RECORDED_SEEDS: u64 = 8;
 
 /// The configuration of the collector.
@@ -87,7 +88,7 @@ impl Collector {
         }
     }
 
-    /// Carries out what the builder has returned. Returns a description for the trace.
+    /// Applies the graph builder's effects and notices. Returns a description for the trace.
     fn carry_out(&mut self, link: &mut Link) -> String {
         let mut text = String::new();
         for effect in std::mem::take(&mut self.out.effects) {
@@ -127,7 +128,7 @@ impl Collector {
         self.readers.iter().position(|reader| reader.id.source == id.source)
     }
 
-    /// Starts a reader. If it replaces another one, the waiting events of the other one are delivered first.
+    /// Starts a reader. If it replaces an old reader, that reader's pending events are delivered first.
     fn read(&mut self, id: MonitorId, resource: ApiResource, link: &mut Link) {
         self.runs += 1;
         let options = ReflectorOptions { seed: self.setup.seed ^ self.runs, ..self.setup.reflector.clone() };
@@ -143,8 +144,8 @@ impl Collector {
         }
     }
 
-    /// Whether the restored server has reached a resourceVersion that a watch had seen before the restore, and that
-    /// watch has not listed since. Then the watch can no longer notice the restore.
+    /// Whether a watch can no longer detect a restore: it has not relisted, and the restored server has caught up with
+    /// the resourceVersion that the watch last saw.
     pub(super) fn is_overtaken(&self, link: &Link) -> bool {
         let version = link.server.resource_version();
         self.readers.iter().any(|reader| {
@@ -154,7 +155,7 @@ impl Collector {
         })
     }
 
-    /// The server was restored from a backup.
+    /// Marks the pending events of all readers as stale after a restore.
     pub(super) fn server_was_restored(&mut self) {
         self.readers.iter_mut().for_each(Reader::server_was_restored);
     }
@@ -165,7 +166,7 @@ impl Collector {
         text!(link, "{what} {}", resource.unwrap_or_default())
     }
 
-    /// The graph receives the next event of a reader.
+    /// Delivers a reader's next event to the graph.
     pub(super) fn deliver(&mut self, at: usize, link: &mut Link) -> String {
         let Some((Received { monitor, event, at: received_at }, is_valid)) =
             self.readers.get_mut(at).and_then(Reader::next_change)
@@ -187,7 +188,7 @@ impl Collector {
         text + &self.carry_out(link)
     }
 
-    /// The graph receives the next result of a worker.
+    /// Applies the next finding of a worker to the graph.
     pub(super) fn take_finding(&mut self, link: &mut Link) -> String {
         let Some(finding) = self.findings.pop_front() else { return String::new() };
         self.state.set_now(link.now);
@@ -227,7 +228,7 @@ impl Collector {
         self.answer.is_none() && self.schedule.is_quiet() && !is_missing
     }
 
-    /// The builder receives the result of discovery (S1 to S3).
+    /// Passes the result of discovery to the graph builder (S1 to S3).
     pub(super) fn apply_discovery(&mut self, link: &mut Link) -> String {
         let Some(Ok(discovery)) = self.answer.take() else {
             return "failed: nothing changes".into();
@@ -270,7 +271,7 @@ impl Collector {
     }
 }
 
-/// Writes the state to a recording and reads it again (R5d).
+/// Round-trips the state through a recording, and asserts that it is unchanged (R5d).
 fn recorded(state: &State, builder: &GraphBuilder) -> Option<(State, GraphBuilder)> {
     let (start, at) = (Start::new("", state.clone(), builder.clone()), state.now());
     let graph: Vec<Entry> = start.graph().collect();

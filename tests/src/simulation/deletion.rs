@@ -63,8 +63,8 @@ impl Deletion {
             return Ok(Some(Deletion { world, path, resource, namespace, name, policy: "Background" }));
         }
         let Some(object) = users::any(&world.link, &mut chance) else { return Ok(None) };
-        // An owner that is orphaned also loses dependents in other namespaces, which name it by mistake. The preview
-        // does not look for them, and their dependents can be here.
+        // An Orphan deletion also removes invalid references from dependents in other namespaces, which can in turn
+        // affect this namespace. The preview does not look there, so use Background for such an owner.
         let Object { meta: ObjectMeta { uid, namespace, .. }, .. } = &object;
         let mut others = world.link.truth.objects.values().filter(|it| it.meta.namespace != *namespace);
         let is_named_elsewhere = !namespace.is_empty()
@@ -80,7 +80,7 @@ impl Deletion {
         self.world.link.server.snapshot()
     }
 
-    /// Describes the objects that the deletion may delete too, with their owner references, by UID.
+    /// Describes each object that the deletion may cascade to, with its owner references. The keys are UIDs.
     pub fn candidates(&self) -> BTreeMap<String, String> {
         let truth = &self.world.link.truth;
         let describe = |object: &Object| {
@@ -93,14 +93,13 @@ impl Deletion {
         candidates.map(|(uid, object)| (uid.clone(), describe(object))).collect()
     }
 
-    /// Dependents in other namespaces name the object by mistake, and the preview does not look for them.
+    /// Whether the preview covers this object. It ignores other namespaces, because references from there are invalid.
     fn is_candidate(&self, object: &Object) -> bool {
         let is_in_reach = self.namespace.is_empty() || object.meta.namespace == self.namespace;
         !object.meta.being_deleted && is_in_reach
     }
 
-    /// Deletes the object, and waits until the collector and everybody else have finished. `order` chooses the order of
-    /// events.
+    /// Deletes the object, and runs until the cluster has settled. `order` seeds the order of events.
     ///
     /// # Errors
     ///

@@ -12,17 +12,17 @@ use super::users;
 use super::worker::fail_requests;
 use super::world::{Backup, World};
 
-/// How long a kube-apiserver serves no custom resources after its start, at most: 6 s with 300 definitions, and more on
-/// a busy machine.
+/// Upper bounds, picked at random, for how long a starting kube-apiserver serves no custom resources. A real server
+/// needs 6 s with 300 CRDs, and more on a busy machine.
 const STARTING_MS_MAX: [u32; 4] = [1_000, 8_000, 8_000, 30_000];
-/// Longer than a proof of absence is valid (gc-core's `PROOF_AGE_MAX`).
+/// The minimum downtime of a restore: longer than a proof of absence is valid (gc-core's `PROOF_AGE_MAX`).
 const AWAY_MIN: Duration = Duration::from_millis(5_001);
-/// After more restores than this, a watch assumes that resourceVersions do not count upwards.
+/// After more restores than this, the collector assumes that resourceVersions are not monotonic.
 const RESTORES_MAX: u32 = 3;
 
-/// How many of a thousand runs have many restores.
+/// The share of runs with frequent restores.
 const RESTORE_WORLDS_PERMILLE: u32 = 50;
-/// The numbers of backups and restores in [`cause_fault`].
+/// The cases in [`cause_fault`] that back up and restore the server.
 const BACK_UP_OR_RESTORE: [usize; 2] = [16, 18];
 /// How long a server lags after a backup, in runs with many restores.
 const BEHIND_AFTER_BACKUP: Duration = Duration::from_secs(60);
@@ -30,15 +30,15 @@ const BEHIND_AFTER_BACKUP: Duration = Duration::from_secs(60);
 /// The number of cases in [`cause_fault`].
 const FAULT_KINDS: usize = 28;
 
-/// The most frequent faults of a run, or none if all are equally frequent. Repeated faults of one kind find other bugs
-/// than a mixture.
+/// Picks the faults that dominate a run, or none for a uniform mix. Repeating one kind of fault finds different bugs
+/// than mixing them.
 pub(super) fn usual_faults(chance: &mut Random) -> Vec<usize> {
     let count = if chance.permille(500) { 2 } else { 0 };
     (0..count).map(|_| chance.below(FAULT_KINDS)).collect()
 }
 
-/// Whether a run has many restores, and two servers of which one lags after each backup. Watches of the other server
-/// notice the restore, while the watches that lag have never shown the writes that it undoes.
+/// Whether a run has frequent restores. Such a run has two servers, one of which lags after each backup. Watches on the
+/// current server detect the restore, while lagging watches never delivered the writes that it undoes.
 pub(super) fn has_restores(seed: u64) -> bool {
     Random::apart(seed, 7).permille(RESTORE_WORLDS_PERMILLE)
 }
@@ -81,7 +81,7 @@ pub(super) fn cause_fault(world: &mut World<'_>, chance: &mut Random) -> Result<
     }
 }
 
-/// Ends all faults. Installed definitions stay as they are.
+/// Ends all faults, but does not reinstall deleted CRDs.
 pub(super) fn clear(world: &mut World<'_>) {
     let switches = &mut world.link.server.switches;
     switches.empty_discovery = false;
@@ -107,7 +107,7 @@ fn close_watch(world: &mut World<'_>, chance: &mut Random) -> String {
     format!("the watch of {} is cut", reader.resource.resource)
 }
 
-/// Removes the history, so that watches that are behind get a 410.
+/// Compacts the history, so that lagging watches get a 410.
 fn compact(world: &mut World<'_>, chance: &mut Random) -> String {
     let now = world.link.server.resource_version();
     let behind = u64::from(chance.within(0, 20));
@@ -170,12 +170,12 @@ pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Res
     Ok(format!("{} is broken; {killed}; somebody {deleted}", kind.plural))
 }
 
-/// All connections end, and no server responds for a while. Then all servers have just been started.
+/// Starts an outage: cuts all connections and takes all servers down. Afterwards they go through startup.
 fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
     let link = &mut world.link;
     link.server.close_all_watches();
     link.away_until = link.now + for_so_long;
-    // In one of three outages. This uses no random number, so existing seeds keep their runs.
+    // Reads hang instead of failing in one outage in three. Drawing a random number here would change existing seeds.
     link.keeps_reads = for_so_long.as_millis().is_multiple_of(3);
     link.late.clear();
     link.late_expiries.clear();
@@ -233,7 +233,7 @@ fn restart_replica(world: &mut World<'_>, chance: &mut Random, away: Duration) -
     format!("{text}; {}", fall_behind(replica, version, back_at, chance))
 }
 
-/// The watch cache of a server lags behind the store.
+/// Makes a replica's watch cache lag behind the store for a random time.
 fn fall_behind(replica: &mut Replica, version: u64, from: Duration, chance: &mut Random) -> String {
     let (behind, until) = (u64::from(chance.within(0, 30)), from + chance.millis(0, 60_000));
     replica.cache = Some((version.saturating_sub(behind), until));
@@ -271,8 +271,8 @@ fn back_up(world: &mut World<'_>) -> String {
     text
 }
 
-/// Restores the server from its backup. It is away for longer than a proof of absence is valid. There is no restore if
-/// it would undo writes that no watch has shown, see the module's documentation.
+/// Restores the server from its backup, with a downtime longer than a proof of absence is valid. Skips restores that
+/// the collector could not detect; see "Restores from a backup" in `mod.rs`.
 fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
     if RESTORES_MAX <= world.link.restores {
         return "no more restores".into();
@@ -288,8 +288,8 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
             readers.any(|reader| reader.is_ahead_of(*version))
         }
     };
-    // A process that is paused between a list and its watch cannot notice a restore, and a response that has waited for
-    // it counts as a slow one (SAFETY.md, "What remains").
+    // A process that is paused between a list and its watch cannot detect a restore. Nor can it tell a response
+    // buffered during the pause from a slow response (SAFETY.md, "What remains").
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing = collector.workers.iter().all(|worker| worker.job.is_none());
@@ -305,7 +305,7 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
     link.server.restore(&server);
     link.truth.go_back_to(&truth);
     link.restores += 1;
-    // As etcd's documentation recommends: resourceVersions go forward, and the history is removed.
+    // Bump the resourceVersion and compact the history, as etcd's documentation recommends.
     if moves_forward {
         link.server.move_forward(before + 1_000);
     }

@@ -1,5 +1,5 @@
-//! Jobs, in one of ten runs. Users create and finish them and change their TTLs, and clocks are wrong. The expected
-//! state of the Jobs comes from the server's history of writes.
+//! Simulates Jobs, in one run in ten. Users create and finish Jobs and change their TTLs, and clocks are skewed. The
+//! expected state of the Jobs comes from the server's history of writes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,15 +16,15 @@ use super::users::{HOLDS, NAMESPACES, USER};
 use super::world::World;
 use crate::sim::{Request, Write};
 
-/// How many of a thousand runs have Jobs.
+/// The share of runs with Jobs.
 const WORLDS_PERMILLE: u32 = 100;
-/// How many of a thousand steps of the storm change Jobs, in these runs.
+/// The share of steps in the storm phase that change Jobs, in runs with Jobs.
 pub(super) const STEPS_PERMILLE: u32 = 200;
 /// Only a few names, so that they are reused.
 const NAMES: [&str; 3] = ["j0", "j1", "j2"];
-/// In seconds. A storm lasts for a minute or two.
+/// TTLs in seconds. Most expire within the storm phase, which lasts a minute or two.
 const TTLS: [i64; 8] = [0, 0, 1, 2, 5, 10, 30, 300];
-/// How far the collector's clock may be ahead, in milliseconds.
+/// The possible skews of the collector's clock. Positive means ahead of the server.
 const SKEWS_MS: [i64; 7] = [0, 0, 700, 20_000, 3_600_000, -700, -20_000];
 
 /// Whether the run of a seed has Jobs.
@@ -53,7 +53,7 @@ impl Jobs {
         self.versions.get(uid)?.get(resource_version).map(|job| &**job)
     }
 
-    /// The server was restored from a backup. Events with newer versions may still be delivered.
+    /// Merges in the Job versions from just before a restore (`now`), because their events may still be delivered.
     pub(super) fn go_back_from(&mut self, now: Jobs) {
         self.expired = now.expired;
         for (uid, versions) in now.versions {
@@ -66,7 +66,7 @@ impl Jobs {
 }
 
 /// When the TTL of a Job expires, in Unix milliseconds. `None` if it has not finished, or has no finish time or TTL.
-/// This does not use the tested code.
+/// Deliberately independent of the code under test.
 pub(super) fn due_ms(job: &Value) -> Option<i64> {
     let ttl = job.pointer("/spec/ttlSecondsAfterFinished")?.as_i64().filter(|ttl| 0 <= *ttl)?;
     let conditions = job.pointer("/status/conditions")?.as_array()?;

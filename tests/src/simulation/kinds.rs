@@ -63,7 +63,7 @@ impl Kind {
         all_kinds().find(|k| k.kind == kind && k.versions.iter().any(|v| k.api_version(v) == api_version))
     }
 
-    /// Finds a kind whose group is the one of an apiVersion.
+    /// Finds a kind by group and name, ignoring the version in `api_version`.
     pub(super) fn in_another_version(api_version: &str, kind: &str) -> Option<&'static Kind> {
         all_kinds().find(|k| k.kind == kind && k.group == group_of(api_version))
     }

@@ -1,7 +1,7 @@
 //! Known mistakes of garbage collectors, and how many seeds the simulation needs to find each of them.
 //!
-//! Most of them are changes of gc-core's code, which is shipped without any switch for them. `cargo xtask simulate
-//! --mistakes` makes all changes in a copy of the workspace, where an environment variable turns one of them on.
+//! Most mistakes are source edits, so that the shipped gc-core needs no switches for them. `cargo xtask simulate
+//! --mistakes` applies all edits to a copy of the workspace, where an environment variable enables one mistake.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,21 +16,20 @@ pub const VARIABLE: &str = "GC_MISTAKE";
 pub struct Known {
     /// The name of the mistake.
     pub name: &'static str,
-    /// The changes that make the mistake.
+    /// The source edits that introduce the mistake.
     pub edits: &'static [Edit],
-    /// The mistake, if the simulation's own client makes it. Then there are no changes.
+    /// Set if the mistake is in the simulation's client instead of gc-core. `edits` is then empty.
     pub of_client: Option<Mistake>,
     /// Checks to ignore, because they would report the wrong request itself and not the harm that it does.
     pub ignored: &'static [Check],
-    /// The seeds to try. The first one found the mistake when it was written down, so that the search takes no time.
-    /// Any change of the simulation or of the decisions can change this: then the search takes longer, and prints the
-    /// seed to write down. Rare mistakes need thousands of seeds.
+    /// The seeds to try, starting with the seed last known to find the mistake. If the simulation or gc-core changes,
+    /// the search may take longer, and prints the new seed to put here. Rare mistakes need thousands of seeds.
     pub seeds: Range<u64>,
     /// The checks that may find the mistake. They show what harm it does.
     pub checks: &'static [Check],
 }
 
-/// A change of one file of gc-core. Its old text occurs exactly once in the file.
+/// A source edit in one file of gc-core. The text to match must occur exactly once in the file.
 #[derive(Clone, Copy, Debug)]
 pub enum Edit {
     /// Replaces an expression or a statement.
@@ -60,7 +59,7 @@ impl Edit {
         }
     }
 
-    /// Makes the change in a source text. It has an effect only while `mistake` is turned on.
+    /// Applies the edit to `source`, guarded so that it takes effect only while `mistake` is enabled.
     fn apply(&self, mistake: &str, source: &str) -> Result<String, String> {
         let condition = format!("if crate::has_mistake(\"{mistake}\")");
         let (old, text) = match self {
@@ -76,12 +75,12 @@ impl Edit {
     }
 }
 
-/// Makes the changes of all known mistakes. Returns the changed files. `read` returns the text of a file in the
+/// Applies the edits of all known mistakes, and returns the changed files. `read` returns the text of a file in the
 /// workspace.
 ///
 /// # Errors
 ///
-/// If a change does not fit the code any more. `tests/src/simulation/known.rs` then has to follow the code.
+/// If an edit no longer matches the code. Update it in `tests/src/simulation/known.rs`.
 pub fn edited(
     read: impl Fn(&str) -> Result<String, String>,
 ) -> Result<BTreeMap<&'static str, String>, String> {
@@ -98,7 +97,7 @@ pub fn edited(
 
 const ROOT: &str = "gc-core/src/lib.rs";
 
-/// Is added to [`ROOT`]. The name of the variable is [`VARIABLE`].
+/// Code that is appended to [`ROOT`]. The environment variable that it reads must match [`VARIABLE`].
 const HAS_MISTAKE: &str = r#"
 /// Whether this mistake is turned on.
 pub(crate) fn has_mistake(name: &str) -> bool {
@@ -112,7 +111,7 @@ impl Known {
     ///
     /// # Errors
     ///
-    /// If none of the checks finds the mistake: all other checks that failed.
+    /// If no expected check finds the mistake, returns the other checks that failed.
     pub fn find(&self) -> Result<u64, Vec<Check>> {
         let options = Options {
             mistake: self.of_client,
@@ -232,7 +231,7 @@ pub const KNOWN: &[Known] = &[
             },
         ],
     ),
-    // Orphaned owners are not remembered (kubernetes/kubernetes#131307).
+    // Owners that were deleted with the Orphan policy are not remembered (kubernetes/kubernetes#131307).
     core(
         "OrphanedForgotten",
         500..2_000,
@@ -243,7 +242,7 @@ pub const KNOWN: &[Known] = &[
             new: "",
         }],
     ),
-    // The finalizer `orphan` is removed although the server may have dependents that no watch has shown (O3).
+    // The finalizer `orphan` is removed although the server may have dependents that no watch has delivered (O3).
     core(
         "DependentsNotSearched",
         35..5_000,
@@ -367,7 +366,7 @@ pub const KNOWN: &[Known] = &[
         &[Check::NotCollected, Check::FinalizerLeft, Check::ReferenceLeft, Check::LiveOwner, Check::Graph],
         &[Edit::Replace { file: MONITORS, old: "self.restores <= RESTORES_MAX", new: "false" }],
     ),
-    // Only lists show that the versions have gone back, not events, bookmarks and probes (S7).
+    // A resourceVersion decrease is detected only in lists, not in events, bookmarks or probes (S7).
     core(
         "OnlyListsCount",
         2_551..30_000,
@@ -381,7 +380,7 @@ pub const KNOWN: &[Known] = &[
             },
         ],
     ),
-    // Objects that a new list does not contain stay in the graph.
+    // Objects that are missing from a relist stay in the graph.
     core(
         "ListsSweepNothing",
         39..2_000,

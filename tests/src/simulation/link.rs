@@ -26,7 +26,7 @@ const ACCEPT_OBJECT: &str = "application/vnd.kubernetes.protobuf;as=PartialObjec
 const ACCEPT_LIST: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,\
                            application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
-/// Formats a line of the trace. The line is empty if nobody reads the trace.
+/// Formats a line of the trace. Returns an empty string if tracing is off.
 macro_rules! text {
     ($link:expr, $($what:tt)*) => {
         if $link.is_traced { format!($($what)*) } else { String::new() }
@@ -37,11 +37,11 @@ pub(super) use text;
 /// One of the API servers in front of the store.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replica {
-    /// Until then, the server is unreachable, and requests go to the others.
+    /// The server is unreachable until this time, and requests go to other replicas.
     pub away_until: Duration,
-    /// Until then, the server serves no custom resources, because it was just started.
+    /// The server is starting until this time, and serves no custom resources.
     pub starting_until: Duration,
-    /// The resourceVersion of an outdated watch cache, and how long it stays outdated.
+    /// The resourceVersion of a stale watch cache, and the time at which the cache catches up.
     pub cache: Option<(u64, Duration)>,
 }
 
@@ -55,22 +55,22 @@ pub(super) struct Link {
     pub truth: Truth,
     /// Virtual time since the start.
     pub now: Duration,
-    /// How many of a thousand requests of the collector fail.
+    /// The share of the collector's requests that fail.
     pub fault_permille: u32,
     pub faults: Random,
     /// A mistake that the collector's client makes.
     pub mistake: Option<Mistake>,
     /// The number of the collector's requests.
     pub requests: u64,
-    /// Requests that may still arrive although their sender has given up or was killed.
+    /// In-flight requests that may still arrive although their sender has timed out or was killed.
     pub late: Vec<(Request, Cause)>,
-    /// Whether there is a trace.
+    /// Whether tracing is on.
     pub is_traced: bool,
     /// How often the server was restored from a backup.
     pub restores: u32,
     /// The resourceVersion after the last restore.
     pub restored_to: u64,
-    /// Until then, no server responds.
+    /// All servers are down until this time.
     pub away_until: Duration,
     /// Whether reads wait during an outage instead of failing, as behind a load balancer.
     pub keeps_reads: bool,
@@ -95,14 +95,14 @@ struct Serving {
 }
 
 thread_local! {
-    /// Results of discovery, which are the same in every run.
+    /// Caches discovery results across runs, because they do not depend on the seed.
     static KNOWN: RefCell<BTreeMap<Serving, Rc<Discovery>>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// How a request fails.
 enum Fault {
     Server(Effect),
-    /// The client gives up. The request arrives later, or never.
+    /// The client times out. The request arrives later, or never.
     Late,
     /// A 404 that names the object, although it exists (kubernetes/kubernetes#98471).
     Denied,
@@ -155,7 +155,7 @@ impl Link {
         self.server_ms() + self.clock_ahead_ms
     }
 
-    /// When that clock will show this time, unless it jumps.
+    /// The virtual time at which the collector's clock will read `ms`, unless it jumps.
     pub(super) fn at_clock(&self, ms: i64) -> Duration {
         let wait_ms = u64::try_from(ms.saturating_sub(self.clock_ms())).unwrap_or(0);
         self.now + Duration::from_millis(wait_ms)
@@ -181,13 +181,13 @@ impl Link {
             cache.filter(|(_, until)| self.now < *until).map(|(version, _)| version);
     }
 
-    /// The resourceVersion of the watch cache behind a watch, and when the cache will be up to date, if it lags.
+    /// If this watch is served from a stale cache: the cache's resourceVersion, and when it catches up.
     fn cache_behind(&self, watch: WatchId) -> Option<(u64, Duration)> {
         let cache = self.replicas.get(*self.watches.get(&watch)?)?.cache?;
         Some(cache).filter(|&(version, until)| self.now < until && version < self.server.resource_version())
     }
 
-    /// The newest version that this watch can show now.
+    /// The newest resourceVersion that this watch can deliver now.
     pub(super) fn version_shown_on(&self, watch: WatchId) -> u64 {
         self.cache_behind(watch).map_or(self.server.resource_version(), |(version, _)| version)
     }
@@ -207,7 +207,7 @@ impl Link {
         self.watches.retain(|_, at| *at != replica);
     }
 
-    /// Sends a request of a user or another controller. It never fails on its way.
+    /// Sends a request for a user or another controller, without injecting network faults.
     pub(super) fn ask(&mut self, request: &sim::Request) -> Result<Response, Violation> {
         self.server.switches.is_starting = false;
         self.handle(request, None, None)
@@ -234,7 +234,7 @@ impl Link {
         self.requests += 1;
         let target = request.target();
         let fault = self.draw(matches!(request, Request::Delete { .. }));
-        // There are few of these requests, so a larger share of them gets a wrong 404.
+        // TTL requests are rare, so turn more of their faults into spurious 404s.
         let fault = fault.map(|fault| if self.faults.permille(300) { Fault::Denied } else { fault });
         let effect = match fault {
             Some(Fault::Late) => {
@@ -248,13 +248,13 @@ impl Link {
         self.reach_and_handle(&expiry_to_wire(request, self.mistake), None, effect).map(Some)
     }
 
-    /// Delivers such a request after its sender has given up.
+    /// Delivers a request of the TTL controller after its sender has timed out or was killed.
     pub(super) fn expiry_arrives_late(&mut self, request: &Request) -> Result<(), Violation> {
         self.reach_and_handle(&expiry_to_wire(request, self.mistake), None, None).map(drop)
     }
 
-    /// Whether the server may wrongly return a 404 for this object. This happens only once for each object, and only if
-    /// a watch has shown the object, because no collector could detect other cases.
+    /// Whether to inject a spurious 404 for this object. Allowed once per object, and only after the collector has
+    /// observed the object, because no collector could detect other cases.
     fn deny(&mut self, request: &Request) -> bool {
         let (Request::Read(target) | Request::Delete { target, .. } | Request::Patch { target, .. }) =
             request;
@@ -265,7 +265,7 @@ impl Link {
         self.truth.was_shown(&uid) && self.denied.insert(uid)
     }
 
-    /// Delivers a request after its sender has given up.
+    /// Delivers a request after its sender has timed out or was killed.
     pub(super) fn arrive_late(&mut self, request: &Request, cause: &Cause) -> Result<Reply, Violation> {
         self.carry_out(request, cause, None)
     }
@@ -295,8 +295,8 @@ impl Link {
         }
     }
 
-    /// Runs discovery, which takes two requests. Results without faults are stored, because discovery is the most
-    /// expensive part of a run.
+    /// Runs discovery, which takes two requests. Fault-free results are cached, because discovery is the most expensive
+    /// part of a run.
     pub(super) fn discover(&mut self) -> Result<Result<Rc<Discovery>, Error>, Violation> {
         let faults = [self.draw(false), self.draw(false)];
         if faults.iter().any(Option::is_some) || self.is_away() {
@@ -312,8 +312,8 @@ impl Link {
             self.requests += 2;
             return Ok(Ok(known));
         }
-        // Only the chosen replica may answer. Otherwise a seed's run would depend on the seeds before it, because their
-        // answers are stored.
+        // Only the chosen replica may answer. Otherwise a cache miss would behave differently from a hit, and a run
+        // would depend on the seeds that ran before it.
         let replicas = std::mem::take(&mut self.replicas);
         self.replicas.extend(replicas.get(replica).cloned());
         let answer = self.ask_discovery(VecDeque::from([None, None]));
@@ -559,7 +559,7 @@ pub(super) fn to_status(response: &Response) -> Status {
     parse_status(response.code, retry_after, response.body_bytes())
 }
 
-/// The error that gc-client would give for an answer, if it is one.
+/// The error that gc-client would return for this response, or `None` for a success.
 pub(super) fn to_error(response: &Response, path: &str) -> Option<Error> {
     match response.code {
         0 => {

@@ -61,7 +61,7 @@ fn check_object(truth: &Truth, object: &Object, held: &BTreeSet<&str>) -> Result
     Ok(())
 }
 
-/// Checks that no job with a TTL is left. The simulation runs until all TTLs have expired.
+/// Checks that the object is not a finished Job with a TTL. By now, all TTLs have expired.
 fn check_expired(truth: &Truth, object: &Object) -> Result<(), Violation> {
     if object.kind != &JOB || object.meta.being_deleted {
         return Ok(());
@@ -78,8 +78,8 @@ fn is_unknown(owner: Owner) -> bool {
     matches!(owner, Owner::NotServed | Owner::AbsentUnserved | Owner::Unresolvable)
 }
 
-/// The objects that may stay in deletion or keep their owner references: those with a finalizer of another controller,
-/// those that the collector must not change, and those in foreground deletion that wait for one of these.
+/// The UIDs of objects that may legitimately be stuck: another controller's finalizer blocks them, the collector must
+/// not change them, or they are in foreground deletion and wait for such an object.
 fn held(truth: &Truth) -> BTreeSet<&str> {
     let is_left_alone = |o: &Object| {
         let mut references = o.meta.owner_references.iter();
@@ -167,8 +167,8 @@ fn differs(collector: &Collector, object: &Object) -> Option<String> {
         .then(|| format!("the graph has {} {references:?}", node.coordinate()))
 }
 
-/// A virtual node may stay only if a dependent that names it is malformed or has a reference that cannot be resolved,
-/// or if all dependents that name it are being deleted.
+/// Checks that a virtual node remains only if one of its dependents is malformed or has an unresolvable reference, or
+/// if all its dependents are being deleted.
 fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     for node in collector.state.graph().nodes().filter(|node| node.is_virtual()) {
         let uid = node.uid().to_string();

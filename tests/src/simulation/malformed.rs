@@ -9,9 +9,9 @@ use super::truth::{Object, Truth, Violation};
 use super::users::{NAMESPACES, USER, reference, references};
 use crate::sim::{INVALID_TEXT, Request};
 
-/// How many of a thousand runs have malformed objects.
+/// The share of runs with malformed objects.
 const WORLDS_PERMILLE: u32 = 100;
-/// How many of a thousand actions of users create one, in these runs.
+/// The share of user actions that create a malformed object, in runs that have such objects.
 pub(super) const ACTS_PERMILLE: u32 = 50;
 /// kube-apiserver accepts this number of short finalizers, but clients do not expect it.
 const FINALIZERS: u32 = 64_000;
@@ -21,7 +21,7 @@ pub(super) fn has_malformed(seed: u64) -> bool {
     Random::apart(seed, 6).permille(WORLDS_PERMILLE)
 }
 
-/// Whether an object is malformed. It still is after a user has removed a few of its finalizers.
+/// Whether an object is malformed. The finalizer threshold is halved, because users may have removed a few finalizers.
 pub(super) fn is_malformed(object: &Value) -> bool {
     let list = |pointer: &str| object.pointer(pointer).and_then(Value::as_array).map(Vec::as_slice);
     let owners = list("/metadata/ownerReferences").unwrap_or_default();
@@ -29,13 +29,13 @@ pub(super) fn is_malformed(object: &Value) -> bool {
         || list("/metadata/finalizers").is_some_and(|finalizers| FINALIZERS as usize / 2 <= finalizers.len())
 }
 
-/// Whether an owner cannot be orphaned until it or one of its dependents is repaired.
+/// Whether the Orphan deletion of this owner is blocked because the owner or one of its dependents is malformed.
 pub(super) fn blocks_orphaning(truth: &Truth, owner: &str) -> bool {
     let mut malformed = truth.objects.values().filter(|object| object.is_malformed);
     malformed.any(|object| object.meta.uid == owner || object.names(owner))
 }
 
-/// Whether every owner that is being orphaned waits for a repair.
+/// Whether every pending Orphan deletion is blocked by a malformed object.
 pub(super) fn all_orphaning_is_blocked(truth: &Truth) -> bool {
     let mut orphaning = truth.objects.values().filter(|object| object.is_orphaning());
     orphaning.all(|owner| blocks_orphaning(truth, &owner.meta.uid))
@@ -59,7 +59,7 @@ pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Vio
     let namespace = if kind.namespaced { chance.pick(&NAMESPACES).copied().unwrap_or_default() } else { "" };
     let mut owner = reference(link, chance, namespace);
     let mut finalizers = Vec::new();
-    // Only a few have too many finalizers, because a list with such an object takes a hundred times as long.
+    // Keep this case rare, because a list with such an object takes a hundred times as long.
     if chance.permille(10) {
         finalizers.extend((0..FINALIZERS).map(|number| format!("a.b/{number}")));
     } else {

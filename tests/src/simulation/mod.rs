@@ -8,7 +8,7 @@
 //!    is checked at every write.
 //! 2. *Rest*: faults and users stop. Within a limited virtual time, everything that should be deleted must be deleted,
 //!    and the graph must match the server.
-//! 3. *Release*: users remove the finalizers that hold objects. The checks of the second phase are repeated.
+//! 3. *Release*: users remove the finalizers of other controllers. The checks of the second phase are repeated.
 //! 4. *Idle*: nothing happens, and the collector may send only watch and discovery requests.
 //!
 //! # Checks
@@ -22,30 +22,30 @@
 //!   time of the write, or waiting at some time since shortly before the attempt began. A read of a waiting owner may
 //!   be used for 50 ms by other dependents. The resourceVersion in the DELETE guarantees that the references have not
 //!   changed, but the owner may have changed after it was read.
-//! - It must never delete an object with an owner that is orphaning, that was orphaned by this run of the collector, or
-//!   that cannot be resolved.
-//! - It removes `foregroundDeletion` from an owner only if no dependent that a list or watch has shown blocks the
-//!   owner. In the first 30 s after its start, this also applies to dependents that were not shown yet.
-//! - It removes `orphan` from an owner only if no such dependent names the owner. This also applies to dependents that
-//!   were not shown, if their kind is not watched or their watch is closed. References that were written after the
-//!   deletion of the owner began do not count, because no collector can reliably see them in time.
-//! - It never deletes a dependent of an owner that was orphaned, not even after a restart.
+//! - It must never delete an object with an owner that is orphaning, whose Orphan deletion this collector process
+//!   completed, or that cannot be resolved.
+//! - It removes `foregroundDeletion` from an owner only if no dependent observed in a list or watch blocks the owner.
+//!   In the first 30 s after the collector starts, unobserved dependents count too.
+//! - It removes `orphan` from an owner only if no dependent references the owner. Unobserved dependents count too, if
+//!   the collector can know that their kind exists. References that were written after the deletion of the owner began
+//!   do not count, because no collector can reliably see them in time.
+//! - It never deletes a dependent of an owner that was deleted with the Orphan policy, not even after a restart.
 //! - It never writes to a malformed object.
 //!
 //! # Servers
 //!
-//! One or two API servers use the same store, and each request goes to any of them. Each can restart at any time. For
-//! some seconds after that, it serves no custom resources, although it lists their definitions, and its watch cache may
-//! be outdated. A watch that reaches its time limit may lose its last events; the next watch sends them. In some runs,
-//! watches are short, so this happens often. In one of ten runs, users create malformed objects
+//! One or two API servers share a store, and each request goes to a random server. Each can restart at any time. For
+//! some seconds after that, it serves no custom resources, although it lists their CRDs, and its watch cache may be
+//! stale. A watch that times out may drop its last events; the next watch sends them. Some runs have short watch
+//! timeouts, so this happens often. In one run in ten, users create malformed objects
 //! ([`sim::INVALID_TEXT`](crate::sim::INVALID_TEXT) in an owner's name, or 64,000 finalizers).
 //!
 //! # Jobs
 //!
-//! One of ten runs has Jobs. Their random numbers are separate, so the other runs do not depend on them. Users create
-//! Jobs, finish them (sometimes in the future or without a time), change their TTLs, and create new Jobs with the same
-//! names. The collector's clock is wrong by up to an hour, and jumps. Requests of the TTL controller have their own
-//! user agent:
+//! One run in ten has Jobs. They use a separate random generator, so they do not affect other runs. Users create Jobs,
+//! finish them (sometimes with a future or missing finish time), change their TTLs, and recreate them under the same
+//! names. The collector's clock is skewed by up to an hour, and jumps. The TTL controller has a separate user agent,
+//! and these rules:
 //!
 //! - It may only begin the deletion of a Job that has finished, and whose TTL has expired by the server's clock,
 //!   according to the version on the server at that time.
@@ -55,27 +55,27 @@
 //!
 //! # Limits of the simulation
 //!
-//! A server may deny once that an object exists (a 404 that names it), but not twice for the same object, and not for
-//! objects that no watch has shown. A server with an outdated watch cache uses it only for requests with
-//! `resourceVersion=0`; other reads are quorum reads. The collector may be paused at any time (SIGSTOP), also while the
-//! server is restored, but then not between a list and its watch, nor during a request.
+//! A server may return a spurious 404 for an existing object, but only once per object, and only after the collector
+//! has observed the object. A stale watch cache answers only reads with `resourceVersion=0`; other reads are quorum
+//! reads. The collector may be paused at any time (SIGSTOP). A restore can happen during a pause, unless the collector
+//! is between a list and its watch, or has a request in flight.
 //!
 //! # Restores from a backup
 //!
-//! When the server is restored (S7), the expected state goes back too. All connections end, and the server is away for
+//! When the server is restored (S7), the expected state is rolled back too. Connections end, and the server is down for
 //! longer than a proof of absence is valid. Requests that are in flight fail, except that sometimes reads wait for the
 //! restored server. Decisions based on older reads are then errors, with three exceptions:
 //!
 //! - The collector may continue an orphaning that the restore has undone, because this deletes nothing.
-//! - A restore may undo writes that no watch has shown, for example the collector's own last writes. No collector can
-//!   notice this, so such restores do not happen here.
-//! - A collector cannot notice a restore if new writes raise the resourceVersion above the last one it has seen. So
-//!   users write nothing until every watch has checked the server. If the collector's own writes are that many, the run
-//!   ends early. If resourceVersions go forward and the history is removed, as etcd's documentation recommends, every
-//!   watch lists again anyway.
+//! - A restore may undo writes that no watch has delivered, for example the collector's own last writes. No collector
+//!   can detect this, so the simulation skips such restores.
+//! - A collector cannot detect a restore if new writes raise the resourceVersion above the last version it has seen. So
+//!   users write nothing until every watch has checked the server. If the collector's own writes close the gap, the run
+//!   ends early. If the restore bumps the resourceVersion and compacts the history, as etcd's documentation recommends,
+//!   every watch relists anyway.
 //!
-//! In one of twenty runs, the server is restored often. These runs have two servers, one of which lags after each
-//! backup. So some watches notice the restore, while others have never shown what it undoes.
+//! In one run in twenty, the server is restored often. These runs have two servers, one of which lags after each
+//! backup. So some watches detect the restore, while others never delivered the writes that it undoes.
 //!
 //! ```
 //! use gc_tests::simulation::{Options, run};
@@ -121,7 +121,7 @@ pub struct Options {
     pub steps_max: u32,
     /// The maximum number of objects at the start.
     pub objects_max: u32,
-    /// The numbers of disturbances (actions of users, and faults) to leave out.
+    /// The indices of the disturbances (user actions and faults) to skip.
     pub skip: BTreeSet<u32>,
     /// Whether requests can fail.
     pub has_faults: bool,
@@ -129,8 +129,7 @@ pub struct Options {
     pub mistake: Option<Mistake>,
     /// Checks to ignore, to test that other checks find the same mistake.
     pub ignored: BTreeSet<Check>,
-    /// How long the last phase lasts. By default an hour in one of ten runs, otherwise three minutes, in which each
-    /// watch is reopened once or twice.
+    /// How long the idle phase lasts. The default is an hour in one run in ten, and otherwise three minutes.
     pub idle: Option<Duration>,
 }
 
@@ -157,9 +156,9 @@ pub enum Mistake {
     Any404IsProof,
     /// A truncated list counts as complete.
     HalfListIsWhole,
-    /// Kinds that discovery does not return are ignored, even if they are defined (S8).
+    /// Kinds that discovery does not return are ignored, even if their CRD exists (S8).
     DefinitionsIgnored,
-    /// An owner that is being orphaned waits for only 45 s for kinds that cannot be listed (O3).
+    /// An Orphan deletion waits only 45 s for kinds that cannot be listed (O3).
     OrphaningWaitsBriefly,
     /// A list with a malformed object fails (S9).
     MalformedFailsList,
@@ -167,13 +166,13 @@ pub enum Mistake {
     ExpireByUid,
     /// An expired Job is deleted without any precondition.
     ExpireByName,
-    /// A Job is deleted because of the TTL that a watch has shown, without a read.
+    /// A Job is deleted based on the TTL in a watch event, without a fresh read.
     ExpireAsObserved,
     /// Only the collector's clock decides whether a TTL has expired, not the server's.
     ExpireByOwnClock,
     /// A Job is forgotten after a single 404 (kubernetes/kubernetes#98471).
     ExpireDeniedOnce,
-    /// Reads use the server's watch cache (`resourceVersion=0`), which may be outdated (kubernetes/kubernetes#59848).
+    /// Reads use the server's watch cache (`resourceVersion=0`), which may be stale (kubernetes/kubernetes#59848).
     ReadsFromCache,
 }
 
@@ -190,10 +189,10 @@ pub struct Report {
     pub objects: usize,
     /// The number of objects that the collector deleted.
     pub deleted: u64,
-    /// The number of Jobs that it deleted because their TTL had expired.
+    /// The number of Jobs that the TTL controller deleted.
     pub expired: u64,
-    /// Whether the run ended early, because a restored server had reached a resourceVersion that a watch had seen
-    /// before.
+    /// Whether the run ended early because a restore became undetectable: the server caught up with the resourceVersion
+    /// that a watch had last seen.
     pub is_overtaken: bool,
 }
 

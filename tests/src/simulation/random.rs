@@ -11,7 +11,7 @@ impl Random {
         Random(seed)
     }
 
-    /// A generator whose numbers are independent of those for other purposes with the same seed.
+    /// Derives an independent random stream from the seed for each `purpose`.
     pub(crate) fn apart(seed: u64, purpose: u64) -> Random {
         let mut random = Random(seed ^ purpose.wrapping_mul(0xd134_2543_de82_ef95));
         Random(random.next())
@@ -27,7 +27,7 @@ impl Random {
 
     /// A number less than `limit`, or 0 if `limit` is 0.
     pub(crate) fn below(&mut self, limit: usize) -> usize {
-        // The bias of the remainder does not matter here.
+        // Modulo bias does not matter here.
         let limit = u64::try_from(limit).unwrap_or(u64::MAX);
         usize::try_from(self.next().checked_rem(limit).unwrap_or_default()).unwrap_or_default()
     }

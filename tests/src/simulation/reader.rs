@@ -17,7 +17,7 @@ use super::malformed::is_malformed;
 use super::truth::Violation;
 use crate::sim::{self, WatchId, lend_meta};
 
-/// This channel is small, so that the simulation also tests a full one.
+/// The capacity of the event channel. It is small, so that the simulation also tests backpressure.
 const CHANGES_MAX: usize = 16;
 
 /// What the reader is waiting for.
@@ -33,11 +33,10 @@ enum Activity {
 pub(super) struct Reader {
     pub resource: ApiResource,
     pub id: MonitorId,
-    /// Until then, its events are delayed by a slow connection.
+    /// Events are held back until this time, to simulate a slow connection.
     pub stalled_until: Duration,
     changes: VecDeque<Received>,
-    /// How many of the waiting events are outdated, because the server was restored, or because they come from the
-    /// previous reader.
+    /// How many pending events are stale, because they predate a restore or come from the previous reader.
     outdated: usize,
     /// `Link::restores` at the last list.
     restores_at_last_list: u32,
@@ -65,7 +64,7 @@ impl Reader {
         }
     }
 
-    /// Takes the waiting events of the previous reader, which are delivered first.
+    /// Takes over the pending events of the previous reader, which are delivered first.
     pub(super) fn take_over(&mut self, other: &mut Reader) {
         self.changes = std::mem::take(&mut other.changes);
         self.outdated = self.changes.len();
@@ -89,13 +88,13 @@ impl Reader {
         Some((received, is_valid))
     }
 
-    /// The server was restored from a backup.
+    /// Marks the pending events and the last list as stale after a restore.
     pub(super) fn server_was_restored(&mut self) {
         self.outdated = self.changes.len();
         self.is_listed = false;
     }
 
-    /// Whether the reader has seen a newer resourceVersion than this one, and would therefore notice a restore.
+    /// Whether the reader has seen a resourceVersion newer than `version`, and would therefore detect a restore to it.
     pub(super) fn is_ahead_of(&self, version: u64) -> bool {
         self.list_watch.is_behind(&version.to_string())
     }

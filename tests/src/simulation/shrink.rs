@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Failure, Options, run};
 
-/// Each try takes a few milliseconds.
+/// The maximum number of runs while shrinking. Each takes a few milliseconds.
 const TRIES_MAX: u32 = 600;
 
 /// Returns the smallest options with which the seed still fails at the same check: with fewer steps, fewer objects at
@@ -64,7 +64,7 @@ impl Search {
         }
     }
 
-    /// Skips one half of the disturbances, then smaller groups and single ones, as long as this succeeds.
+    /// Tries to skip chunks of disturbances, halving the chunk size until no single disturbance can be skipped.
     fn fewer_disturbances(&mut self) {
         let mut size = self.failure.disturbances.div_ceil(2).max(1);
         loop {

@@ -22,16 +22,16 @@ pub(super) const COLLECTOR: &str = "gc";
 /// Collection starts when everything has been listed, or after this time (S4).
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
 
-/// A property that must hold. A failure names the one that does not.
+/// A property that the simulation checks. Each variant describes its violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
     /// An object was deleted although one of its owners exists, or cannot be proved absent.
     LiveOwner,
-    /// A dependent of an owner that was deleted with the policy Orphan was deleted.
+    /// A dependent was deleted although its owner was deleted with the Orphan policy.
     OrphanDeleted,
-    /// An owner lost `orphan` although a watch has shown the collector a dependent that still names the owner.
+    /// An owner lost `orphan` while a dependent that the collector had observed still referenced it.
     OrphanedTooEarly,
-    /// An owner lost `orphan` although a dependent that no watch has shown to the collector still names the owner.
+    /// An owner lost `orphan` while a dependent that the collector had not observed yet still referenced it.
     OrphanedBeforeShown,
     /// An owner lost `foregroundDeletion` although the collector knew a dependent that blocks it, or before the
     /// collector had listed everything.
@@ -145,8 +145,8 @@ pub(super) enum Owner {
     AbsentUnserved,
     /// The kind is not served.
     NotServed,
-    /// The reference is impossible: a cluster-scoped dependent names an owner of a namespaced kind, or no object can
-    /// have this name.
+    /// The reference can never be resolved: a cluster-scoped dependent references a namespaced kind, or the owner's
+    /// name is invalid.
     Unresolvable,
 }
 
@@ -156,7 +156,7 @@ pub(super) struct Cause {
     /// The step in which the attempt began. The attempt cannot use older reads, except for proofs of absence, which
     /// stay valid.
     pub since: u64,
-    /// Which run of the collector sent the request. A restart begins a new run.
+    /// Which incarnation of the collector sent the request. Each restart increments it.
     pub life: u32,
     pub is_delete: bool,
 }
@@ -210,8 +210,8 @@ pub(super) struct Truth {
     orphaned: BTreeMap<String, Orphaned>,
     /// By the UIDs of dependent and owner.
     references: BTreeMap<(String, String), Reference>,
-    /// The newest resourceVersion of each object that a watch has shown, since the last start of the collector or
-    /// restore of the server.
+    /// The newest resourceVersion of each object that the collector has observed since its last start or the last
+    /// restore.
     shown: BTreeMap<String, u64>,
     /// The group versions that discovery has returned since the last start of the collector.
     announced: BTreeSet<String>,
@@ -225,7 +225,7 @@ impl Truth {
         Truth { ignored, ..Truth::default() }
     }
 
-    /// The server was restored from a backup. Goes back to the state at the time of the backup.
+    /// Rolls the expected state back to `backup` after a restore of the server.
     pub(super) fn go_back_to(&mut self, backup: &Truth) {
         let now = std::mem::replace(self, backup.clone());
         self.past = now.past;
@@ -238,13 +238,13 @@ impl Truth {
         self.life_began = now.life_began;
         self.announced = now.announced;
         self.shown.clear();
-        // A worker may still be orphaning an owner whose deletion the restore has undone. This is allowed, because it
-        // deletes nothing.
+        // A worker may still be orphaning the dependents of an owner whose deletion the restore has undone. This is
+        // allowed, because it deletes nothing.
         let orphaning = now.orphaning_since.into_keys().chain(now.orphaning_until.into_keys());
         self.orphaning_until.extend(orphaning.map(|uid| (uid, now.step)));
     }
 
-    /// The collector was started, and knows nothing yet.
+    /// Records a start of the collector, and resets what it has observed.
     pub(super) fn begin_life(&mut self, now: Duration) {
         self.life += 1;
         self.life_began = (self.step, now);
@@ -257,25 +257,25 @@ impl Truth {
         self.announced.extend(group_versions);
     }
 
-    /// Whether the collector can know that a kind exists. CustomResourceDefinitions name custom kinds. Other kinds are
-    /// known from discovery only, because the simulated server has no APIServices.
+    /// Whether the collector can know that a kind exists. Custom kinds are known from their CRDs. Other kinds are known
+    /// from discovery only, because the simulated server has no APIServices.
     fn can_be_expected(&self, kind: &Kind) -> bool {
         kind.custom || self.announced.contains(&kind.preferred())
     }
 
-    /// Records that a list or a watch has shown this version of an object to the collector.
+    /// Records that the collector has observed this version of an object in a list or watch.
     pub(super) fn note_shown(&mut self, uid: &str, version: &str) {
         let version: u64 = version.parse().unwrap_or_default();
         let shown = self.shown.entry(uid.to_owned()).or_default();
         *shown = version.max(*shown);
     }
 
-    /// Whether a list or a watch has shown this object to the collector.
+    /// Whether the collector has observed this object in a list or watch.
     pub(super) fn was_shown(&self, uid: &str) -> bool {
         self.shown.contains_key(uid)
     }
 
-    /// Processes all new writes on the server. `cause` is the request of the collector that caused its writes.
+    /// Checks and applies the server's new writes. Writes by the collector are attributed to `cause`.
     pub(super) fn catch_up(&mut self, server: &ApiServer, cause: Option<&Cause>) -> Result<(), Violation> {
         for write in server.writes().skip(self.writes_seen) {
             self.writes_seen += 1;
@@ -351,7 +351,7 @@ impl Truth {
         let namespace = if kind.namespaced { namespace } else { "" };
         match self.at(kind, namespace, &reference.name).filter(|owner| owner.meta.uid == reference.uid) {
             None if exact.is_some() => Owner::Absent,
-            // If the collector has never seen the owner, it may keep the dependent.
+            // The referenced version is not served. The collector may keep the dependent if it never saw the owner.
             None => Owner::AbsentUnserved,
             Some(owner) if owner.is_waiting() => Owner::Waiting,
             Some(owner) if owner.is_orphaning() => Owner::Orphaning,
@@ -459,7 +459,7 @@ impl Truth {
         Ok(())
     }
 
-    /// Checks that the removed reference names an owner that is absent, in foreground deletion, or being orphaned.
+    /// Checks that the removed reference points to an owner that is absent, or in foreground or Orphan deletion.
     fn judge_removal(
         &self,
         before: &Object,
@@ -475,7 +475,7 @@ impl Truth {
                 // because it deletes nothing.
                 self.waited(&reference.uid, cause) || self.orphaning_until.contains_key(&reference.uid)
             }
-            // When dependents are released from an orphaned owner, only the UID in the reference counts.
+            // An Orphan deletion matches references by UID only.
             Owner::NotServed | Owner::Unresolvable => {
                 self.objects.get(&reference.uid).is_some_and(Object::is_orphaning)
                     || self.orphaning_until.contains_key(&reference.uid)
@@ -513,8 +513,8 @@ impl Truth {
                 .is_some_and(|&until| self.began(cause.since) <= self.began(until) + gc_core::WAITING_AGE_MAX)
     }
 
-    /// Returns the owner in a reference if it was orphaned. A reference that was written after the orphaning began
-    /// counts only until the collector restarts, because nothing on the server says that it should have been removed.
+    /// Describes the referenced owner if its Orphan deletion has completed. A reference written after that deletion
+    /// began counts only until the collector restarts, because the server keeps no record of the deletion policy.
     fn orphaned_by(&self, dependent: &Object, reference: &OwnerReference) -> Option<String> {
         let key = (dependent.meta.uid.clone(), reference.uid.clone());
         let is_older = |o: &&Orphaned| self.references.get(&key).is_some_and(|r| r.since.0 < o.since);
@@ -627,7 +627,7 @@ impl Truth {
         reference: &Reference,
     ) -> Option<(Check, &'static str)> {
         let (step, version) = reference.since;
-        // No collector can reliably see a reference that is written while its owner is being orphaned.
+        // No collector can reliably see a reference that is written after the owner's Orphan deletion began.
         if self.orphaning_since.get(&owner.meta.uid).is_none_or(|since| *since <= step) {
             return None;
         }

@@ -131,7 +131,7 @@ impl TtlController {
         shown.collect::<Vec<_>>().join(", ")
     }
 
-    /// Fails all requests that are under way, because no server is running.
+    /// Fails all in-flight requests, because no server is running.
     pub(super) fn fail_requests(&mut self) {
         for job in self.workers.iter_mut().flatten() {
             if matches!(job.traffic, Traffic::Sent(_)) {
@@ -213,7 +213,7 @@ impl TtlController {
         }
     }
 
-    /// Converts a response like gc-client.
+    /// Converts an HTTP response to a `Reply`, as gc-client does. `None` means a timeout.
     fn reply(&self, request: &Request, response: Option<Response>, link: &Link) -> Reply {
         let Some(response) = response else { return Reply::Failed("no answer in time".into()) };
         match (request, response.code) {
@@ -272,7 +272,7 @@ fn show_reply(profile: &Profile, reply: &Reply) -> String {
     }
 }
 
-/// Lends a job as a response would contain it.
+/// Passes a Job's metadata and TTL fields to `call`, as gc-client would decode them.
 fn lend_job(profile: &Profile, job: &Value, call: impl FnOnce(&MetaRef<'_>)) {
     let field = |path: &Vec<String>| {
         let value = path.iter().try_fold(job, |value, key| value.get(key));

@@ -35,7 +35,7 @@ pub(super) fn uninstall(link: &mut Link, kind: &Kind) -> Result<Response, Violat
     ask(link, Request::delete(&format!("{DEFINITIONS_PATH}/{}", kind.store())))
 }
 
-/// Changes an object. Returns a description.
+/// Performs a random user action. Returns a description for the trace.
 pub(super) fn act(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     if link.has_malformed && chance.permille(malformed::ACTS_PERMILLE) {
         return malformed::create(link, chance);
@@ -98,7 +98,7 @@ pub(super) fn delete_with(link: &mut Link, object: &Object, policy: &str) -> Res
     Ok(format!("deletes {} ({policy}): {code}", object.show()))
 }
 
-/// Adds or removes a finalizer, sometimes one of the garbage collector.
+/// Adds another controller's finalizer, or removes finalizers, sometimes even a garbage collection finalizer.
 fn change_finalizers(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let Some(object) = any(link, chance) else { return Ok("finds nothing to hold".into()) };
     let mut finalizers = object.meta.finalizers.clone();
@@ -129,7 +129,8 @@ fn touch(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     Ok(format!("writes to {}: {code}", object.show()))
 }
 
-/// Removes the finalizers of other controllers from objects that are being deleted.
+/// Repairs malformed objects, and removes the finalizers of other controllers from all objects. Returns how many
+/// objects had such a finalizer.
 pub(super) fn release_held_objects(link: &mut Link) -> Result<usize, Violation> {
     malformed::repair(link)?;
     let held: Vec<Object> =
@@ -210,7 +211,7 @@ fn add_mistake(reference: &mut Value, chance: &mut Random, kind: &Kind) {
     }
 }
 
-/// Returns an object that usually is a valid owner of the dependent.
+/// Picks a random owner, preferring objects that are in `namespace` or cluster-scoped.
 fn likely_owner(link: &Link, chance: &mut Random, namespace: &str) -> Option<Object> {
     let mut found = None;
     for _ in 0..3 {

@@ -1,5 +1,5 @@
-//! Workers. To send a request, to handle it on the server and to process the reply are separate steps, so that anything
-//! can happen in between.
+//! Simulated workers. Sending a request, handling it on the server and processing the reply are separate steps, so that
+//! other events can interleave.
 
 use gc_core::{
     DeleteAttempt, OrphanAttempt, OrphanStep, Outcome, PatchedField, ReleaseAttempt, Reply, Request, Step,
@@ -65,8 +65,9 @@ pub(super) enum Traffic {
 }
 
 impl Traffic {
-    /// Sends a request. Like gc-daemon, it writes nothing while attempts must not start. If no server is running, the
-    /// request fails at once. A real write may wait instead; see "What remains" in SAFETY.md.
+    /// Sends a request. As in gc-daemon, writes fail while collection is paused. If no server is running, the request
+    /// fails at once, unless it is a read and `keeps_reads` is set. A real write may hang too; see "What remains" in
+    /// SAFETY.md.
     fn send(request: Request, collector: &Collector, link: &mut Link) -> Traffic {
         let is_read = matches!(request, Request::Read(_));
         if !is_read && !collector.builder.is_collecting() {
@@ -93,13 +94,13 @@ impl Worker {
         self.job.as_ref().is_some_and(|job| matches!(&job.owner, Owner::Reads(read) if read == owner))
     }
 
-    /// Whether its next step happens on the server. Such a step is possible while the collector is paused.
+    /// Whether the worker has a request in flight, which the server can handle even while the collector is paused.
     pub(super) fn has_sent(&self) -> bool {
         let job = self.job.as_ref().filter(|job| job.releases.is_empty());
         job.is_some_and(|job| matches!(job.traffic, Traffic::Sent(_)))
     }
 
-    /// Whether it waits for the response to a read that is held back until a server is running again.
+    /// Whether the worker is blocked on a read that hangs until the outage ends.
     pub(super) fn waits_for_server(&self, link: &Link) -> bool {
         let job = self.job.as_ref().filter(|job| job.releases.is_empty());
         link.keeps_reads
@@ -122,7 +123,7 @@ impl Worker {
     }
 }
 
-/// Fails all requests that are under way, because no server is running. With `but_reads`, reads wait instead.
+/// Fails all in-flight requests, because no server is running. With `but_reads`, reads hang instead.
 pub(super) fn fail_requests(workers: &mut [Worker], but_reads: bool) {
     let jobs = workers.iter_mut().filter_map(|worker| worker.job.as_mut());
     for traffic in jobs.flat_map(|job| {
@@ -250,7 +251,7 @@ impl Job {
     }
 
     /// Decides whether to read the owner or to wait for another worker's read. An attempt that has already waited reads
-    /// the owner itself, because the other read did not answer its question.
+    /// the owner itself, because the shared read was inconclusive.
     fn reading_or_waiting(&self, request: &Request, collector: &Collector) -> Owner {
         match (&self.attempt, request) {
             (Attempt::Delete(attempt), Request::Read(owner)) if attempt.reads_owner() => {
@@ -274,7 +275,7 @@ impl Job {
     fn check(&self, request: &Request, link: &Link) -> Result<(), Violation> {
         let is_orphan = matches!(self.attempt, Attempt::Orphan(_));
         link.truth.unless_ignored(check_preconditions(request, is_orphan))?;
-        // If no server is running, the request fails.
+        // During an outage the patch fails anyway, so it needs no check.
         if let Request::Patch { change: PatchedField::Finalizers, body, .. } = request
             && !link.is_away()
         {

@@ -15,26 +15,26 @@ use super::worker::{self, Worker};
 use super::{Failure, Mistake, Options, Report, Trace, faults, liveness, users};
 use crate::sim::{ApiServer, Snapshot};
 
-/// The virtual time in which all work must be finished after the last fault. An item that failed during the whole storm
-/// waits for up to 1,000 s (client-go's limit), and a cascade may have several of them in a row.
+/// The deadline for finishing all work after the last fault, in virtual time. An item that failed throughout the storm
+/// backs off for up to 1,000 s (client-go's limit), and a cascade may have several such items in a row.
 const REST_WITHIN: Duration = Duration::from_secs(3_600);
 /// More steps than any run needs to finish its work. It detects endless loops in which no time passes.
 const REST_STEPS_MAX: u64 = 200_000;
 /// The interval of discovery, which needs two requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
-/// Each of 7 watches is reopened at its end, after a probe if it has received nothing.
+/// The idle request budget per watch timeout: each of the 7 watches is reopened, after a probe if it received nothing.
 const IDLE_REQUESTS_PER_WATCH: u64 = 7 * 2;
-/// Small pages, so that lists have several.
+/// Small, so that lists span several pages.
 const PAGE_SIZE: u32 = 3;
-/// How long users do nothing while faults continue, in some runs, and the maximum number of steps of this phase.
+/// The range of durations, and the step limit, of the optional phase in which users pause while faults continue.
 const WITHOUT_USERS_MS: (u32, u32) = (30_000, 240_000);
 const WITHOUT_USERS_STEPS_MAX: u32 = 3_000;
-/// In runs with Jobs: the requests for their watch, and for a finished Job without a finish time, which is read with
-/// back-off.
+/// The extra idle request budget per minute in runs with Jobs. It covers the Job watch, and the retried reads of
+/// finished Jobs that have no finish time.
 const IDLE_REQUESTS_FOR_JOBS: u64 = 2 + 12;
 
-/// A run.
+/// The state of one simulation run.
 pub(super) struct World<'t> {
     pub link: Link,
     /// `None` after the collector was killed, until it is restarted.
@@ -43,9 +43,9 @@ pub(super) struct World<'t> {
     setup: Setup,
     pub(super) chance: Random,
     options: Options,
-    /// How many of a thousand steps of the storm are disturbances.
+    /// The share of steps in the storm phase that are disturbances (user actions or faults).
     disturbance_permille: u32,
-    /// How many of a thousand disturbances are faults.
+    /// The share of disturbances that are faults.
     pub faults_permille: u32,
     disturbances: u32,
     /// The most frequent faults of this run, see [`faults::usual_faults`].
@@ -54,13 +54,13 @@ pub(super) struct World<'t> {
     start_at: Duration,
     /// In runs with Jobs: decides which steps change Jobs.
     jobs: Option<Random>,
-    /// Until then, the collector's process is paused (SIGSTOP). Requests that it has sent still arrive.
+    /// The collector's process is paused (SIGSTOP) until this time. Its in-flight requests still arrive.
     pub paused_until: Duration,
     /// When the last fault ended.
     calm_since: Duration,
     step: u64,
-    /// Whether the collector's own writes have brought a restored server to a resourceVersion that a watch had seen
-    /// before. Then the run ends early, see "Restores from a backup" in the module's documentation.
+    /// Whether a restore became undetectable, because the collector's writes raised the resourceVersion to a value that
+    /// a watch had already seen. The run then ends early; see "Restores from a backup" in `mod.rs`.
     is_overtaken: bool,
     trace: Option<Trace<'t>>,
 }
@@ -221,8 +221,8 @@ impl<'t> World<'t> {
         if !is_of_jobs && !self.chance.permille(permille) {
             return self.any_move().map(drop);
         }
-        // The collector notices a restore by resourceVersions that are lower than before. So nobody writes until every
-        // watch has checked the server.
+        // The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So users wait
+        // until every watch has checked the server.
         let is_unsettled = self
             .collector
             .as_ref()
@@ -264,7 +264,7 @@ impl<'t> World<'t> {
         Ok(())
     }
 
-    /// Each step takes a little time, and sometimes a lot.
+    /// Starts the next step, and advances the clock by a random time: usually zero, rarely up to 5 s.
     fn begin_step(&mut self) {
         self.step += 1;
         let passes = match self.chance.below(40) {
@@ -276,7 +276,8 @@ impl<'t> World<'t> {
         self.link.truth.begin_step(self.step, self.link.now);
     }
 
-    /// Does one of the possible moves, or waits until there is one. Returns false if there will never be one.
+    /// Makes a random move, first advancing the clock if no move is possible yet. Returns false if no move is
+    /// scheduled.
     fn any_move(&mut self) -> Result<bool, Violation> {
         self.begin_step();
         let (mut moves, wake) = self.moves();
@@ -294,7 +295,7 @@ impl<'t> World<'t> {
         Ok(true)
     }
 
-    /// All moves that are possible now, and the time of the next one.
+    /// The moves that are possible now, and the time of the next wake-up.
     fn moves(&mut self) -> (Vec<Move>, Option<Duration>) {
         let now = self.link.now;
         let mut moves = Vec::new();
@@ -476,7 +477,6 @@ impl<'t> World<'t> {
             && collector.readers.iter().all(|reader| reader.is_quiet(&self.link))
     }
 
-    /// Describes the unfinished work.
     fn describe_unfinished_work(&mut self) -> String {
         let now = self.link.now;
         let Some(collector) = &mut self.collector else { return "the collector is dead".into() };
@@ -498,7 +498,7 @@ impl<'t> World<'t> {
 
     /// Checks that the collector sends only watch and discovery requests while nothing happens.
     fn idle(&mut self) -> Result<(), Violation> {
-        // The next discovery queues items that have waited for a kind and no longer need it.
+        // Run past the next discovery first, because it requeues items that no longer need to wait for a kind.
         let next_discovery = self.link.now + POLL_INTERVAL;
         while self.link.now < next_discovery {
             self.any_move()?;
@@ -536,7 +536,7 @@ impl<'t> World<'t> {
     }
 }
 
-/// In some runs, watches are short, so that many reach their time limit.
+/// One run in four has short watch timeouts, so that watches often time out.
 fn reflector_options(chance: &mut Random) -> ReflectorOptions {
     let defaults = ReflectorOptions::default();
     ReflectorOptions {
@@ -546,7 +546,7 @@ fn reflector_options(chance: &mut Random) -> ReflectorOptions {
     }
 }
 
-/// One seed in four reads everything, because the same checks must hold without D15.
+/// One seed in four always reads from the server instead of deciding from the graph (D15). The same checks must hold.
 fn core_options(seed: u64, mistake: Option<Mistake>) -> gc_core::Options {
     let waits_briefly = mistake == Some(Mistake::OrphaningWaitsBriefly);
     let orphan_wait_limit = waits_briefly.then_some(Duration::from_secs(45));

@@ -48,7 +48,7 @@ pub struct Work {
     /// How many owner references the graph has read.
     pub edges_read: u64,
     pub allocations: u64,
-    /// The maximum memory in use, minus that before the operation.
+    /// The peak additional memory that the operation used.
     pub bytes_max: u64,
     pub requests: u64,
 }
@@ -99,7 +99,7 @@ impl World {
         self.record_write(number);
     }
 
-    /// Lists all objects again, except those that match. These no longer exist.
+    /// Deletes the objects that match `is_gone` without watch events, and relists.
     pub fn list_without(&mut self, is_gone: impl Fn(usize) -> bool) {
         self.state.begin_list(SourceId(0));
         for number in 0..self.objects.len() {
@@ -112,7 +112,7 @@ impl World {
         self.apply();
     }
 
-    /// Works until the queues are empty and no object is terminating. Items that wait for a retry stay.
+    /// Runs until no queued item is ready and no object is terminating. Does not wait for delayed retries.
     pub fn settle(&mut self) {
         loop {
             if let Some(uid) = self.to_orphan.get(self.now) {
@@ -181,7 +181,7 @@ impl World {
         self.to_delete.done(self.now, uid);
     }
 
-    /// Handles a request. The watch shows each change at once.
+    /// Handles a request, and delivers the resulting watch event immediately.
     fn serve(&mut self, request: &Request) -> Reply {
         self.requests += 1;
         self.now += Duration::from_millis(1);

@@ -1,6 +1,6 @@
-//! `cargo xtask`: builds the program that has the command, and runs it.
+//! `cargo xtask`: builds and runs the binary that implements the given command.
 //!
-//! This program has no dependencies. So it starts within a second in a fresh clone, and says what takes time.
+//! This launcher has no dependencies, so it starts within a second in a fresh clone and can announce the slow build.
 //! `demo` and `play` are in the package `playground`, which builds much faster than `xtask` with all other commands.
 
 #![forbid(unsafe_code)]
@@ -43,7 +43,7 @@ fn run_playground(arguments: &[OsString]) -> io::Result<ExitCode> {
             "Building gc-daemon and a simulated API server. The first time, this takes one or two minutes."
         );
     }
-    // One build for both programs, so that the packages that both need are built once.
+    // Build both programs together, so that shared dependencies are compiled once.
     let mut build = cargo();
     build.args(["build", "--package", "gc-daemon", "--package", "playground"]);
     if !build.status()?.success() {
@@ -52,13 +52,13 @@ fn run_playground(arguments: &[OsString]) -> io::Result<ExitCode> {
     Err(Command::new(program).args(arguments).exec())
 }
 
-/// cargo puts the programs of all packages into the same directory.
+/// The path of another workspace binary. Cargo puts all binaries into the same directory.
 fn program(name: &str) -> io::Result<PathBuf> {
     Ok(std::env::current_exe()?.with_file_name(name))
 }
 
-/// The cargo that runs this program, without the variables that describe this package. Some build scripts depend on
-/// these, and would run again after each change between `cargo xtask` and `cargo test`.
+/// A `cargo` command without the environment variables that describe this package. Some build scripts track these
+/// variables, and would rerun on every switch between `cargo xtask` and `cargo test`.
 fn cargo() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for (name, _) in std::env::vars_os() {

@@ -13,9 +13,9 @@ use crate::poll::{Poll, eventually};
 
 /// The maximum number of tries if the server does not answer in time.
 const TRIES_MAX: usize = 3;
-/// The longest wait for an answer. An API server gives up waiting for a stale watch cache after 3 s.
+/// The request timeout. It exceeds the 3 s that an API server waits for a stale watch cache.
 const WITHIN: Duration = Duration::from_secs(10);
-/// The longest wait for the next event. After it, the caller checks its own deadline.
+/// The read timeout of a watch. It is short, so that the caller can check its deadline.
 const EVENT_WITHIN: Duration = Duration::from_secs(1);
 
 const JSON: &str = "application/json";
@@ -78,7 +78,7 @@ impl fmt::Display for Reply {
     }
 }
 
-/// Lists a collection. A server answers 429 for a moment when it serves the first list of a resource.
+/// Lists a collection. Retries on 429, which a server returns while it initializes the resource's watch cache.
 pub fn list(api: &Api, collection: &str) -> Result<Value, Failure> {
     eventually(&format!("a list of {collection}"), WITHIN, || match get(api, collection) {
         Reply::Ok(list) => Ok(Poll::Done(list)),
@@ -124,7 +124,7 @@ pub fn patch(api: &Api, path: &str, body: &Value) -> Reply {
     send(api, &Method::PATCH, path, MERGE_PATCH, body)
 }
 
-/// Sends a patch of another type.
+/// Sends a patch with the given content type.
 pub fn patch_as(api: &Api, path: &str, content_type: &str, body: &Value) -> Reply {
     send(api, &Method::PATCH, path, content_type, body)
 }
@@ -140,7 +140,7 @@ pub fn delete(api: &Api, path: &str, policy: Policy, preconditions: &Value) -> R
     send(api, &Method::DELETE, path, JSON, &options)
 }
 
-/// Sends a request again if the server has needed too long for it, which happens on a busy machine.
+/// Sends a request, and retries on a 504 timeout, which happens on a busy machine.
 fn send(api: &Api, method: &Method, path: &str, content_type: &str, body: &Value) -> Reply {
     let is_timeout = |reply: &Reply| matches!(reply, Reply::Refused(status) if status.code == 504);
     let mut replies = (0..TRIES_MAX).map(|_| send_once(api, method.clone(), path, content_type, body));
@@ -170,11 +170,11 @@ pub fn version_of(object: &Value) -> u64 {
 /// An open watch.
 pub struct Watch {
     stream: Stream,
-    /// What has been read of the next event.
+    /// Received bytes that are not parsed yet.
     line: Vec<u8>,
 }
 
-/// What a watch shows next.
+/// The result of waiting for a watch event.
 #[derive(Debug)]
 pub enum Next {
     /// An event: its type and its object.

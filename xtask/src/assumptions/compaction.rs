@@ -1,5 +1,4 @@
-//! The only request that the checks send to etcd itself. It removes old states. It uses gRPC, because kine has no JSON
-//! API.
+//! Compaction, the only request that the checks send directly to etcd. It uses gRPC, because kine has no JSON API.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -8,11 +7,11 @@ use crate::assumptions::http2::{DATA, END_HEADERS, END_STREAM, Frames, HEADERS, 
 use crate::assumptions::servers::DEADLINE;
 use crate::failure::{Doing, Failure};
 
-/// The only request on its connection.
+/// The HTTP/2 stream ID of the request, which is the first on its connection.
 const STREAM: u32 = 1;
 
-/// Makes etcd or kine forget every state before this revision. Returns whether it did; it refuses a revision that it has
-/// forgotten already.
+/// Compacts the history of etcd or kine up to this revision. Returns false if the request is rejected, for example
+/// because the revision is already compacted.
 pub fn compact(etcd: SocketAddr, revision: u64) -> Result<bool, Failure> {
     let doing = || format!("cannot compact the storage at {etcd}");
     let mut connection = TcpStream::connect(etcd).doing(doing)?;
@@ -27,7 +26,7 @@ pub fn compact(etcd: SocketAddr, revision: u64) -> Result<bool, Failure> {
         }
         frames.push(&piece[..count]);
         while let Some(frame) = frames.next() {
-            // Only a success has a body. A refusal is in the headers.
+            // Only a successful gRPC response has a body. Errors are reported in the headers.
             match (frame.stream, frame.kind) {
                 (STREAM, DATA) => return Ok(true),
                 (STREAM, HEADERS) if frame.flags & END_STREAM != 0 => return Ok(false),
@@ -54,7 +53,7 @@ fn request(revision: u64) -> Vec<u8> {
             headers.extend_from_slice(text.as_bytes());
         }
     }
-    // CompactionRequest: the revision is field 1. Field 2 asks for an answer after the compaction has been carried out.
+    // CompactionRequest: field 1 is the revision. Field 2 (`physical`) delays the response until compaction is done.
     let mut message = vec![0x08];
     let mut rest = revision;
     while rest >= 0x80 {
@@ -62,7 +61,7 @@ fn request(revision: u64) -> Vec<u8> {
         rest >>= 7;
     }
     message.extend([rest as u8, 0x10, 1]);
-    // Not compressed, and its length.
+    // The gRPC message prefix: a compression flag (0) and the length in four bytes.
     let prefix = [0, 0, 0, 0, message.len() as u8];
     [
         PREFACE,

@@ -1,4 +1,4 @@
-//! What discovery, definitions and API services say about which kinds exist.
+//! Checks what discovery, CRDs and APIServices report about which kinds exist.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// The pause between two checks of a server that starts.
+/// The polling interval while a server starts.
 const PAUSE: Duration = Duration::from_millis(20);
 /// The pause between two lists of all definitions.
 const LIST_EVERY: Duration = Duration::from_millis(200);
@@ -90,7 +90,7 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure>
     let kept = object(&resource, "kept", json!({ "finalizers": [FINALIZER] }));
     let kept = ask::create(&servers.first, &resource.path(NAMESPACE, ""), &kept).expect(&path)?;
 
-    // The API server deletes the objects of the definition first. This one has a finalizer, so it stays.
+    // Deleting a CRD first deletes its objects. This object has a finalizer, so it blocks the CRD's deletion.
     delete(&servers.first, &definition_path, Policy::Background, &Value::Null).expect(&definition_path)?;
     eventually("the object is being deleted", DEADLINE, || {
         let found = get(&servers.second, &path).expect("an object of a deleted definition")?;
@@ -99,7 +99,7 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure>
     })?;
     get(&servers.second, &definition_path).expect("a definition that still has an object")?;
 
-    // Without its finalizer, the definition disappears, and the object is only in etcd.
+    // Removing the CRD's finalizer deletes the CRD, and leaves the object behind in etcd.
     patch(&servers.first, &definition_path, &json!({ "metadata": { "finalizers": [] } }))
         .expect(&definition_path)?;
     ensure_refused(&get(&servers.first, &definition_path), &[404], "the definition without finalizers")?;
@@ -142,7 +142,7 @@ pub fn established_definitions(servers: &Servers) -> Result<String, Failure> {
         until(resource, condition, status)?;
     }
 
-    // The kind belongs to the first definition, so that the second one can have no objects.
+    // The first CRD has claimed the kind, so the second CRD is not established and can have no objects.
     ensure(has_condition(&refused, "Established", "False"), || "two definitions share a kind".into())?;
     let light = object(&refused, "light", json!({}));
     let created = ask::create(&servers.first, &refused.path(NAMESPACE, ""), &light);
@@ -163,7 +163,7 @@ pub fn aggregated_api_down(servers: &Servers) -> Result<String, Failure> {
     let resource = &extension.resource;
     let path = resource.path(NAMESPACE, "part");
     wait_for_discovery(&servers.first, &extension, "Current", 1)?;
-    // Discovery names the version before the API server forwards requests to it.
+    // Discovery lists the version before the API server starts forwarding requests to it, so retry.
     eventually("the aggregated server answers", DEADLINE, || get(&servers.first, &path).poll())?;
     for behavior in [Behavior::Unavailable, Behavior::Unresponsive, Behavior::NotFound] {
         extension.set_behavior(servers, behavior)?;

@@ -1,4 +1,4 @@
-//! A proxy between a kube-apiserver and etcd that can hold back what etcd sends on watches, and nothing else. The watch
+//! A proxy between a kube-apiserver and etcd that can delay watch events while it forwards all other traffic. The watch
 //! cache of that server is then stale, while its reads and writes are current.
 //!
 //! gRPC is HTTP/2. A watch is a stream that the client leaves open, while every other request ends the client's side of
@@ -16,7 +16,7 @@ use hashbrown::HashSet;
 use crate::assumptions::http2::{DATA, END_STREAM, Frames, HEADERS, PREFACE};
 use crate::failure::{Doing, Failure};
 
-/// How soon a quiet connection notices that frames are no longer held back.
+/// How often an idle connection checks whether to flush its held frames.
 const TICK: Duration = Duration::from_millis(20);
 
 /// A running proxy. After it is dropped, it accepts no more connections.
@@ -60,7 +60,7 @@ impl EtcdProxy {
         self.address
     }
 
-    /// Sets whether events of watches are held back. They are sent when this ends.
+    /// Starts or stops holding back watch events. Stopping flushes the held events.
     pub fn hold_watches(&self, hold: bool) {
         self.shared.holds_watches.store(hold, Ordering::Relaxed);
     }
@@ -69,7 +69,7 @@ impl EtcdProxy {
 impl Drop for EtcdProxy {
     fn drop(&mut self) {
         self.shared.is_stopping.store(true, Ordering::Relaxed);
-        // Wakes the thread that accepts.
+        // Unblock the accept loop, so that it sees the flag.
         TcpStream::connect(self.address).ok();
     }
 }
@@ -100,7 +100,7 @@ fn close_after(_: io::Result<()>, client: &TcpStream, server: &TcpStream) {
     }
 }
 
-/// Passes on what the client sends, and notes which streams it ends.
+/// Forwards the client's bytes to etcd, and records which streams the client ends.
 fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) -> io::Result<()> {
     let mut frames = Frames::after(PREFACE.len());
     let mut piece = [0; 16 << 10];
@@ -115,12 +115,12 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
                 sent.lock().unwrap_or_else(PoisonError::into_inner).insert(frame.stream);
             }
         }
-        // The end of a stream is recorded before these bytes are sent, so before its answer arrives.
+        // Forward only after recording the stream's end, so that its response is never mistaken for a watch.
         to.write_all(&piece[..count])?;
     }
 }
 
-/// Passes on what etcd sends, except the data of watches while these are held back.
+/// Forwards etcd's frames to the client, but buffers watch data while watches are held.
 fn pass_answers(
     mut from: &TcpStream,
     mut to: &TcpStream,
@@ -140,7 +140,7 @@ fn pass_answers(
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => continue,
             Err(error) => return Err(error),
         }
-        // Read again: `hold_watches` may have been called while the read waited.
+        // Reload the flag: `hold_watches` may have been called while `read` was blocked.
         let holds = shared.holds_watches.load(Ordering::Relaxed);
         while let Some(frame) = frames.next() {
             let is_watch = frame.kind == DATA

@@ -18,7 +18,7 @@ use crate::assumptions::servers::{NAMESPACE, Servers, object};
 use crate::failure::{Doing, Failure};
 use crate::kinds;
 
-/// Longer than kube-apiserver waits for discovery (5 s).
+/// How long an unresponsive server stalls: longer than kube-apiserver's discovery timeout (5 s).
 const SILENCE: Duration = Duration::from_secs(20);
 
 /// The path of the webhook.
@@ -27,9 +27,9 @@ const WEBHOOK: &str = "/refuse";
 /// How the server answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Behavior {
-    /// Correctly.
+    /// Answers correctly.
     Healthy,
-    /// Discovery names no resource.
+    /// Discovery returns no resources.
     EmptyDiscovery,
     /// Answers 503 to every request.
     Unavailable,
@@ -46,7 +46,7 @@ pub struct Extension {
 }
 
 impl Extension {
-    /// Starts the server and registers it for a group of this name.
+    /// Starts the server, and registers an APIService for the group `NAME.assume.example`.
     pub fn start(servers: &Servers, name: &str) -> Result<Extension, Failure> {
         let resource = kinds::namespaced(&format!("{name}.assume.example"), "v1", "parts", "Part");
         let behavior = Arc::new(Mutex::new(Behavior::Healthy));
@@ -79,15 +79,15 @@ impl Extension {
     }
 }
 
-/// Starts a webhook that refuses all requests about objects of this resource with the 404 that the API server would send if
-/// they did not exist. Many webhooks pass on the answer to a read of their own. Returns its `clientConfig`.
+/// Starts an admission webhook that rejects every request with a 404, as if the object did not exist, and returns its
+/// `clientConfig`. This imitates the many webhooks that forward the error of a failed lookup.
 pub fn start_webhook(resource: ApiResource) -> Result<Value, Failure> {
     let (port, certificate) = listen(resource, Arc::new(Mutex::new(Behavior::Healthy)))?;
     let bundle = BASE64_STANDARD.encode(certificate);
     Ok(json!({ "url": format!("https://localhost:{port}{WEBHOOK}"), "caBundle": bundle }))
 }
 
-/// The port and the certificate of a server that runs until the process ends.
+/// Starts a server that runs until the process ends. Returns its port and certificate.
 fn listen(resource: ApiResource, behavior: Arc<Mutex<Behavior>>) -> Result<(u16, String), Failure> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).doing(|| "no port for an extension".into())?;
     let port = listener.local_addr().doing(|| "no port for an extension".into())?.port();
@@ -97,7 +97,7 @@ fn listen(resource: ApiResource, behavior: Arc<Mutex<Behavior>>) -> Result<(u16,
         for client in listener.incoming().map_while(Result::ok) {
             let (config, resource, behavior) = (Arc::clone(&config), resource.clone(), Arc::clone(&behavior));
             let answer = move || answer(client, config, &resource, &behavior).ok();
-            // If no thread can be started, the connection is closed, which is an invalid answer, too.
+            // If the thread cannot be spawned, the connection is dropped and the request fails.
             thread::Builder::new().name("extension".into()).spawn(answer).ok();
         }
     };

@@ -30,7 +30,7 @@ pub fn encode(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
 }
 
-/// Cuts a stream of bytes into frames.
+/// Splits a byte stream into frames.
 pub struct Frames {
     bytes: Vec<u8>,
     /// Bytes before the first frame.
@@ -38,7 +38,7 @@ pub struct Frames {
 }
 
 impl Frames {
-    /// For a stream with `skip` other bytes before its first frame.
+    /// Creates a parser that skips `skip` bytes before the first frame.
     pub fn after(skip: usize) -> Frames {
         Frames { bytes: Vec::new(), skip }
     }
@@ -60,7 +60,7 @@ impl Frames {
             return None;
         }
         let bytes = self.bytes.drain(..end).collect();
-        // The first bit has no meaning.
+        // The highest bit is reserved.
         let stream = u32::from_be_bytes([s1 & 0x7f, s2, s3, s4]);
         Some(Frame { kind, flags, stream, bytes })
     }

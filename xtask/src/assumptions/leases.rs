@@ -27,7 +27,7 @@ pub fn leases(servers: &Servers) -> Result<String, Failure> {
     }
     let repeated = put(&servers.second, &path, &lease).expect(&path)?;
     ensure(repeated == lease, || format!("{path} has changed without a change: {repeated}"))?;
-    // The former leader does not know yet that somebody has deleted the Lease, and that a new leader has created it.
+    // Simulate a former leader that keeps updating its Lease after it was deleted, and after it was recreated.
     delete(&servers.first, &path, Policy::Background, &Value::Null).expect(&path)?;
     ensure_refused(&put(&servers.second, &path, &lease), &[409], "an update of a deleted Lease")?;
     let new = one_wins(servers, &new, create)?;
@@ -41,9 +41,9 @@ pub fn leases(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{RACES} races of {CANDIDATES} instances"))
 }
 
-/// All candidates claim this version of a Lease, each with a new name. Returns the Lease of the winner.
+/// Races all candidates for this version of a Lease, and checks that exactly one wins. Returns the winner's Lease.
 ///
-/// An update that changes nothing succeeds without a new version, so the names differ from those of earlier races.
+/// Holder identities are unique to each race, because a no-op update succeeds without changing the resourceVersion.
 fn one_wins(
     servers: &Servers,
     lease: &Value,

@@ -32,12 +32,12 @@ use crate::rig::{Replica, Rig, binaries_of};
 use crate::suite::{self, Tally};
 
 const PAGE: &str = include_str!("../../../docs/assumptions.md");
-/// How often etcd is paused, and for how long. kube-apiserver waits for it for at least 2 s.
+/// How many times etcd is paused, and for how long. kube-apiserver's timeouts for etcd are at least 2 s.
 const ETCD_PAUSES: (usize, Duration) = (3, Duration::from_millis(1500));
 
-/// A fact that somebody relies on, or a statement that nobody may rely on.
+/// A check that API servers give a guarantee, or that they do not give it.
 struct Check {
-    /// As in `docs/assumptions.md`.
+    /// The name used in `docs/assumptions.md`.
     name: &'static str,
     run: Run,
 }
@@ -52,7 +52,7 @@ enum Run {
     Throughout(OnServers),
     /// While both servers are ready, in parallel.
     Healthy(OnServers),
-    /// After those, one by one, because each makes the second server's watch cache stale.
+    /// After the `Healthy` checks, one at a time, because each makes the second server's watch cache stale.
     Stale(OnServers),
     /// At the very end, on the first server only.
     Last(fn(&mut Rig, &Api) -> Result<String, Failure>),

@@ -18,7 +18,7 @@ use crate::kinds;
 
 /// The pause between two rounds of a check that runs the whole time. It leaves capacity for the other checks.
 const PAUSE: Duration = Duration::from_millis(10);
-/// How often a definition changes; each change replaces the code that serves its objects.
+/// The interval between updates of a CRD. Each update makes the server replace the handler for its objects.
 const CHANGE_EVERY: Duration = Duration::from_secs(2);
 const METADATA_LIST: &str =
     "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
@@ -97,7 +97,7 @@ pub fn lists_are_current(servers: &Servers) -> Result<String, Failure> {
     })
 }
 
-/// All items, unless a page is refused.
+/// Lists all items page by page. `None` if any request fails.
 fn list_in_pages(api: &Api, collection: &str, limit: usize) -> Option<Vec<Value>> {
     let mut items = Vec::new();
     let mut path = format!("{collection}?limit={limit}");
@@ -135,7 +135,7 @@ fn each_change_shows(
         }
         thread::sleep(PAUSE);
         let resource = &resources[round % resources.len()];
-        // An odd number of kinds, so that each is written on both servers.
+        // The number of kinds is odd, so each kind is written on both servers.
         let [writer, reader] = servers.in_alternating_order(round);
         let name = servers.fresh_name("shown");
         let path = resource.path(NAMESPACE, &name);
@@ -209,7 +209,7 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
                 ensure(seen == names, || format!("{collection}: {seen:?} on all pages"))?;
                 break;
             }
-            // By its name, the first object belongs to a page that was read, and the second one to a later page.
+            // Create objects that sort before and after the continue token. Neither may appear in this list.
             create(&format!("page-{}x", 10 + 5 * round))?;
             create(&format!("page-{}x", 28 - round))?;
             let last = format!("{collection}/page-{}", 29 - round);

@@ -1,4 +1,4 @@
-//! What servers say after somebody has restored etcd from a snapshot.
+//! Checks how API servers respond after etcd is restored from a snapshot.
 
 use std::fs;
 use std::path::Path;
@@ -31,7 +31,7 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
     copied.doing(|| "cannot copy etcd's data".into())?;
 
     create("after")?;
-    // A server writes a few objects when it starts. These writes must not raise the restored version to the old one.
+    // Write enough changes that the server's startup writes cannot catch up with the pre-restore resourceVersion.
     for number in 0..LOST_CHANGES {
         let change = json!({ "metadata": { "labels": { "changed": number.to_string() } } });
         ask::patch(api, &after, &change).expect(&after)?;
@@ -66,7 +66,8 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
     Ok(format!("version {version_before} until {until}, then {version}"))
 }
 
-/// With kine, the server notices after some seconds that the versions have decreased, and lists everything again.
+/// Waits until lists return the restored state. With kine, the server detects the lower resourceVersion after a few
+/// seconds and relists.
 fn wait_for_restored_list(api: &Api, collection: &str, version_before: u64) -> Result<(), Failure> {
     eventually("the server lists the restored state", DEADLINE, || {
         Ok(match get(api, collection) {
@@ -85,7 +86,7 @@ fn shows(list: &Value, present: &str, absent: &str) -> bool {
     has(present) && !has(absent)
 }
 
-/// Copies a directory with its files and directories.
+/// Copies a directory recursively.
 fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {

@@ -18,8 +18,8 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::{Replica, Rig};
 
-/// How many custom resources there are, as in a cluster with several large operators. kube-apiserver needs seconds to
-/// serve them after its start.
+/// The number of CRDs, as in a cluster with several large operators. After a start, kube-apiserver needs seconds to
+/// serve them all.
 pub const DEFINITIONS: usize = 300;
 /// The namespace of the checks' objects.
 pub const NAMESPACE: &str = "assumptions";
@@ -42,7 +42,7 @@ pub struct Servers {
 }
 
 impl Servers {
-    /// The servers for a rig and the second server, which may still be starting.
+    /// Creates clients for the rig's server and for the replica, which may still be starting.
     pub fn new(rig: &Rig, replica: &Replica, proxy: EtcdProxy) -> Result<Servers, Failure> {
         let connect = |file| Api::connect(&Config::load(Some(file), None)?);
         Ok(Servers {
@@ -71,7 +71,7 @@ impl Servers {
         self.is_over.store(true, Ordering::Relaxed);
     }
 
-    /// Runs something while the watch cache of the second server gets no events. Its reads and writes are current.
+    /// Calls `run` while the second server's watch cache gets no events. That server's reads and writes stay current.
     pub fn while_second_is_stale<T>(&self, run: impl FnOnce() -> T) -> T {
         self.proxy.hold_watches(true);
         let result = run();
@@ -79,12 +79,12 @@ impl Servers {
         result
     }
 
-    /// Makes the storage forget every state before the current one.
+    /// Compacts the storage up to the current revision.
     pub fn compact(&self) -> Result<(), Failure> {
         let namespaces = kinds::namespace().path("", "");
         eventually("the storage is compacted", DEADLINE, || {
             let revision = version_of(&ask::list(&self.first, &namespaces)?);
-            // Another check may have compacted to this revision. The next write of any check changes it.
+            // This fails if another check has already compacted to this revision. Retry until a write advances it.
             let is_done = compact(self.etcd, revision)?;
             Ok(if is_done { Poll::Done(()) } else { Poll::NotYet(format!("refused revision {revision}")) })
         })
@@ -100,7 +100,7 @@ impl Servers {
         let name = self.fresh_name("made");
         let object = object(resource, &name, metadata);
         let collection = resource.path(NAMESPACE, "");
-        // A definition has a name of its own.
+        // A CRD must be named `PLURAL.GROUP`, so read back the actual name.
         let name = meta(&object, "name").to_owned();
         let value = ask::create(&self.first, &collection, &object).expect(&format!("create {collection}"))?;
         Ok(CreatedObject { path: resource.path(NAMESPACE, &name), name, value })
@@ -110,13 +110,13 @@ impl Servers {
 /// An object that a check has created.
 pub struct CreatedObject {
     pub name: String,
-    /// The path of its requests.
+    /// The object's URL path.
     pub path: String,
-    /// As the server stored it.
+    /// The object as the server stored it.
     pub value: Value,
 }
 
-/// An object as the server accepts it. `metadata` may be null.
+/// Builds a minimal valid object of this resource. `metadata` may be null.
 pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
     let mut object = json!({});
     if resource.resource == "customresourcedefinitions" {
@@ -133,7 +133,7 @@ pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
     object["metadata"]["name"] = name.into();
     match resource.resource.as_str() {
         "services" => object["spec"] = json!({ "ports": [{ "port": 80 }] }),
-        // On a node, so that its deletion waits for a kubelet.
+        // Assign the Pod to a node, so that its deletion waits for a kubelet.
         "pods" => {
             object["spec"] = json!({ "nodeName": "none", "containers": [{ "name": "c", "image": "none" }] });
         }
@@ -142,7 +142,7 @@ pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
     object
 }
 
-/// A custom resource with objects.
+/// The custom resource in which the checks create most of their custom objects.
 pub fn widgets() -> ApiResource {
     kinds::namespaced("assume.example", "v1", "widgets", "Widget")
 }
@@ -167,7 +167,7 @@ pub fn prepare(api: &Api) -> Result<(), Failure> {
     })
 }
 
-/// Asks for aggregated discovery.
+/// The `Accept` header for aggregated discovery.
 pub const DISCOVERY: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
 /// How many of the [`DEFINITIONS`] are missing in an answer of aggregated discovery.

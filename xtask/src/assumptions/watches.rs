@@ -1,4 +1,4 @@
-//! What watches show, and when they are behind.
+//! Checks which events watches deliver, and when they lag.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +18,7 @@ use crate::poll::{Poll, eventually};
 
 /// The pause between two changes.
 const PAUSE: Duration = Duration::from_millis(20);
-/// The daemon opens a watch again if no bookmark comes within this time.
+/// gc-daemon reopens a watch if no bookmark arrives within this time.
 const BOOKMARK_WITHIN: Duration = Duration::from_secs(75);
 const FINALIZER: &str = "assume.example/hold";
 
@@ -29,7 +29,7 @@ pub fn watches(servers: &Servers) -> Result<String, Failure> {
     let last_change = AtomicU64::new(0);
     let follow = |watch_s| Follower::new(servers, &collection, watch_s).follow(&last_change);
     thread::scope(|scope| {
-        // A server sends a bookmark 2 s before a watch reaches its time limit.
+        // A server sends a bookmark 2 s before a watch times out, so try timeouts with and without room for it.
         let followers = [scope.spawn(|| follow(8)), scope.spawn(|| follow(2))];
         let changes = write(servers, &resource, &namespace);
         last_change.store(changes.versions.last().copied().unwrap_or(1), Ordering::Relaxed);
@@ -46,7 +46,7 @@ pub fn watches(servers: &Servers) -> Result<String, Failure> {
     })
 }
 
-/// What the servers have confirmed.
+/// The writes that the servers have acknowledged.
 #[derive(Default)]
 struct Changes {
     /// The resourceVersions of all creations and changes.
@@ -56,7 +56,7 @@ struct Changes {
     existing: BTreeMap<String, u64>,
 }
 
-/// Creates, changes and deletes objects on both servers until the end.
+/// Creates, changes and deletes objects on both servers until the checks are told to stop.
 fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes {
     let mut changes = Changes::default();
     for round in 0.. {
@@ -91,10 +91,10 @@ struct Follower<'s> {
     collection: &'s str,
     /// How long each watch lasts.
     watch_s: u64,
-    /// The newest version that a list or an event has shown.
+    /// The newest resourceVersion from a list or an event.
     last: u64,
     seen: BTreeSet<u64>,
-    /// The versions between two lists, whose changes the server has not shown.
+    /// The resourceVersion ranges that lists skipped. No events are expected for them.
     gaps: Vec<(u64, u64)>,
     existing: BTreeMap<String, u64>,
     watches: usize,
@@ -107,7 +107,7 @@ impl<'s> Follower<'s> {
         Follower { servers, collection, watch_s, last: 0, seen, gaps, existing, watches: 0, bookmarks: 0 }
     }
 
-    /// Follows the collection until it has shown the last change, whose version is 0 until it is known.
+    /// Follows the collection up to the resourceVersion `last_change`, which is 0 until the writer has finished.
     fn follow(mut self, last_change: &AtomicU64) -> Result<Self, Failure> {
         let mut deadline = None;
         let mut is_expired = true;
@@ -142,7 +142,7 @@ impl<'s> Follower<'s> {
         true
     }
 
-    /// Watches the collection. Returns whether the server no longer knows the version, so that a list is necessary.
+    /// Watches the collection. Returns true if the resourceVersion has expired, which requires a relist.
     fn watch(&mut self, api: &Api, last_change: &AtomicU64) -> Result<bool, Failure> {
         let mut watch = match Watch::open(api, self.collection, self.last, self.watch_s) {
             Ok(watch) => watch,
@@ -244,7 +244,7 @@ fn event_of(api: &Api, collection: &str, from: u64, kind: &str, name: &str) -> R
 }
 
 pub fn old_and_future_versions(servers: &Servers) -> Result<String, Failure> {
-    // Nobody has asked for this resource yet, so a server starts its cache with the first request.
+    // These resources are still unused, so each server initializes its watch cache on the first request.
     for (number, compacts) in [(10, false), (11, true)] {
         let collection = thing(number).path(NAMESPACE, "");
         let from = version_of(&ask::list(&servers.first, &collection)?);
@@ -283,7 +283,7 @@ fn shows_all_or_refuses(api: &Api, collection: &str, from: u64, first: u64) -> R
     let opened = eventually("the watch opens", DEADLINE, || match Watch::open(api, collection, from, 20) {
         Ok(watch) => Ok(Poll::Done(Some(watch))),
         Err(Error::Status(status)) if status.is_expired() => Ok(Poll::Done(None)),
-        // The server starts its cache.
+        // The watch cache is still initializing.
         Err(Error::Status(status)) if status.code == 429 => Ok(Poll::NotYet(status.to_string())),
         Err(error) => Err(error.into()),
     })?;
@@ -314,7 +314,7 @@ pub fn open_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
     Ok("silent for 3 s after a change".into())
 }
 
-/// Whether the watch stays open for this time and does not show this object. It may show others.
+/// Whether the watch delivers no event for this object during `wait`. Fails if the watch ends earlier.
 fn hides_object(watch: &mut Watch, name: &str, wait: Duration) -> Result<bool, Failure> {
     let deadline = Instant::now() + wait;
     while Instant::now() < deadline {
@@ -363,7 +363,8 @@ pub fn quiet_watch(servers: &Servers) -> Result<String, Failure> {
                         quiet_since.elapsed().as_secs()
                     ));
                 }
-                // The reads of other checks may have asked etcd for its progress. These checks have ended now.
+                // Tolerate one bookmark: reads by other checks, which have ended by now, may have requested a progress
+                // notification from etcd.
                 has_bookmark = true;
                 quiet_since = Instant::now();
             }

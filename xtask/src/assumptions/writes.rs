@@ -1,4 +1,4 @@
-//! What protects an object from a wrong delete or patch: preconditions, UIDs, versions, finalizers.
+//! Checks what protects an object from a wrong delete or patch: preconditions, UIDs, resourceVersions and finalizers.
 
 use std::thread;
 
@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// How often two requests race for the same object, for each kind.
+/// The number of races between a delete and a patch, for each kind.
 const RACES: usize = 15;
 /// A UID that no object has.
 const OTHER_UID: &str = "00000000-0000-4000-8000-000000000000";
@@ -26,7 +26,7 @@ const JSON_PATCH: &str = "application/json-patch+json";
 const STRATEGIC: &str = "application/strategic-merge-patch+json";
 const FINALIZER: &str = "assume.example/hold";
 
-/// Each of these has its own code for deletion in kube-apiserver.
+/// Resources that each have a separate deletion code path in kube-apiserver.
 fn kinds_with_own_deletion() -> [ApiResource; 6] {
     [
         kinds::config_map(),
@@ -59,8 +59,8 @@ pub fn delete_preconditions(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{} kinds, {RACES} races each", kinds_with_own_deletion().len()))
 }
 
-/// Checks that no server deletes an object by a former identity. `made` is the object after its creation, and `current`
-/// is its present state, or another object that has taken over its name.
+/// Checks that both servers reject a DELETE with a stale resourceVersion or a wrong UID. `made` is the object as it was
+/// created, and `current` is its current state, or a replacement with the same name.
 pub fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<(), Failure> {
     let other = json!({ "uid": OTHER_UID, "resourceVersion": meta(current, "resourceVersion") });
     for policy in POLICIES {
@@ -75,7 +75,7 @@ pub fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value)
         }
     }
     is_untouched(servers, made, current)?;
-    // kube-apiserver itself changes some kinds after their creation.
+    // Retry on a conflict, because kube-apiserver itself updates objects of some kinds after their creation.
     eventually(&format!("{} can be deleted as it is", made.path), DEADLINE, || {
         let now = get(&servers.first, &made.path).expect(&made.path)?;
         match delete(&servers.second, &made.path, Policy::Background, &identity(&now)) {
@@ -135,7 +135,8 @@ pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{} kinds", resources.len()))
 }
 
-/// The server's cache still has a deleted object, whose name now belongs to another one.
+/// Replaces an object while the second server's cache is stale. A DELETE for the old object must not delete the new
+/// one.
 fn replaced_on_a_stale_server(servers: &Servers) -> Result<(), Failure> {
     for resource in [kinds::config_map(), widgets()] {
         let made = servers.create(&resource, Value::Null)?;
@@ -218,7 +219,8 @@ pub fn uids(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{count} objects"))
 }
 
-/// Events are left out: two groups serve them, and the collector watches neither.
+/// Checks that no UID is listed twice, and returns the number of UIDs. Events are skipped: two groups serve them, and
+/// the collector watches neither.
 fn each_uid_belongs_to_one_resource(api: &Api) -> Result<usize, Failure> {
     let mut found: HashMap<String, String> = HashMap::new();
     for root in ["/api", "/apis"] {
@@ -235,7 +237,7 @@ fn each_uid_belongs_to_one_resource(api: &Api) -> Result<usize, Failure> {
     Ok(found.len())
 }
 
-/// The collections of the preferred version of each resource, but only one of the many `things`.
+/// The collection path of each listable resource in its preferred version, except `events` and the many `things`.
 fn listable(discovery: &Value) -> Vec<String> {
     let mut paths = Vec::new();
     for group in discovery["items"].as_array().into_iter().flatten() {
@@ -341,7 +343,7 @@ pub fn background_delete_refused(servers: &Servers) -> Result<String, Failure> {
             ensure_refused(&reply, &[409], &format!("delete of {} with {finalizer}", made.path))?;
             let only_uid = json!({ "uid": meta(&made.value, "uid") });
             delete(&servers.first, &made.path, Policy::Background, &only_uid).expect(&made.path)?;
-            // gc-daemon sends these deletions instead (D10).
+            // gc-daemon avoids the conflict by using the policy that matches the finalizer (D10).
             let made = servers.create(&resource, json!({ "finalizers": [finalizer] }))?;
             delete(&servers.first, &made.path, policy, &identity(&made.value)).expect(&made.path)?;
             is_gone_without_finalizers(servers, &made)?;
@@ -350,7 +352,7 @@ pub fn background_delete_refused(servers: &Servers) -> Result<String, Failure> {
     Ok("409 with the current version, success without it or with the policy that the finalizer names".into())
 }
 
-/// The server passes on what a webhook answers.
+/// The server forwards an admission webhook's status, so a DELETE can return 404 for an object that still exists.
 pub fn refused_with_404(servers: &Servers) -> Result<String, Failure> {
     let config_maps = kinds::config_map();
     let webhooks = kinds::validating_webhook_configuration();
@@ -412,7 +414,8 @@ pub fn strategic_merge(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{} kinds", resources.len()))
 }
 
-/// A program can store text that is not valid UTF-8. Only a strategic merge patch leaves it unchanged.
+/// A protobuf client can store text that is not valid UTF-8. A strategic merge patch preserves such text, but a JSON
+/// patch does not.
 fn keeps_binary_text(servers: &Servers) -> Result<(), Failure> {
     const BINARY: [u8; 3] = [0xFF, 0xFE, 0x80];
     let owner = OwnerReferenceRef {
@@ -485,7 +488,8 @@ fn test(field: &str, value: &Value) -> Value {
     json!({ "op": "test", "path": format!("/metadata/{field}"), "value": value })
 }
 
-/// `kubectl gc why` asks in this way whether a webhook prevents the removal of a finalizer.
+/// An empty dry-run patch reaches admission webhooks and changes nothing. `kubectl gc why` uses it to find out whether
+/// a webhook prevents the removal of a finalizer.
 pub fn dry_run(servers: &Servers) -> Result<String, Failure> {
     let label = json!({ "assume.example/refuse": "true" });
     let metadata = json!({ "finalizers": [FINALIZER], "labels": label });
@@ -519,7 +523,7 @@ pub fn dry_run(servers: &Servers) -> Result<String, Failure> {
     refused?;
     let after = get(&servers.first, &made.path).expect(&made.path)?;
     ensure(before == after, || format!("{before} has become {after}"))?;
-    // The server may call a deleted webhook for another moment.
+    // The server may keep calling the webhook briefly after its deletion.
     eventually(&format!("{} can be deleted", made.path), DEADLINE, || {
         patch(&servers.first, &made.path, &json!({ "metadata": { "finalizers": [] } })).poll()
     })?;

@@ -16,13 +16,12 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::kinds;
 
-/// The pause between two checks: a fraction of the shortest cascade, and long enough to cause little work for the
-/// server.
+/// Much shorter than the shortest cascade, but long enough that polling puts little load on the server.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// kube-controller-manager needs 20 s for its slowest cascade, and a minute with its default rate limit. The rest of
-/// the time is for busy machines.
+/// kube-controller-manager needs 20 s for its slowest cascade, and a minute with its default rate limit. The rest is a
+/// margin for busy machines.
 const DEADLINE: Duration = Duration::from_secs(300);
-/// A new definition is served within a second or two. The rest of the time is for slow machines.
+/// A new CRD is served within a second or two. The rest is a margin for slow machines.
 const SERVED_WITHIN: Duration = Duration::from_secs(30);
 
 /// How many objects are created and deleted before the first measurement.
@@ -134,8 +133,8 @@ impl Cascade {
         Ok(())
     }
 
-    /// Deletes the owners, and waits until the API server has no objects left. With the policy Orphan, waits only until
-    /// the owner is deleted. Returns the duration, and the peak of resident memory in this time.
+    /// Deletes the owners, and waits until the namespace has no ConfigMaps left. With the Orphan policy, waits only for
+    /// the owner. Returns the duration, and the collector's peak resident memory during it.
     fn time(
         self,
         testbed: &Testbed<'_>,
@@ -184,7 +183,7 @@ fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<(), Fail
     Err(Failure::new(format!("{count} of {expected} orphans are there, {bound} of them with a reference")))
 }
 
-/// Measures the limits of the server itself, immediately before the cascade that is compared with them.
+/// Measures the server's maximum deletion rate, immediately before the cascade that is compared with it.
 fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Results) -> Result<(), Failure> {
     let count = background(plan).dependents();
     plan.print_progress(&format!("the server alone: plain DELETEs, round {round}"));
@@ -194,9 +193,8 @@ fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Resu
     Ok(())
 }
 
-/// Returns how many objects per second the server deletes without a collector that has to decide anything. The requests
-/// come from the collectors' user. If `is_watched` is true, gc-daemon runs and receives the watch events, but has
-/// nothing to delete.
+/// Returns how many direct DELETE requests per second the server handles for the collector's service account. If
+/// `is_watched` is true, gc-daemon runs and receives the watch events, but has nothing to delete.
 fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f64, Failure> {
     let namespace = testbed.fresh_name();
     let objects = testbed.loader.fill(&namespace, Shape { owners: count, each: 0, blocking: false })?;

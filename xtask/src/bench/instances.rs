@@ -1,4 +1,4 @@
-//! Measures the takeover by a second instance, and what a recording costs, in the filled cluster.
+//! Measures leader failover and the overhead of `--record` in the filled cluster.
 
 use std::time::{Duration, Instant};
 
@@ -19,15 +19,16 @@ const RECORD: [&str; 4] = ["record-time", "record-memory", "record-pause", "reco
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon";
 /// The default of `--leader-elect-lease-duration`.
 const LEASE_DURATION: Duration = Duration::from_secs(15);
-/// A new follower counts from the first renewal that it sees. The leader renews its Lease every two seconds.
+/// How long a new follower needs to observe a renewal, from which it computes the Lease's expiry. The leader renews the
+/// Lease every two seconds.
 const RENEWED_WITHIN: Duration = Duration::from_secs(5);
 /// How precisely the time of a deletion is measured.
 const PRECISION: Duration = Duration::from_millis(5);
 const DEADLINE: Duration = Duration::from_secs(120);
-/// The cascades that show how fast objects are deleted during a recording.
+/// The workload for measuring the deletion rate with and without a recording.
 const CASCADES: Shape = Shape { owners: 500, each: 20, blocking: false };
 
-/// Whether a row is measured by this module.
+/// Whether the plan selects any row of this module.
 pub fn is_selected(plan: &Plan) -> bool {
     plan.selects(&TAKEOVER) || plan.selects(&RECORD)
 }
@@ -50,8 +51,8 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     Ok(())
 }
 
-/// Stops or kills the leader, and returns how long it took from when the Lease was free until the other instance has
-/// deleted an object.
+/// Stops or kills the leader. Returns the time from SIGTERM, or from the Lease's expiry after a crash, until the
+/// follower has deleted an object.
 fn takeover(testbed: &mut Testbed<'_>, is_crash: bool) -> Result<Duration, Failure> {
     let leader = testbed.start_ours(&["--leader-elect"])?;
     let mut follower = testbed.start_ours(&["--leader-elect"])?;

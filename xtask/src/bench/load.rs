@@ -14,10 +14,9 @@ use crate::failure::{Doing, Failure};
 use crate::kinds;
 use crate::threads::in_parallel;
 
-/// The number of connections of a loader. More connections do not make the server faster on the machines that were
-/// used.
+/// The number of connections per loader. More connections did not increase throughput on the test machines.
 pub const CONNECTIONS: usize = 32;
-/// How many objects a page of a list has. Larger pages could exceed the client's limit for a response.
+/// The page size of lists. Larger pages could exceed the client's response size limit.
 const PAGE: usize = 1_000;
 
 const JSON: &str = "application/json";
@@ -63,7 +62,7 @@ impl Loader {
         Ok(Loader { writer: Writer::new(client.clone()), client })
     }
 
-    /// Creates a namespace with these objects, and returns the owners.
+    /// Creates a namespace with the ConfigMaps that `shape` describes, and returns the owners.
     pub fn fill(&self, namespace: &str, shape: Shape) -> Result<Vec<CreatedObject>, Failure> {
         self.create(
             &kinds::namespace().path("", ""),
@@ -80,7 +79,7 @@ impl Loader {
         Ok(owners)
     }
 
-    /// Creates this number of CustomResourceDefinitions.
+    /// Creates `count` CustomResourceDefinitions.
     pub fn define(
         &self,
         count: usize,
@@ -153,7 +152,7 @@ impl Loader {
         outcome.map(|()| began.elapsed())
     }
 
-    /// Deletes objects like gc-daemon does, with preconditions, over this number of connections.
+    /// Deletes objects in parallel, with the same preconditions as gc-daemon.
     pub fn delete_plainly(
         &self,
         namespace: &str,
@@ -187,7 +186,7 @@ impl Loader {
     }
 }
 
-/// How many ConfigMaps a namespace has. It lists only one, because the response contains the number of the others.
+/// Counts the ConfigMaps in a namespace cheaply, with `limit=1` and `remainingItemCount`.
 pub fn remaining(api: &Api, namespace: &str) -> Result<usize, Failure> {
     let path = format!("{}?limit=1", kinds::config_map().path(namespace, ""));
     let list = api.get(&path)?.unwrap_or_default();

@@ -1,11 +1,11 @@
 //! `cargo xtask bench`: measures gc-daemon and the garbage collector of kube-controller-manager on the same real API
 //! server.
 //!
-//! Both programs do the same work with the same objects on the same servers, in turns. Every second round has the
-//! reverse order. Before the first round, the server and both programs have done such work once without being measured.
-//! Both programs have 20 workers and log with `-v 2`. A figure is the median of its rounds. If it depends on the
-//! machine, its goal is a ratio of two figures from the same run. A cascade ends when the API server has no objects
-//! left, whatever a collector reports. Each row (see [`rows`], or `--list`) describes what it measures and how.
+//! The programs take turns running the same workload on the same servers, in reverse order every other round. An
+//! unmeasured warm-up precedes the first round. Both programs have 20 workers and log with `-v 2`. Each result is the
+//! median of all rounds. If a result depends on the machine, its goal is a ratio of two results from the same run. A
+//! cascade ends when the API server has no objects left, whatever a collector reports. Each row (see [`rows`], or
+//! `--list`) describes what it measures and how.
 //!
 //! The loader, the servers and the collector share the machine. Therefore the server's own limit is measured too: no
 //! collector can be faster than plain DELETE requests over the same number of connections.
@@ -46,13 +46,13 @@ const QUICK_OBJECTS: usize = 5_250;
 pub struct Plan {
     rows: Vec<&'static str>,
     began: Instant,
-    /// How often each row is measured.
+    /// How many times each row is measured.
     pub rounds: u32,
     /// The number of objects in the filled cluster.
     pub objects: usize,
     /// Whether this is a short run with few objects.
     pub is_quick: bool,
-    /// How long after its start a collector has finished its initial work.
+    /// The time from a collector's start until its settled memory and CPU time are measured.
     pub minute: Duration,
     /// How long the CPU usage of an idle collector is measured.
     pub idle: Duration,
@@ -121,12 +121,12 @@ impl Results {
         self.notes.push(note.to_owned());
     }
 
-    /// The median of these figures, which is the result.
+    /// The median of a contender's samples for a row.
     pub fn median(&self, row: &'static str, who: Contender) -> Option<f64> {
         median(self.samples.get(&(row, who))?)
     }
 
-    /// The result with which gc-daemon is compared in a row.
+    /// kube-controller-manager's result for a row.
     pub fn reference(&self, row: &'static str) -> Option<f64> {
         self.median(row, Contender::Reference).or_else(|| self.median(row, Contender::Limited))
     }
@@ -170,7 +170,7 @@ pub fn run(flags: &flags::Bench) -> Result<bool, Failure> {
         Some(binaries) => measure(flags, &plan, binaries, &dir, &mut results),
         None => Ok(()),
     });
-    // After a failure, the figures so far are still printed, because it took time to measure them.
+    // Print partial results even after a failure, because they took long to measure.
     print!("{}", report::table(&plan, &results, &report::conditions(rig::version(), &plan)?));
     outcome.inspect_err(|_| dirs::keep())?;
     let below = if plan.is_quick { report::below_floor(&plan, &results) } else { Vec::new() };
@@ -189,7 +189,7 @@ fn measure(
     let is_alone =
         |row: &str| row == "binary" || queue::is_queue(row) || scale::is_of_kinds(row) || ttl::is_ttl(row);
     let standing = |row: &str| !is_cascade(row) && !is_alone(row);
-    // Each part has new servers, so that it is not affected by the parts before.
+    // Each group of rows gets fresh servers, so that earlier groups do not affect it.
     if plan.rows.iter().any(|row| standing(row)) {
         let mut testbed = Testbed::new(binaries.clone(), &daemon, dir.path())?;
         standing::measure(&mut testbed, plan, results)?;

@@ -1,4 +1,4 @@
-//! Compares gc-queue with the work queue of client-go. Two small programs do the same work in turns.
+//! Compares gc-queue with the work queue of client-go. Two small programs take turns running the same workload.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::process::output;
 use crate::rig;
 
-/// The prefix of these rows' names. The rest of the name selects the work in both programs.
+/// The name prefix of this module's rows. The rest of the name selects the workload in both programs.
 const PREFIX: &str = "queue-";
 
 /// Whether a row is measured by this module.

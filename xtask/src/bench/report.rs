@@ -28,7 +28,7 @@ pub fn conditions(kubernetes: &str, plan: &Plan) -> Result<String, Failure> {
 
 /// The Markdown table, with notes below it.
 pub fn table(plan: &Plan, results: &Results, conditions: &str) -> String {
-    // Goals are for long measurements. A short run is compared with the floors.
+    // Goals apply to full runs. A `--quick` run is compared with the floors.
     let bound = if plan.is_quick { "floor" } else { "goal" };
     let head = ["row", "ours", "reference", "times as good", bound, ""].map(str::to_owned);
     let mut lines = vec![head];
@@ -116,7 +116,7 @@ pub fn below_floor(plan: &Plan, results: &Results) -> Vec<String> {
     let below = |row: &'static Row| {
         let floor = row.floor?;
         let (ours, reference) = (results.median(row.name, Contender::Ours)?, results.reference(row.name)?);
-        // If one of the two figures is zero, there is no ratio, and the zero is the better figure.
+        // Skip the row if either result is zero, because there is no ratio.
         let ratio = row.ratio(ours, reference)?;
         let words =
             || format!("{}: {ratio:.2} times as good as kube-controller-manager, floor {floor}", row.name);

@@ -10,7 +10,7 @@ use crate::failure::Failure;
 pub struct RequestCounts(BTreeMap<(String, String), f64>);
 
 impl RequestCounts {
-    /// Reads the current numbers.
+    /// Reads the current counters from `/metrics`.
     pub fn now(api: &Api) -> Result<RequestCounts, Failure> {
         Ok(RequestCounts::of(&api.text("/metrics")?))
     }

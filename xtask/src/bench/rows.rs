@@ -13,9 +13,9 @@ pub enum Unit {
     PerSecond,
     Percent,
     Requests,
-    /// A number of other things.
+    /// A plain count, for example of threads.
     Count,
-    /// Requests for each object.
+    /// Requests per object.
     RequestsEach,
     /// Nanoseconds per item.
     Nanoseconds,
@@ -26,9 +26,9 @@ pub enum Unit {
 pub enum Goal {
     /// In the same run, gc-daemon must be this many times as good as kube-controller-manager.
     Times(f64),
-    /// At most this, in the unit of the row.
+    /// An upper bound, in the unit of the row.
     AtMost(f64),
-    /// At least this, in the unit of the row.
+    /// A lower bound, in the unit of the row.
     AtLeast(f64),
     /// No goal. The row is only for comparison.
     None,
@@ -51,7 +51,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// How many times as good gc-daemon's figure is, or `None` if one of the figures is zero.
+    /// The factor by which gc-daemon's result is better than the reference, or `None` if either is zero.
     pub fn ratio(&self, ours: f64, reference: f64) -> Option<f64> {
         let (good, bad) = if self.more_is_better { (ours, reference) } else { (reference, ours) };
         (good > 0.0 && bad > 0.0).then(|| good / bad)
@@ -72,8 +72,7 @@ pub fn find(name: &str) -> Option<&'static Row> {
     ROWS.iter().find(|row| row.name == name)
 }
 
-/// Finds a row by its name. If there is none, returns the rows of a group: those whose names begin with this name and a
-/// hyphen.
+/// Returns the row called `name`, or else all rows whose names start with `name` and a hyphen.
 pub fn named(name: &str) -> Vec<&'static str> {
     let is_in = |row: &Row| row.name.strip_prefix(name).is_some_and(|rest| rest.starts_with('-'));
     match find(name) {

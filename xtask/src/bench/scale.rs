@@ -13,7 +13,7 @@ const KINDS_ROWS: [&str; 3] = ["kinds-bytes", "kinds-threads", "kinds-time"];
 /// The number of CustomResourceDefinitions, and of the API groups that contain them.
 const KINDS: usize = 2_000;
 const GROUPS: usize = 100;
-/// The time after which a ready collector has started a watch for every kind.
+/// How long to wait for a ready collector to start watching every kind.
 const WATCHING_FOR: Duration = Duration::from_secs(20);
 
 /// Whether a row is measured by [`kinds()`].
@@ -32,8 +32,8 @@ pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> R
     plan.print_progress(&format!("defining {KINDS} kinds"));
     testbed.loader.define(KINDS, resource)?;
     testbed.api().wait_until_served(&resource(KINDS - 1))?;
-    // When a client first requests the objects of a new kind, the server prepares data for its definition. For all
-    // kinds, this takes half a minute. It must not count for the program that is measured first.
+    // The server initializes each CRD on the first request for its objects, which takes half a minute in total. The
+    // warm-up keeps this time out of the first program's result.
     plan.print_progress("warm-up");
     testbed.start(Contender::Ours)?.rest(WATCHING_FOR)?;
     for (who, empty) in empty {

@@ -12,7 +12,7 @@ use crate::kinds;
 
 /// How many dependents each owner has in the filled cluster.
 const EACH: usize = 20;
-/// How long after its start in an empty cluster a collector is measured.
+/// How long a collector runs in the empty cluster before its memory is measured.
 const EMPTY: Duration = Duration::from_secs(10);
 
 const FILLED: [&str; 8] = [

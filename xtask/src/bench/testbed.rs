@@ -21,7 +21,7 @@ const NO_AUDIT: &str =
 /// A collector is idle if it uses at most this much CPU time in each of two successive intervals.
 const QUIET: Duration = Duration::from_millis(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// After its first lists, kube-controller-manager is busy for some seconds.
+/// The timeout for becoming idle. kube-controller-manager stays busy for several seconds after its initial lists.
 const QUIET_DEADLINE: Duration = Duration::from_secs(90);
 
 /// A program that is measured.
@@ -51,7 +51,7 @@ pub struct Testbed<'b> {
     pub rig: Rig,
     /// Creates and deletes many objects as an administrator.
     pub loader: Loader,
-    /// Does the same as the collectors' user. For this user, the server has to check roles and to queue requests.
+    /// A loader that uses the collector's service account, so its requests are subject to RBAC and flow control.
     pub peer: Loader,
     daemon: &'b Path,
     dir: &'b Path,
@@ -66,7 +66,7 @@ pub struct Running {
     pub started: Instant,
     /// How long it took until the collector was ready.
     pub synced: Duration,
-    /// The CPU time that the collector had used by then.
+    /// The CPU time that the collector had used when it became ready.
     pub cpu_at_sync: Duration,
 }
 
@@ -164,7 +164,7 @@ impl Running {
         Ok(())
     }
 
-    /// Waits, and checks that the collector still runs.
+    /// Sleeps, then checks that the collector is still running.
     pub fn rest(&mut self, time: Duration) -> Result<(), Failure> {
         interrupt::sleep(time)?;
         self.collector.check_alive()
@@ -190,7 +190,7 @@ impl Running {
         Ok(self.collector.process().threads()? as f64)
     }
 
-    /// Sends SIGTERM, and waits until the collector has ended.
+    /// Sends SIGTERM, and waits until the collector has exited.
     pub fn terminate(self, deadline: Duration) -> Result<(), Failure> {
         self.collector.terminate(deadline)
     }
@@ -200,7 +200,7 @@ impl Running {
         self.collector.kill();
     }
 
-    /// The address of its pages.
+    /// The base URL of the collector's HTTP server.
     pub fn url(&self) -> &str {
         &self.collector.url
     }

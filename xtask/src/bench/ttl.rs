@@ -26,13 +26,12 @@ use crate::ttl_kinds::{End, TtlKind};
 const ROWS: [&str; 6] = ["ttl-late", "ttl-late-p99", "ttl-late-max", "ttl-requests", "ttl-memory", "ttl-cpu"];
 const JOBS: usize = 2_000;
 const QUICK_JOBS: usize = 400;
-/// The minimum time from the end of the first Job to the first deadline.
+/// The minimum time between marking the first Job as finished and the first TTL expiry.
 const LEAD: Duration = Duration::from_secs(5);
-/// The deadlines are distributed over this many successive seconds. They are whole seconds, because finish times and
-/// TTLs are.
+/// The expiry times are spread over this many seconds. Like finish times and TTLs, they are whole seconds.
 const WINDOW_S: i64 = 10;
 const DAY_S: i64 = 86_400;
-/// All deletions take half a minute on an idle machine.
+/// The timeout for all deletions, which take half a minute on an idle machine.
 const DEADLINE: Duration = Duration::from_secs(300);
 
 /// Records only deletions, without their bodies, which costs the server almost no time.

@@ -1,6 +1,6 @@
 //! `cargo xtask bench-why`: how long `kubectl gc why` takes on a real API server, with and without gc-daemon (X1c).
 //!
-//! This is the worst case: all objects are custom resources in one namespace, so each of them can matter.
+//! This is the worst case: all objects are custom resources in one namespace, so any of them can affect the answer.
 
 use std::path::Path;
 use std::process::Command;
@@ -49,7 +49,7 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
     ] {
         let with = ["--daemon", running.url()];
         let modes = [("no", &[][..], GOAL_S), ("yes", &with[..], GOAL_WITH_DAEMON_S)];
-        // Only gc-daemon knows deleted objects.
+        // Only gc-daemon remembers deleted objects, so that case cannot run without it.
         for (mode, more, goal) in modes.into_iter().skip(usize::from(object == "cm/gone")) {
             let args = [&["why", object, "-n", NAMESPACE], more].concat();
             let times = (0..ROUNDS).map(|_| time(&cli, &kubeconfig, &args, expected));
@@ -90,7 +90,7 @@ fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String, Failure> {
     Ok(owner["metadata"]["uid"].as_str().unwrap_or_default().to_owned())
 }
 
-/// The seconds from the start of the program to its end. Fails if the answer is wrong or incomplete.
+/// Runs kubectl-gc and returns its wall-clock time in seconds. Fails if the answer is wrong or incomplete.
 fn time(cli: &Path, kubeconfig: &Path, args: &[&str], expected: &str) -> Result<f64, Failure> {
     let start = Instant::now();
     let output = Command::new(cli).args(args).env("KUBECONFIG", kubeconfig).output();

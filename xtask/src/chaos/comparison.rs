@@ -9,7 +9,7 @@ use crate::chaos::plan::{Family, KINDS, Member};
 use crate::chaos::users::Users;
 use crate::failure::Failure;
 
-/// How many objects a message names.
+/// How many example objects a message lists for each category.
 const NAMED: usize = 5;
 
 /// The differences between the objects and the plan.

@@ -1,5 +1,5 @@
-//! Checks how much a hostile tenant, or a kind whose requests fail, slows down garbage collection for everybody else (F1
-//! to F3).
+//! Checks how much a hostile tenant, or a kind whose requests fail, slows down garbage collection for everybody else
+//! (F1 to F3).
 //!
 //! During the attack, each scenario deletes owners in another namespace, and measures how long it takes until their
 //! dependents are deleted. The output calls this *others' cascade*. `docs/fairness.md` has the figures.
@@ -23,15 +23,16 @@ use crate::poll::{Poll, eventually, eventually_to};
 use crate::rig::DAEMON_USER;
 use crate::threads::in_parallel;
 
-/// The maximum median of the time that others' cascade takes.
+/// The limit for the median duration of a cascade in the namespace that is not attacked.
 const CASCADE_MAX: Duration = Duration::from_secs(1);
-/// The maximum for a single sample. It is higher, because the attacker, the servers and the daemon share two cores here.
+/// The maximum for a single sample. It is higher, because the attacker, the servers and the daemon share two cores
+/// here.
 const LONGEST_CASCADE_MAX: Duration = Duration::from_secs(3);
 /// How much the daemon's memory may grow.
 const MEMORY_MAX: u64 = 64 << 20;
-/// How often others' cascade is measured in each scenario.
+/// How many cascades each call of `Attack::measure` times.
 const SAMPLES: usize = 9;
-/// After this long, others' cascade counts as stopped.
+/// The timeout after which a cascade counts as stalled.
 const STOPPED_AFTER: Duration = Duration::from_secs(60);
 /// How many threads the attacker uses.
 pub(super) const ATTACKERS: usize = 8;
@@ -128,7 +129,7 @@ pub fn absent_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.wait_until_collected()?;
     let reads = attack.reads()? - before;
     let owners = (OBJECTS * owners) as f64;
-    // One read finds that an owner is absent, and another one confirms it right before the deletion.
+    // Each owner needs two reads: the first finds it absent, and the second confirms that right before the deletion.
     if reads > 2.2 * owners {
         return Err(Failure::new(format!("{reads} reads for {owners} owners")));
     }
@@ -187,7 +188,7 @@ pub(super) struct Attack<'p> {
     /// The namespace of the attacker.
     pub namespace: &'static str,
     collector: Collector,
-    /// How long it may take until the attacker's garbage is deleted.
+    /// The timeout for deleting the attacker's garbage.
     collected_within: Duration,
     dir: &'p std::path::Path,
     resident_before: u64,
@@ -244,8 +245,8 @@ impl<'p> Attack<'p> {
         create(&self.api, self.namespace, name, owners)
     }
 
-    /// Measures others' cascade while threads call `write` in a loop, each time with the next number. Returns the number
-    /// of calls.
+    /// Times cascades in another namespace while threads call `write` in a loop with an increasing counter. Returns the
+    /// number of calls.
     pub(super) fn while_writing(
         &mut self,
         threads: usize,
@@ -295,7 +296,7 @@ impl<'p> Attack<'p> {
         Ok(())
     }
 
-    /// Measures others' cascade until gc-daemon has removed a finalizer from this many objects.
+    /// Times cascades in another namespace until gc-daemon has sent `objects` finalizer patches.
     pub(super) fn wait_for_finalizers(&mut self, objects: usize) -> Result<(), Failure> {
         let start = Instant::now();
         while self.collector.metric("gc_patches_total", "op=\"finalizers\"")? < objects as f64 {
@@ -308,7 +309,7 @@ impl<'p> Attack<'p> {
         Ok(())
     }
 
-    /// Measures others' cascade once.
+    /// Deletes an owner in the namespace that is not attacked, and returns the time until its dependent is gone.
     fn cascade(&mut self) -> Result<Duration, Failure> {
         let number = self.cascades.len();
         let owner = create(&self.api, OTHERS, &format!("owner-{number}"), &[])?;
@@ -324,7 +325,7 @@ impl<'p> Attack<'p> {
         Ok(start.elapsed())
     }
 
-    /// Measures others' cascade until the attacker's garbage is deleted.
+    /// Times cascades in another namespace until the attacker's garbage is deleted.
     fn wait_until_collected(&mut self) -> Result<(), Failure> {
         let path = format!("{}?limit=1", kinds::config_map().path(self.namespace, ""));
         let start = Instant::now();

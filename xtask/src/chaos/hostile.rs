@@ -25,8 +25,8 @@ const BODY_BYTES: u64 = 300 << 20;
 const OWNER: &str = "00000000-0000-4000-8000-000000000000";
 /// The size of one object in the long list, similar to a real object with its managed fields.
 const OBJECT_BYTES: usize = 1_600;
-/// A list of this size is read within seconds. The rest of the time is for slow machines, where collection starts
-/// without the list after 30 s.
+/// The list is read within seconds. The rest is a margin for slow machines, where collection starts without the list
+/// after 30 s.
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The maximum CPU time for reading a list.
 const LIST_CPU_MAX: Duration = Duration::from_secs(60);
@@ -35,7 +35,7 @@ const IDLE: Duration = Duration::from_secs(3);
 /// The list that the server sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum List {
-    /// Some hundred thousand objects in a single page, although the client asked for smaller pages.
+    /// About 200,000 objects in a single page, although the client asked for smaller pages.
     OfManyObjects,
     /// One object with an extremely long string.
     OfOneObject,
@@ -92,7 +92,7 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     Ok(figures)
 }
 
-/// A running server, which knows only ConfigMaps. It runs until this process ends.
+/// A fake server that serves only ConfigMaps. It runs until this process exits.
 struct Server {
     address: SocketAddr,
     list: List,

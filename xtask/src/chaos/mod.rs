@@ -6,12 +6,12 @@
 //! scenario causes faults. After the last fault, all objects must be as planned within [`RECOVERY`]. Then the scenario
 //! checks that:
 //!
-//! - every object without an owner is deleted, and references to deleted owners are removed
+//! - every object whose owners are all gone is deleted, and references to deleted owners are removed
 //! - every other object still exists, with the same UID and the planned references
 //! - each DELETE request in the API server's audit log named the UID and the resourceVersion of an object that the plan
-//!   allows to delete, even if the server refused the request
+//!   expects to be deleted, even if the server refused the request
 //! - memory, CPU time and the number of requests are within their limits
-//! - gc-daemon has not panicked, and has not ended by itself
+//! - gc-daemon has not panicked or exited unexpectedly
 
 mod comparison;
 mod fairness;
@@ -43,7 +43,7 @@ use crate::random::Random;
 use crate::rig::{Extras, Rig, binaries_of};
 use crate::suite::{self, Tally};
 
-/// How long it may take after the last fault and the last request of a user until all objects are as planned.
+/// The time allowed to reach the planned state after the last fault and the last user request.
 pub const RECOVERY: Duration = Duration::from_secs(60);
 /// The maximum resident memory of gc-daemon.
 pub const PEAK_BYTES_MAX: u64 = 128 << 20;
@@ -51,8 +51,8 @@ pub const PEAK_BYTES_MAX: u64 = 128 << 20;
 pub const QUIET_CPU_MAX: f64 = 0.1;
 /// The maximum CPU usage when there is nothing to do.
 pub const IDLE_CPU_MAX: f64 = 0.05;
-/// The maximum number of requests for each object of a plan, and for each second of a scenario. Without failures, an
-/// object needs only a few requests. While connections are cut, each of about sixty watches may restart every second.
+/// The request budget: an allowance per planned object, plus an allowance per second. Without faults, an object needs
+/// only a few requests. While connections are cut, each of about sixty watches may restart every second.
 pub const REQUESTS_MAX: (usize, usize) = (12, 100);
 
 /// Records each deletion with its body, and the metadata of all other requests of gc-daemon.

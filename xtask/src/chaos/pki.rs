@@ -18,7 +18,7 @@ pub struct Pki {
     dir: PathBuf,
     servers: [Authority; 2],
     clients: [Authority; 2],
-    /// The index of the authority that is in use: for the server, and for clients.
+    /// The indexes of the active server CA and client CA.
     server: Cell<usize>,
     client: Cell<usize>,
 }
@@ -52,7 +52,7 @@ impl Pki {
         self.dir.join("servers.crt")
     }
 
-    /// The certificate of one of the authorities for servers, in PEM.
+    /// The certificate of the server CA with index `which`, in PEM.
     pub fn authority(&self, which: usize) -> String {
         self.servers[which].pem()
     }
@@ -86,7 +86,7 @@ impl Pki {
     /// Writes a client certificate for gc-daemon, and its key.
     pub fn write_client(&self, which: usize, certificate: &Path, key: &Path) -> Result<(), Failure> {
         let mut params = CertificateParams::default();
-        // The user name. gc-daemon's permissions depend only on this.
+        // The common name is the user name, which alone determines gc-daemon's permissions.
         params.distinguished_name.push(DnType::CommonName, DAEMON_USER);
         params.extended_key_usages.push(ExtendedKeyUsagePurpose::ClientAuth);
         self.issue(&params, &self.clients[which], certificate, key)

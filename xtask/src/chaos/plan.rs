@@ -63,16 +63,16 @@ pub struct Member {
     pub deleted: Option<Policy>,
 }
 
-/// Objects that name only each other as owners. Owners come before their dependents.
+/// A group of objects with no owner references to other families. Owners come before their dependents.
 pub type Family = Vec<Member>;
 
-/// Creates random families with at least this number of objects in total.
+/// Creates random families with at least `objects` objects in total.
 pub fn families(random: &mut Random, objects: usize, prefix: &str) -> Vec<Family> {
     let mut families = Vec::new();
     let mut planned = 0;
     while planned < objects {
         let name = format!("{prefix}-{}", families.len());
-        // The first families have one of each type, so that small scenarios have all types.
+        // Start with one family of each type, so that even small scenarios cover all types.
         let kind = if families.len() < MAKERS.len() {
             families.len()
         } else {
@@ -125,7 +125,7 @@ impl Maker<'_> {
         }
     }
 
-    /// The owner is deleted, and its dependents stay without it. They keep their own dependents.
+    /// The owner is deleted with the Orphan policy. Its dependents, and their dependents, must survive.
     fn orphans(&mut self) {
         let root = self.add(Kind::ConfigMap, &[], None);
         self.family[root].deleted = Some(Policy::Orphan);

@@ -142,8 +142,7 @@ impl Shared {
                 return;
             }
             self.accepted.fetch_add(1, Ordering::Relaxed);
-            // If a connection cannot be served, it is closed. gc-daemon must tolerate that like the other failures
-            // here.
+            // A connection that cannot be proxied is dropped. gc-daemon must tolerate this like any injected fault.
             let Ok(client) = client else { continue };
             if self.lock().mode != Mode::Cut {
                 self.serve(client).ok();
@@ -190,7 +189,7 @@ impl Shared {
         let mut piece = [0; PIECE_BYTES];
         while !connection.is_closed() {
             let count = match from.read(&mut piece) {
-                // A silent connection must not show that the server has closed its side.
+                // A silent connection hides the server's EOF from the client.
                 Ok(0) if is_from_server && connection.is_silent.load(Ordering::Relaxed) => {
                     thread::sleep(TICK);
                     continue;
@@ -221,7 +220,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Returns how many of `count` bytes may be forwarded, and subtracts them from the limit.
+    /// Returns how many of `count` bytes may be forwarded, and subtracts them from the connection's byte budget.
     fn spend(&self, connection: &Connection, count: usize) -> usize {
         let left = connection.left.load(Ordering::Relaxed);
         if left == UNLIMITED {
@@ -236,7 +235,7 @@ impl Shared {
 impl Connection {
     fn take_budget(&self, mode: Mode, random: &mut Random) {
         let left = match mode {
-            // The limit may end in the first bytes of the handshake, or in the middle of a long list.
+            // The budget may run out early in the handshake, or in the middle of a long list.
             Mode::Truncate | Mode::FallSilent => {
                 let magnitude = 6 + random.below(12);
                 random.below(1 << magnitude)
@@ -265,7 +264,7 @@ impl Connection {
 mod tests {
     use super::*;
 
-    /// Starts a server that returns all bytes that it receives.
+    /// Starts an echo server.
     fn echo() -> SocketAddr {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let address = listener.local_addr().unwrap();

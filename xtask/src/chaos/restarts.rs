@@ -27,19 +27,18 @@ const DEADLINE: Duration = Duration::from_secs(180);
 /// The longest time between a start and the next fault. All custom resources are served by then.
 const WAIT_MS_MAX: u64 = 9_000;
 
-/// How often a definition changes after each start of the server. The changes last for about as long as discovery is
-/// incomplete.
+/// How many times a CRD is changed after a server restart. The changes last about as long as discovery is incomplete.
 const CHANGES: usize = 12;
 const CHANGE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// What restarts in a round.
 #[derive(Clone, Copy, Debug)]
 enum Restart {
-    /// The API server, while the daemon runs on.
+    /// Only the API server. gc-daemon keeps running.
     Server,
-    /// Both at the same time, and gc-daemon again a moment later.
+    /// The API server and gc-daemon at the same time, then gc-daemon again a moment later.
     Together,
-    /// Both, each at a random moment.
+    /// The API server and gc-daemon, each at a random moment.
     Apart,
 }
 
@@ -59,8 +58,8 @@ struct Scene {
     resources: Vec<ApiResource>,
 }
 
-/// Dependents of owners that were deleted with Orphan stay, and owners in foreground deletion stay as long as a blocking
-/// dependent exists.
+/// Dependents of owners that were deleted with Orphan stay, and owners in foreground deletion stay as long as a
+/// blocking dependent exists.
 pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let start = Instant::now();
     let mut scene = Scene::new(setup)?;
@@ -101,8 +100,8 @@ impl Scene {
         for resource in &resources {
             api.create(&definitions, &simple_definition(resource))?;
         }
-        // With permissions from roles, gc-daemon would be refused until the server has read the roles. An administrator
-        // gets the incomplete responses from the first moment.
+        // Until the server has loaded the RBAC roles, it would reject gc-daemon's service account. As an administrator,
+        // gc-daemon sees the incomplete discovery responses from the start.
         let launcher = Launcher::new(Program::Daemon(setup.daemon.into()), rig.admin_kubeconfig(), setup.dir);
         let random = Random::new(setup.seed);
         let mut scene = Scene { collector: None, launcher, api, rig, random, resources };
@@ -119,7 +118,7 @@ impl Scene {
         for family in &orphaned {
             self.wait_until_gone(&family.owner)?;
         }
-        // A new process does not know which owners were orphaned.
+        // A restart makes gc-daemon forget which owners were deleted with the Orphan policy.
         self.restart_daemon()?;
         self.settle(round)?;
         for family in &orphaned {
@@ -180,7 +179,8 @@ impl Scene {
         }
     }
 
-    /// Each change makes gc-daemon run discovery. Otherwise it would rarely do so while the server is starting.
+    /// Patches a CRD repeatedly to trigger discovery, which gc-daemon would otherwise rarely run while the server is
+    /// starting.
     fn change_a_definition(&mut self) -> Result<(), Failure> {
         let path = kinds::custom_resource_definition().path("", &self.resources[0].to_string());
         for change in 0..CHANGES {
@@ -246,7 +246,7 @@ impl Scene {
         Ok(())
     }
 
-    /// Waits until new garbage is collected, which happens after everything before it.
+    /// Creates garbage and waits until it is deleted, which shows that gc-daemon has processed the earlier events.
     fn settle(&mut self, round: u32) -> Result<(), Failure> {
         let name = format!("garbage-{round}");
         let family = self.family(&name, false)?;

@@ -1,4 +1,5 @@
-//! Credentials and certificates are replaced while gc-daemon runs. In between, it has none that the server accepts.
+//! Rotates credentials and certificates while gc-daemon runs. During each rotation, gc-daemon temporarily loses access
+//! to the server.
 
 use std::fs;
 use std::path::PathBuf;
@@ -42,8 +43,8 @@ pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     check_collection(run, &late)
 }
 
-/// The API server now accepts only certificates of another authority. Later, gc-daemon gets such a certificate, and
-/// after that its key.
+/// The API server switches to another client CA. Later, gc-daemon gets a certificate from the new CA, and shortly
+/// afterwards the matching key.
 pub fn certificate(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     let [certificate, key] = ["client.crt", "client.key"].map(|name| run.setup.dir.join(name));
     let before = run.setup.pki.client_authority();
@@ -69,7 +70,7 @@ pub fn certificate(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     check_collection(run, &late)
 }
 
-/// The API server gets a certificate from another authority. gc-daemon's file gets this authority later.
+/// The API server gets a certificate from another CA. gc-daemon's CA file is updated only later.
 pub fn authority(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     let file = run.setup.dir.join("authority.crt");
     let before = run.setup.pki.server_authority();
@@ -93,7 +94,7 @@ fn late_garbage(run: &mut ScenarioRun<'_, '_>) -> Result<String, Failure> {
     run.canary("default", Kind::Secret)
 }
 
-/// Checks that gc-daemon has no access.
+/// Checks that the garbage still exists, which confirms that gc-daemon has lost access.
 fn still_there(run: &ScenarioRun<'_, '_>, path: &str) -> Result<(), Failure> {
     let found = run.setup.api.get(path)?;
     found.map(drop).ok_or_else(|| Failure::new("it collects with credentials that the server does not take"))

@@ -27,10 +27,9 @@ use crate::rig::{Audit, Delete, Rig};
 
 /// The time for a killed server to become ready again, on a busy machine.
 const READY_DEADLINE: Duration = Duration::from_secs(90);
-/// How many objects the users create per second. At this rate, they work about as long as the faults of the short run
-/// last.
+/// The users' creation rate. It keeps them busy for about as long as the faults of a short run last.
 const OBJECTS_PER_SECOND: f64 = 200.0;
-/// When a fault begins, gc-daemon has this much time before its CPU usage must be low.
+/// The grace period between the start of a fault and the measurement of gc-daemon's CPU usage.
 const UNTIL_QUIET: Duration = Duration::from_millis(1_500);
 /// How long the CPU usage of an idle gc-daemon is measured.
 const IDLE: Duration = Duration::from_secs(2);
@@ -53,11 +52,11 @@ pub struct Setup<'g> {
     pub objects: usize,
     /// How long a process is paused.
     pub pause: Duration,
-    /// How often the API server restarts in the scenario `restarts`.
+    /// How many times the API server restarts in the scenario `restarts`.
     pub restarts: u32,
 }
 
-/// A running scenario. Faults act on it.
+/// A running scenario, into which faults are injected.
 pub struct ScenarioRun<'s, 'g> {
     pub setup: &'s mut Setup<'g>,
     /// Chooses the times of faults.
@@ -77,8 +76,7 @@ pub struct Figures {
     pub faults: Vec<String>,
     /// How many objects had to be deleted, and how many had to stay.
     pub objects: (usize, usize),
-    /// How long it took until all objects were as planned, after the last fault and the last request of a user; and the
-    /// limit.
+    /// The recovery time and its limit, counted from the last fault or user request.
     pub recovered: (Duration, Duration),
     /// The peak memory of gc-daemon, over all its processes in the scenario.
     pub peak_bytes: u64,
@@ -86,7 +84,7 @@ pub struct Figures {
     pub quiet_cpu: Option<f64>,
     /// The CPU usage when all work was done, as a share of one core.
     pub idle_cpu: Option<f64>,
-    /// The numbers of gc-daemon's requests and of the deletions among them.
+    /// The number of requests that gc-daemon sent, and how many of them were deletions.
     pub requests: Option<(usize, usize)>,
 }
 
@@ -155,7 +153,7 @@ impl ScenarioRun<'_, '_> {
     fn with_users(&mut self, users: &Users<'_>, fault: Fault) -> Result<(), Failure> {
         users.run_during(|| {
             let outcome = fault(self);
-            // A fault that fails may leave a server paused, which would block the users.
+            // An error during fault injection may leave a server paused, which would block the users.
             if outcome.is_err() {
                 self.setup.rig.apiserver().signal("CONT").ok();
                 self.setup.rig.etcd().signal("CONT").ok();
@@ -184,7 +182,7 @@ impl ScenarioRun<'_, '_> {
     /// Checks that the result stays correct, and that gc-daemon is idle.
     fn rest(&mut self, namespace: &str, plan: &[Family], users: &Users<'_>) -> Result<(), Failure> {
         let api = self.setup.api.clone();
-        // When garbage that is created now has been deleted, everything before it has been processed.
+        // Once a new canary is deleted, gc-daemon has processed all earlier events of its kind.
         for kind in KINDS {
             self.collects(namespace, kind, RECOVERY)?;
         }
@@ -305,14 +303,14 @@ impl ScenarioRun<'_, '_> {
         Ok(())
     }
 
-    /// Waits for a random time of about `at_most` or less.
+    /// Sleeps for 50 ms plus a random time below `at_most`.
     pub fn wait_random_time(&mut self, at_most: Duration) -> Result<(), Failure> {
         let ms = u64::try_from(at_most.as_millis()).unwrap_or(u64::MAX);
         sleep(Duration::from_millis(50 + self.random.below(ms)))
     }
 }
 
-/// Causes faults.
+/// Injects faults.
 impl ScenarioRun<'_, '_> {
     /// Sends SIGKILL to a process, and starts it again after the time `away`.
     pub fn kill(&mut self, victim: Victim, away: Duration) -> Result<(), Failure> {
@@ -340,7 +338,7 @@ impl ScenarioRun<'_, '_> {
         self.server_is_ready()
     }
 
-    /// Pauses a process with SIGSTOP, and continues it with SIGCONT.
+    /// Pauses a process with SIGSTOP, and resumes it with SIGCONT.
     pub fn pause(&mut self, victim: Victim, lasts: Duration) -> Result<(), Failure> {
         self.signal(victim, "STOP")?;
         let outcome = if victim == Victim::Daemon { sleep(lasts) } else { self.quiet(lasts) };
@@ -373,7 +371,7 @@ pub fn server_is_ready(rig: &mut Rig, api: &Api, deadline: Duration) -> Result<(
     })
 }
 
-/// The name of objects whose owner does not exist. When gc-daemon deletes one, it is working.
+/// The name of the garbage objects that test whether gc-daemon is collecting.
 const CANARY: &str = "canary";
 
 fn launcher(setup: &Setup<'_>, kubeconfig: PathBuf) -> Launcher {
@@ -399,7 +397,7 @@ fn logs(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(paths.filter(|path| path.extension().is_some_and(|extension| extension == "log")).collect())
 }
 
-/// Deletes the objects that had to stay, because later gc-daemon processes would have them in their graphs.
+/// Deletes the surviving objects, so that they do not stay in gc-daemon's graph during later scenarios.
 pub fn clean_up(api: &Api, namespace: &str, plan: &[Family]) -> Result<(), Failure> {
     for kind in KINDS.into_iter().filter(|kind| kind.resource().namespaced) {
         api.delete(&kind.resource().path(namespace, ""), Policy::Background)?;

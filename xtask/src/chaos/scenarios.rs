@@ -10,7 +10,7 @@ use crate::chaos::{fairness, hostile, restarts, rotation, tenant};
 use crate::failure::Failure;
 use crate::interrupt::sleep;
 
-/// The longest wait before a fault. The users work for several seconds, so faults happen while they do.
+/// The longest wait before a fault. It is short, so that the users are still active when the fault begins.
 const FAULT_DELAY_MAX: Duration = Duration::from_millis(1_500);
 
 pub struct Scenario {
@@ -26,7 +26,7 @@ pub struct Scenario {
 /// How a scenario runs.
 #[derive(Clone, Copy)]
 pub enum Run {
-    /// While users work.
+    /// Injects a fault while users create and delete objects.
     WithUsers(Fault),
     Alone(fn(&mut Setup<'_>) -> Result<Figures, Failure>),
 }
@@ -36,7 +36,7 @@ pub const ALL: &[Scenario] = &[
     with_users("apiserver-killed", "the API server is down for 20 s", apiserver_killed),
     with_users("proxy-truncates", "connections are closed, truncated and paused", proxy_truncates),
     long("proxy-falls-silent", "connections end in the middle of a response, but stay open", |run| {
-        // If only a watch is dead, this is noticed when its next bookmark is overdue.
+        // gc-daemon notices a dead watch only when its next bookmark is overdue.
         run.recovers_within(Duration::from_secs(120));
         through_proxy(run)?;
         run.set_proxy(Mode::FallSilent)
@@ -109,8 +109,8 @@ fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The API server is down for so long that each watch waits for up to half a minute before it tries again. Nevertheless,
-/// garbage must be deleted soon after the server is ready.
+/// The API server is down for so long that the back-off of each watch grows to up to half a minute. Garbage must still
+/// be deleted soon after the server is ready.
 fn apiserver_killed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     const AWAY: Duration = Duration::from_secs(20);
     const COLLECTS_WITHIN: Duration = Duration::from_secs(12);
@@ -143,7 +143,7 @@ fn proxy_truncates(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
 }
 
 impl ScenarioRun<'_, '_> {
-    /// Changes the mode of the proxy for the length of a pause.
+    /// Switches the proxy to `mode` for the duration `Setup::pause`, then back to normal.
     fn set_proxy(&mut self, mode: Mode) -> Result<(), Failure> {
         let (pause, before) = (self.setup.pause, self.proxy.accepted());
         self.proxy.set(mode);

@@ -1,4 +1,4 @@
-//! `cargo xtask soak` (R12): runs one gc-daemon under load, and checks that it does not need more and more memory.
+//! `cargo xtask soak` (R12): runs one gc-daemon under load, and checks for leaks of memory, threads and files.
 //!
 //! In each round, users create and delete objects, new kinds are defined and removed, and in every other round the API
 //! server restarts. Then everything is deleted, so that gc-daemon is in the same state after each round.
@@ -35,11 +35,10 @@ const ROUND: Duration = Duration::from_secs(30);
 const OBJECTS: (usize, Duration) = (2_000, Duration::from_secs(10));
 /// The number of kinds that are defined and removed in a round.
 const NEW_KINDS: usize = 3;
-/// The largest allowed growth of the resident memory. In half an hour, it is reached if gc-daemon leaks ten bytes for
-/// each object.
+/// The allowed growth of resident memory. A leak of ten bytes per object reaches it in half an hour.
 const MEMORY_GROWTH_MAX: f64 = (1 << 20) as f64;
-/// The largest allowed growth of any other figure. Retries, and the watches of the removed kinds, can last until the next
-/// round. In half an hour, this limit is reached if something remains of every third round.
+/// The allowed growth of any other count, because retries and watches of removed kinds can last into the next round. A
+/// leak of one item every third round reaches it in half an hour.
 const COUNT_GROWTH_MAX: f64 = 10.0;
 
 /// Runs for the given time. Returns whether nothing has grown.
@@ -132,7 +131,7 @@ impl Soak {
 const MEMORY: &str = "resident memory";
 /// The metrics with the sizes of the graph and of all caches.
 const SIZES: [&str; 2] = ["gc_graph_nodes", "gc_cache_entries"];
-/// These caches fill up to a fixed size. Only their memory matters.
+/// Bounded caches, whose entry counts may grow. Only the check of resident memory covers them.
 const LIMITED: [&str; 5] =
     ["absent_owners", "journal", "orphaned_owners", "unconfirmed_absences", "waiting_owners"];
 
@@ -150,8 +149,8 @@ fn define_new_kinds(api: &Api, namespace: &str, round: usize) -> Result<Vec<ApiR
     (0..NEW_KINDS).map(kind).collect()
 }
 
-/// Prints the median of each figure in the second and in the last quarter of the time, and returns whether none has
-/// grown. In the first quarter, the journal and other caches fill up.
+/// Prints the median of each measurement in the second and the last quarter of the run, and returns whether the growth
+/// is within the limits. The first quarter is skipped, because the journal and the caches are still filling.
 fn report(samples: &[Sample]) -> bool {
     let quarter = samples.len() / 4;
     let (second, last) = (&samples[quarter..2 * quarter], &samples[samples.len() - quarter..]);

@@ -1,5 +1,5 @@
-//! Attacks by a tenant who can only change the metadata of their own objects (F1 to F3). Each of them once stopped garbage
-//! collection, for one kind or for all.
+//! Attacks by a tenant who can only change the metadata of their own objects (F1 to F3). Each attack once stalled
+//! garbage collection, for one kind or for all.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,22 +37,22 @@ pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
         let change = json!({ "metadata": { "annotations": { "write": write.to_string() } } });
         api.merge_patch(&path(write % OBJECTS), &change).ok();
     });
-    // This happens after a failure too, because the objects would slow down every later gc-daemon.
+    // Clean up even after a failure, because these objects would slow down gc-daemon in all later scenarios.
     let released = json!({ "metadata": { "finalizers": null, "ownerReferences": null } });
     in_parallel(ATTACKERS, OBJECTS, |i| attack.api.merge_patch(&path(i), &released).map(drop))?;
     attack.note(format!("{} writes", writes?));
     attack.finish()
 }
 
-/// The API server needs seconds to change an object with so many owner references. Six of them are in foreground deletion,
-/// and gc-daemon removes a finalizer from each.
+/// Six objects with 10,000 owner references each are in foreground deletion. gc-daemon removes a finalizer from each,
+/// and the API server needs seconds for each such patch.
 pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 6;
     const OWNERS: usize = 10_000;
     let mut attack = Attack::start(setup, "fair-large", false)?;
     let config_map = kinds::config_map();
     let path = |i: usize| config_map.path("fair-large", &format!("large-{i}"));
-    // One after the other, because the API server also needs seconds to create such an object.
+    // Create the objects sequentially, because each creation also takes the API server seconds.
     for i in 0..OBJECTS {
         let owners = absent_owner_references(&config_map, i * OWNERS, OWNERS);
         let metadata =
@@ -91,18 +91,19 @@ pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// An owner of somebody else is deleted with Orphan. Objects in the attacker's namespace name it again and again.
+/// An owner in another namespace is deleted with the Orphan policy, while the attacker keeps adding references to it.
 pub fn foreign_dependents(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     name_again(setup, "fair-foreign", &kinds::config_map(), "default")
 }
 
-/// The same with an owner that has no namespace, so that the attacker's objects are its dependents. One of them has a name
-/// that is too long for a URL.
+/// Like `foreign_dependents`, but the owner is cluster-scoped, so the attacker's references are valid. One dependent
+/// has a name that is too long for a URL.
 pub fn cluster_scoped_owner(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     name_again(setup, "fair-cluster", &kinds::cluster_role(), "")
 }
 
-/// An owner of this kind is deleted with Orphan, while objects in the attacker's namespace name it again and again.
+/// Deletes an owner with the Orphan policy while the attacker keeps adding references to it. The deletion must still
+/// complete.
 fn name_again(
     setup: &mut Setup<'_>,
     namespace: &'static str,
@@ -111,7 +112,7 @@ fn name_again(
 ) -> Result<Figures, Failure> {
     const OBJECTS: usize = 50;
     const NAME_BYTES: usize = 30_000;
-    // A cluster-scoped owner needs several searches of the whole cluster, each a few seconds after the one before.
+    // Orphaning the dependents of a cluster-scoped owner takes several cluster-wide searches, a few seconds apart.
     const NAMED_FOR: Duration = Duration::from_secs(30);
     let mut attack = Attack::start(setup, namespace, false)?;
     let created = attack.api.create_bare(resource, owner_namespace, &json!({ "name": namespace }))?;
@@ -121,7 +122,7 @@ fn name_again(
     let config_map = kinds::config_map();
     let path = config_map.path(attack.namespace, "");
     for i in 0..OBJECTS {
-        // The finalizer keeps the object, which is garbage.
+        // The finalizer keeps the object from disappearing when gc-daemon deletes it as garbage.
         let metadata = json!({ "name": format!("foreign-{i}"), "finalizers": [HOLD] });
         attack.api.create(&path, &json!({ "metadata": metadata }))?;
     }
@@ -148,7 +149,8 @@ fn name_again(
     attack.finish()
 }
 
-/// 750 objects name the same owner by 30,000 names that no object can have. Another one gains and loses a reference to it.
+/// 750 objects reference the same owner UID under 30,000 invalid names. Another object repeatedly gains and loses a
+/// reference to that UID.
 pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 750;
     const NAMES: usize = 40;
@@ -202,7 +204,8 @@ pub fn long_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// The API server answers 500 if it cannot store a deletion, because the object already has the maximum size.
+/// The dependents already have the maximum size, so the API server cannot store their deletionTimestamp and answers
+/// each DELETE with 500.
 pub fn full_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 24;
     let mut attack = Attack::start(setup, "fair-full", false)?;

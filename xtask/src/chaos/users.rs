@@ -17,9 +17,9 @@ use crate::threads::in_parallel;
 
 /// The number of users. More users would only add load, and this test is about faults.
 const USERS: usize = 4;
-/// How long a user repeats a failed request. This is longer than any fault, including the restart of the servers.
+/// How long a user retries a failed request. This is longer than any fault, including the restart of the servers.
 const RETRY_TIME_MAX: Duration = Duration::from_secs(180);
-/// The pause between two tries of a request.
+/// The delay between retries.
 const PAUSE: Duration = Duration::from_millis(100);
 /// Users delete a family after they have created this many other families. By then, the collector has usually seen the
 /// family, and it works on several families at once.
@@ -60,8 +60,8 @@ impl<'p> Users<'p> {
         in_parallel(USERS, USERS, |_| self.work(began)).map(drop)
     }
 
-    /// Runs the users in threads, and `fault` in this one: processes must be started on the main thread (see
-    /// [`crate::process`]).
+    /// Runs the users in background threads and `fault` on the calling thread, because processes must be started on the
+    /// main thread (see [`crate::process`]).
     pub fn run_during(&self, fault: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
         thread::scope(|scope| {
             let thread = thread::Builder::new().name("users".into());
@@ -104,7 +104,7 @@ impl<'p> Users<'p> {
             let path = resource.path(&self.namespace, &member.name);
             let created =
                 retry_for_a_while(|| match self.api.create_bare(&resource, &self.namespace, &metadata) {
-                    // An earlier try has created the object, but its response was lost.
+                    // An earlier attempt created the object, but its response was lost.
                     Err(failure) if failure.is_conflict() => self.api.get(&path),
                     other => other.map(Some),
                 })?;
@@ -158,7 +158,7 @@ impl<'p> Users<'p> {
     }
 }
 
-/// Repeats a request until it succeeds, for at most [`RETRY_TIME_MAX`].
+/// Retries a request until it succeeds, for at most [`RETRY_TIME_MAX`].
 fn retry_for_a_while<T>(mut request: impl FnMut() -> Result<T, Failure>) -> Result<T, Failure> {
     let start = Instant::now();
     loop {

@@ -1,11 +1,10 @@
 //! `cargo xtask conformance`: runs Kubernetes' own tests of garbage collection and of namespaces against gc-daemon,
 //! without changes.
 //!
-//! Only gc-daemon collects garbage and deletes namespaces. kube-controller-manager runs with its other controllers,
-//! except the two that would evict Pods from a node without a kubelet. The tests need a node to start, so there is a
-//! Node object that is Ready. There is no scheduler and no kubelet. The tests of garbage collection need only the
-//! objects, so the Pods of controllers stay pending. The tests of namespaces wait until their own Pods run, so this
-//! program says that they do.
+//! Only gc-daemon collects garbage and deletes namespaces. kube-controller-manager runs its other controllers, except
+//! the two that would evict Pods from a node without a kubelet. The tests need a node to start, so there is a Node
+//! object that is Ready, but no scheduler and no kubelet. Pods of controllers stay pending, which is enough for the
+//! garbage collection tests. The namespace tests wait for their Pods to run, so xtask marks those Pods as running.
 
 mod report;
 
@@ -29,15 +28,15 @@ use crate::process::{Process, tied};
 use crate::random::Random;
 use crate::rig::{self, Audit, Rig};
 
-/// The controllers that are turned off. gc-daemon runs the first two. The last two would consider the node lost, because no
-/// kubelet renews its Lease, and then evict its Pods.
+/// The controllers that are turned off. gc-daemon runs the first two. The last two would consider the node lost,
+/// because no kubelet renews its Lease, and then evict its Pods.
 const CONTROLLERS: &str = "--controllers=*,-garbage-collector-controller,-namespace-controller,\
                            -node-lifecycle-controller,-taint-eviction-controller";
 
 /// The tests create Pods for half of the nodes' capacity, but at most 100. With this capacity, they create 100.
 const ALLOCATABLE_PODS: &str = "250";
 
-/// The controllers start to work within seconds. The rest of the time is for slow machines.
+/// The controllers start within seconds. The rest is a margin for slow machines.
 const CONTROLLERS_DEADLINE: Duration = Duration::from_secs(90);
 /// The 11 tests take about five minutes. Most of this time, they wait to check that objects are not deleted.
 const SUITE_DEADLINE: Duration = Duration::from_secs(40 * 60);
@@ -119,8 +118,7 @@ impl Suite {
         Ok(outcome)
     }
 
-    /// Waits until the tests end. Fails as soon as a server ends, because the tests would only time out one after the
-    /// other.
+    /// Waits until the tests finish. Fails as soon as a server exits, because the remaining tests would only time out.
     fn wait_for(&mut self, suite: &mut Process) -> Result<ExitStatus, Failure> {
         let start = Instant::now();
         let (mut last_printed, mut ran) = (start, start);
@@ -151,7 +149,7 @@ fn run_pods(api: &Api) -> Result<(), Failure> {
         {
             let ready = json!([{ "type": "Ready", "status": "True" }]);
             let status = json!({ "status": { "phase": "Running", "conditions": ready } });
-            // `None` means that the Pod has gone.
+            // `None` means that the Pod was deleted in the meantime, which is fine.
             api.merge_patch(&format!("{}/status", kinds::pod().path(namespace, name)), &status)?;
         }
     }

@@ -8,13 +8,13 @@ use crate::suite::Tally;
 /// The results of a run.
 #[derive(Debug, Default)]
 pub struct Outcome {
-    /// One line for each spec that had to run, in the order in which they ran.
+    /// One line for each selected spec, in the order in which they ran.
     pub lines: Vec<String>,
     /// How many specs passed, and how many did not, for any reason. A setup or cleanup step that fails also counts.
     pub tally: Tally,
 }
 
-/// Reads a report. Specs that had to run but are missing count as failed, so a run that stops early does not pass.
+/// Parses a report. Selected specs that never ran count as failed, so a run that stops early does not pass.
 pub fn read(json: &str) -> Result<Outcome, Failure> {
     let reports: Value =
         serde_json::from_str(json).doing(|| "the suite's report is not valid JSON".into())?;
@@ -53,7 +53,7 @@ fn has_run(spec: &Value) -> bool {
     !is_left_out || spec["RunTime"].as_f64().is_some_and(|time_ns| time_ns > 0.0)
 }
 
-/// The texts of the containers and of the spec. A setup or cleanup step has only a type.
+/// The full name of a spec, including its Ginkgo containers. A setup or cleanup step is named after its type.
 fn name(spec: &Value) -> String {
     let containers = spec["ContainerHierarchyTexts"].as_array().map(Vec::as_slice).unwrap_or_default();
     let texts = containers.iter().chain([&spec["LeafNodeText"]]).filter_map(Value::as_str);
@@ -61,7 +61,7 @@ fn name(spec: &Value) -> String {
     if words.is_empty() { spec["LeafNodeType"].as_str().unwrap_or("?").into() } else { words.join(" ") }
 }
 
-/// The maximum length of a message. Tests often print whole objects, which are complete in the log.
+/// Failure messages are truncated to this length, because they often contain whole objects. The log has the full text.
 const REASON_CHARS: usize = 200;
 
 /// The state, and the beginning of the first line of the message.

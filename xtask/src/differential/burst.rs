@@ -1,9 +1,9 @@
 //! Decides which steps may follow each other without a wait. They must not cause a race, with each other or with a
 //! collector, that changes the result.
 //!
-//! Usually, deletion does not depend on the order of steps: an object is deleted exactly if a user deletes it or all
-//! its owners are deleted, and an object that stays loses its references to deleted owners. The rules below describe
-//! the cases in which the order matters. They are excluded from bursts, or from histories.
+//! Usually, the order of steps does not matter: an object is deleted if and only if a user deletes it or all its owners
+//! are deleted, and a surviving object loses its references to deleted owners. The rules below exclude the cases in
+//! which the order matters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::differential::model::{
     IMPOSSIBLE_NAME, Identity, Kind, Object, Place, Reference, Snapshot, Step, Uid,
 };
 
-/// A burst to which steps can be added.
+/// A sequence of steps that run without waiting for the collector, while it is being generated.
 pub struct Burst {
     /// The objects that may exist after the steps so far.
     objects: Snapshot,
@@ -23,7 +23,7 @@ pub struct Burst {
     circumstances: Circumstances,
 }
 
-/// What decides, besides the objects, which steps are allowed.
+/// Conditions, other than the state of the objects, that restrict the allowed steps.
 #[derive(Clone, Debug, Default)]
 pub struct Circumstances {
     /// Whether the collector may be killed during the burst.
@@ -39,11 +39,11 @@ pub struct Circumstances {
 /// What this burst has done to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Done {
-    /// The object was created, possibly without an owner that exists.
+    /// The object was created, possibly with only absent owners.
     Created,
-    /// The object got new owner references that certainly keep it: an owner certainly exists, or there are no owners.
+    /// The object got new owner references and is certain to survive: it has a live owner, or no owners at all.
     Reparented,
-    /// The object was deleted, or lost all owners that certainly exist. The collector may be changing related objects.
+    /// The object was deleted, or may have no live owner left. The collector may be changing related objects.
     Doomed,
     /// The object was changed in a way that allows no other step for related objects.
     Alone,
@@ -101,9 +101,9 @@ impl Burst {
                 self.allows_create(owners, undecidable || !finalizers.is_empty())
             }
             Step::Delete { number, policy: Some(Policy::Orphan) } => {
-                // When an owner is orphaned, the collector misses dependents that it has not seen yet
-                // (kubernetes/kubernetes#131307). For dependents with an unresolvable owner reference, the collectors
-                // differ on purpose, see "undecidable" in `intended`.
+                // When an owner is deleted with the Orphan policy, the collector misses dependents that it has not seen
+                // yet (kubernetes/kubernetes#131307). For dependents with an unresolvable owner reference, the
+                // collectors differ on purpose, see "undecidable" in `intended`.
                 self.is_untouched(&self.around([*number]))
                     && self.is_confluent(*number, false)
                     && !self.dependents(*number).any(|(dependent, _)| self.is_undecidable(dependent))
@@ -129,7 +129,7 @@ impl Burst {
             }
             // A new resourceVersion alone changes no decision.
             Step::Touch { .. } => true,
-            // These steps are not random. Histories have them at fixed places.
+            // These steps are never chosen at random. The generator inserts them at fixed positions.
             Step::Kill | Step::Undefine | Step::Define => false,
         }
     }
@@ -259,7 +259,7 @@ impl Burst {
         names_it && is_near && !owner.deleting && !self.done.contains_key(&number)
     }
 
-    /// All objects that are connected with these by owner references, in any direction.
+    /// All objects that are reachable from `from` through owner references, in either direction.
     fn around(&self, from: impl IntoIterator<Item = u32>) -> BTreeSet<u32> {
         self.closure(from, |number| {
             let touching = self.edges.iter().filter(move |edge| edge.0 == number || edge.1 == number);
@@ -286,8 +286,8 @@ impl Burst {
         around.iter().any(|number| self.done.get(number) == Some(&done))
     }
 
-    /// Whether one of these objects may stay in the middle of a deletion. Then the result shows how far the deletion
-    /// has come.
+    /// Whether any of these objects may get stuck during deletion. The final state then depends on how far the cascade
+    /// got.
     fn is_delicate(&self, around: &BTreeSet<u32>) -> bool {
         around.iter().filter_map(|number| self.objects.get(number)).any(|object| self.is_stuck(object))
     }
@@ -299,7 +299,8 @@ impl Burst {
         self.edges.iter().any(|(dependent, _, blocks)| !blocks && around.contains(dependent))
     }
 
-    /// Whether this object alone may stay in the middle of a deletion.
+    /// Whether the object is already terminating, or has a finalizer or an unresolvable owner reference that can stall
+    /// a cascade.
     fn is_stuck(&self, object: &Object) -> bool {
         object.deleting || object.is_held() || self.cannot_be_decided(object.identity.place, &object.owners)
     }
@@ -310,8 +311,8 @@ impl Burst {
             .is_some_and(|object| self.cannot_be_decided(object.identity.place, &object.owners))
     }
 
-    /// Whether one of the owner references cannot be resolved: the name is impossible, the kind is not served, or the
-    /// owner is namespaced and the dependent is cluster-scoped. Such an object is never deleted, whatever happens to
+    /// Whether any owner reference is unresolvable: the name is invalid, the kind is not served, or the owner is
+    /// namespaced and the dependent is cluster-scoped. The collector never deletes such an object, whatever happens to
     /// its other owners.
     fn cannot_be_decided(&self, place: Place, owners: &[Reference]) -> bool {
         owners.iter().any(|reference| match reference.named_kind() {
@@ -382,7 +383,8 @@ impl Burst {
         if stays && self.dependents(number).any(|(dependent, _)| self.below(dependent).contains(&number)) {
             return false;
         }
-        // This is a race, and the collectors also differ on purpose, see "flag" in `intended`.
+        // A terminating object with an affected owner other than `root` causes a race. The collectors also differ here
+        // on purpose, see "flag" in `intended`.
         !(object.deleting && owners.iter().any(|edge| edge.1 != root))
     }
 }

@@ -1,8 +1,9 @@
-//! `cargo xtask differential --dry-runs`: `gc-daemon --dry-run` beside kube-controller-manager must announce exactly the
-//! deletions that the garbage collector of kube-controller-manager carries out.
+//! `cargo xtask differential --dry-runs`: `gc-daemon --dry-run` beside kube-controller-manager must announce exactly
+//! the deletions that the garbage collector of kube-controller-manager carries out.
 //!
-//! A dry run can announce the deletion of an object only while the object exists. Therefore, a proxy delays the requests
-//! of kube-controller-manager. Objects that a user deletes as well are not compared, because either can be faster.
+//! A dry run can announce the deletion of an object only while the object exists, so a proxy delays the requests of
+//! kube-controller-manager. Objects that a user also deletes are not compared, because the user races with the
+//! collector.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -18,7 +19,7 @@ use crate::interrupt;
 use crate::kubeconfig;
 use crate::rig::{Audit, Rig};
 
-/// How much later each request of kube-controller-manager arrives. The dry run needs a few milliseconds.
+/// The delay added to each request of kube-controller-manager. The dry run needs a head start of a few milliseconds.
 const LATENCY: Duration = Duration::from_millis(300);
 /// How long the dry run may take after kube-controller-manager has finished.
 const DEADLINE: Duration = Duration::from_secs(15);
@@ -57,7 +58,7 @@ impl DryRun {
         Ok(DryRun { daemon, audit_log: rig.audit_log(), kubeconfig, _proxy: proxy, compared: 0 })
     }
 
-    /// Returns a message for each history in which the dry run has announced other deletions.
+    /// Returns a message for each history in which the announced deletions differ from the actual deletions.
     pub fn check(&mut self, side: &Side, users: &[Users<'_>]) -> Result<BTreeMap<String, String>, Failure> {
         let start = Instant::now();
         loop {

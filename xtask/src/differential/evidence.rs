@@ -1,5 +1,5 @@
-//! An intended difference that can only be shown by changing a CustomResourceDefinition: what proves that an owner is
-//! absent.
+//! Tests an intended difference in what the collectors accept as proof that an owner is absent. It cannot be a script,
+//! because it has to change a CustomResourceDefinition.
 //!
 //! A custom resource has two versions, and a dependent names its owner by the version that the collector does not
 //! watch. When this version is no longer served, its paths return 404. That does not prove the owner absent: it still
@@ -19,12 +19,13 @@ use crate::failure::Failure;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// kube-controller-manager may run discovery between the change and the creation of the dependent. This happens about
-/// once in 30 tries, so all three tries fail about once in 27,000 runs.
+/// A try shows nothing if kube-controller-manager runs discovery between the CRD change and the creation of the
+/// dependent. This happens about once in 30 tries, so all three tries fail about once in 27,000 runs.
 const TRIES: u32 = 3;
 /// The API server applies a changed definition within seconds.
 const SERVED_DEADLINE: Duration = Duration::from_secs(30);
-/// kube-controller-manager deletes the dependent within milliseconds. After its next discovery, it no longer does.
+/// How long to wait for a wrong deletion. kube-controller-manager deletes the dependent within milliseconds, unless it
+/// has already rerun discovery.
 const DECIDED_DEADLINE: Duration = Duration::from_secs(3);
 
 /// The definitions, one for each try. They must exist before the collectors start.
@@ -61,7 +62,7 @@ pub fn run(pair: &mut Pair) -> Result<Option<String>, Failure> {
     Ok(failure)
 }
 
-/// Whether a dependent stays that names its owner by a version that is no longer served.
+/// Whether a dependent survives when its owner reference uses a version that is no longer served.
 fn dependent_survives(side: &Side, number: u32) -> Result<bool, Failure> {
     let api = side.api();
     let [v1, v2] = [resource(number, "v1"), resource(number, "v2")];

@@ -27,10 +27,10 @@ const REJECTED_MAX: u32 = 30;
 /// There are only a few names, so that deleted objects are often created again under the same name.
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 
-/// Events that affect all histories on a server. Only histories of the same class run at the same time.
+/// The server-wide disruption that a history contains. Only histories of the same class can run at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
-    /// No such event.
+    /// No disruption.
     Plain,
     /// During every second burst, the collector is killed. It starts again after the burst.
     Restarts,
@@ -62,7 +62,7 @@ pub struct Generator {
     bursts: u32,
     ending: Ending,
     is_over: bool,
-    /// The bursts before the random ones, in reverse order.
+    /// The scripted bursts that precede the random bursts, in reverse order.
     opening: Vec<Vec<Step>>,
     /// All objects that have ever existed.
     identities: BTreeMap<u32, Identity>,
@@ -77,15 +77,15 @@ pub struct Generator {
 /// What happens at the end of a history to finalizers of other controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ending {
-    /// They stay, and the objects are compared with them.
+    /// They are never removed, so the final comparison includes them.
     Held,
     /// All are removed at once.
     AtOnce,
-    /// They are removed one after the other, with a wait after each. Before the end, none is removed.
+    /// They are kept until the end, and then removed one per burst.
     OneByOne,
 }
 
-/// A situation that can occur in a history. Runs count them, to show that everything was tested.
+/// A situation that can occur in a history. Each run counts these situations to measure its coverage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Feature {
     /// The collector was killed while it had work to do.
@@ -203,8 +203,8 @@ impl Generator {
         steps
     }
 
-    /// In histories of the class `Definitions`, returns the bursts that delete and create the definition, and the burst
-    /// before.
+    /// For the class `Definitions`, returns the scripted burst that is due, if any: removing finalizers, deleting the
+    /// CRD, or recreating it.
     fn of_definition(&mut self, now: &Snapshot) -> Option<Vec<Step>> {
         if self.class != Class::Definitions {
             return None;
@@ -322,7 +322,7 @@ impl Generator {
     fn propose(&mut self, burst: &Burst) -> Option<Step> {
         let dice = self.random.below(100);
         if self.is_undefined() {
-            // Only new owner references are added. All other steps wait until every owner can be read again.
+            // While the kind is not served, only create objects and change owner references.
             let (number, object) = self.any(burst.objects(), |_| true)?;
             return if dice < 60 { self.create(burst) } else { self.own(burst, number, &object) };
         }
@@ -354,8 +354,8 @@ impl Generator {
         }
     }
 
-    /// A new object whose owner cannot be resolved until the definition exists again. Every history of this class has
-    /// one, unless its namespaces were deleted.
+    /// Creates an object whose owner cannot be resolved until the CRD is recreated. Every `Definitions` history has
+    /// such an object, unless its namespace was deleted.
     fn child_of_gone_widget(&mut self, burst: &Burst) -> Option<Step> {
         let place = Place::One;
         let owner = self.gone_widget(place)?;
@@ -393,7 +393,8 @@ impl Generator {
         Some(Step::Create { number, identity: Identity { kind, place, name }, owners, finalizers })
     }
 
-    /// Prefers objects that are already being deleted.
+    /// Deletes `number` with a random policy. One time in four, picks an object that is already terminating instead, if
+    /// there is any.
     fn delete(&mut self, burst: &Burst, number: u32) -> Step {
         let again = if self.random.below(4) == 0 {
             self.any(burst.objects(), |object| object.deleting).map(|(number, _)| number)
@@ -470,9 +471,9 @@ impl Generator {
         references
     }
 
-    /// Whether a reference may use the version that is not watched. Widgets must not be named by it before their
-    /// definition is deleted. After that, gc-daemon knows only for the watched version that they are absent. For the
-    /// other version, the server returns a 404 that proves nothing, see [`evidence`](super::evidence).
+    /// Whether a reference may use the unwatched version. References to widgets must not use it before their CRD is
+    /// deleted, because gc-daemon can then prove widgets absent only in the watched version. For the other version, the
+    /// server returns a 404 that proves nothing, see [`evidence`](super::evidence).
     fn may_name_other_version(&self, reference: &Reference) -> bool {
         let is_before = self.class == Class::Definitions && self.bursts < UNDEFINED_IN_BURST;
         !is_before || reference.named_kind() != Some(Kind::Widget)
@@ -672,8 +673,8 @@ fn pick<'t, T>(random: &mut Random, from: &'t [T]) -> Option<&'t T> {
     from.get(usize::try_from(index).unwrap_or_default())
 }
 
-/// Removes all finalizers of other controllers at once. Of the objects in deletion, only those with an unresolvable
-/// owner reference then stay.
+/// The steps that remove all finalizers of other controllers. Afterwards, only an unresolvable owner reference can
+/// stall a deletion.
 fn releases(now: &Snapshot) -> Vec<Step> {
     let each = now.iter().flat_map(|(number, object)| {
         let held = object.finalizers.iter().filter(|name| HOLDS.contains(&name.as_str()));

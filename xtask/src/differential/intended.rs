@@ -1,5 +1,5 @@
-//! Intended differences between gc-daemon and kube-controller-manager. Each script has the expected results of both. It
-//! fails if one of them has another result.
+//! Intended differences between gc-daemon and kube-controller-manager. Each script specifies the expected result for
+//! both collectors, and fails if either deviates.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +11,8 @@ use crate::differential::pair::{Pair, SettleTimes, Settled};
 use crate::differential::parse;
 use crate::failure::Failure;
 
-/// Between two bursts of a script, the expected state is not known, so the test waits a little longer.
+/// The quiet period between two bursts of a script. It is longer than usual, because there is no expected state to wait
+/// for.
 const BETWEEN: Duration = Duration::from_secs(2);
 
 /// A script that shows one difference.

@@ -4,10 +4,10 @@
 //!
 //! A history (see [`generate`]) has 10 to 30 steps of users and other controllers, in bursts. After each burst, the
 //! test waits until both servers have the same objects, nothing has changed for the time `quiet` of [`SETTLE_TIMES`],
-//! and the queues of both collectors are empty. The next burst is generated from the objects that exist then. After *every*
-//! burst, the objects must have the same owner references, finalizers and deletion state on both servers. UIDs differ,
-//! so objects are identified by their order of creation. If the servers still differ at the `deadline`, the history has
-//! failed. Many histories run at the same time on the same two servers, each in two namespaces of its own.
+//! and the queues of both collectors are empty. The next burst is generated from the objects that exist then. After
+//! *every* burst, the objects must have the same owner references, finalizers and deletion state on both servers. UIDs
+//! differ, so objects are identified by their order of creation. If the servers still differ at the `deadline`, the
+//! history has failed. Many histories run at the same time on the same two servers, each in two namespaces of its own.
 //!
 //! Histories contain:
 //!
@@ -75,18 +75,18 @@ use crate::interrupt;
 use crate::rig::{Rig, binaries};
 use crate::suite::Tally;
 
-/// How many histories run at the same time: enough to share the waiting times, and few enough for fast responses.
+/// How many histories run at the same time: enough to amortize the waits, and few enough for fast responses.
 const AT_ONCE: usize = 30;
 /// In a run with at least this number of histories, each [`Feature`] must occur.
 const MANY: u64 = 60;
-/// A collector finishes within seconds, including its back-off. An item that is retried is retried several times.
+/// A collector finishes within seconds. These timeouts leave room for several retries with back-off.
 const SETTLE_TIMES: SettleTimes = SettleTimes {
     quiet: Duration::from_secs(1),
     stale: Duration::from_secs(15),
     deadline: Duration::from_secs(45),
 };
-/// kube-controller-manager looks for a new kind every 30 s. By then, the back-off of objects that wait for this kind is
-/// long.
+/// Longer timeouts for histories that recreate a CRD. kube-controller-manager runs discovery only every 30 s, and
+/// objects that wait for the kind have built up a long back-off by then.
 const SETTLE_TIMES_WITH_DEFINITIONS: SettleTimes =
     SettleTimes { stale: Duration::from_secs(100), deadline: Duration::from_secs(150), ..SETTLE_TIMES };
 
@@ -116,7 +116,8 @@ struct Checks {
     dry_run: Option<DryRun>,
 }
 
-/// Processes must be started on the main thread, see [`crate::process`].
+/// Starts both servers and their collectors sequentially, because processes must be started on the main thread (see
+/// [`crate::process`]).
 fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<DryRun>), Failure> {
     let daemon = flags.daemon.clone().map_or_else(build_daemon, Ok)?;
     let (mut sides, mut dry_run) = (Vec::new(), None);
@@ -291,7 +292,7 @@ impl History {
         self.end.clone_from(left);
     }
 
-    /// The objects that users have deleted, alone or with everything in a namespace.
+    /// The objects that users have deleted, directly or by deleting their namespace.
     fn users(&self) -> Users<'_> {
         let (mut places, mut deleted) = (BTreeMap::new(), BTreeSet::new());
         for step in self.bursts.iter().flatten() {

@@ -25,8 +25,7 @@ pub const FOREGROUND: &str = "foregroundDeletion";
 /// A name that no object can have, because it is not a valid path segment.
 pub const IMPOSSIBLE_NAME: &str = "im%2Fpossible";
 
-/// The kinds in histories: two built-in and one custom kind that are namespaced, and one of each that is
-/// cluster-scoped.
+/// The kinds used in histories. They cover built-in and custom kinds, both namespaced and cluster-scoped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     ConfigMap,
@@ -116,7 +115,7 @@ pub fn full_name(kind_is_namespaced: bool, history: &str, name: &str) -> String 
 pub enum Uid {
     /// The n-th object that was created in the history.
     Object(u32),
-    /// An object that never exists.
+    /// An object that never existed.
     Nobody(u32),
 }
 
@@ -132,7 +131,7 @@ impl Uid {
 pub struct Reference {
     pub api_version: String,
     pub kind: String,
-    /// Without the name of the history, see [`full_name`].
+    /// The owner's name without the history prefix, see [`full_name`].
     pub name: String,
     pub uid: Uid,
     pub block: bool,
@@ -215,7 +214,7 @@ impl Reference {
 pub struct Identity {
     pub kind: Kind,
     pub place: Place,
-    /// Without the name of the history, see [`full_name`].
+    /// The name without the history prefix, see [`full_name`].
     pub name: String,
 }
 
@@ -331,7 +330,7 @@ pub enum Step {
     Kill,
     /// Deletes the definition of [`Kind::Widget`] and so all widgets, and waits until the collector has noticed that.
     Undefine,
-    /// Creates this definition again.
+    /// Recreates the definition of widgets.
     Define,
 }
 

@@ -17,9 +17,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub struct SettleTimes {
     /// If the objects are as expected, they must be unchanged for this long.
     pub quiet: Duration,
-    /// If they are not, no more changes are expected after they were unchanged for this long.
+    /// If the objects are not as expected, the wait ends after they were unchanged for this long.
     pub stale: Duration,
-    /// The maximum time in total.
+    /// The overall timeout.
     pub deadline: Duration,
 }
 
@@ -82,10 +82,10 @@ impl Pair {
         .map(|_| ())
     }
 
-    /// Executes the steps of all histories, one history after the other, so that the steps of a burst follow each other
-    /// directly. Returns an error message for each history in which a server refused a step. If bursts have a
-    /// [`Step::Kill`], the steps before it are executed in all histories first, then those after it. Then the
-    /// collectors start again, on this thread (see [`crate::process`]).
+    /// Executes one burst per history, sequentially, so that the steps of a burst run back to back. Returns an error
+    /// message for each history in which a server refused a step. If bursts contain a [`Step::Kill`], all histories
+    /// first run up to the kill, and then run their remaining steps. Finally, the collectors are restarted on this
+    /// thread (see [`crate::process`]).
     pub fn execute(&mut self, bursts: &[(String, Vec<Step>)]) -> Result<BTreeMap<String, String>, Failure> {
         let is_kill = |step: &Step| *step == Step::Kill;
         let parts = |(history, steps): &(String, Vec<Step>)| {
@@ -127,8 +127,8 @@ impl Pair {
         self.settle_when(is_equal, times)
     }
 
-    /// Waits until the objects satisfy `is_good` and are unchanged for long enough, and both collectors are idle. At
-    /// the deadline, or if nothing has changed for a very long time, it returns the objects as they are.
+    /// Waits until the objects satisfy `is_good` and are unchanged for `quiet`, and both collectors are idle. At the
+    /// `deadline`, or after no change for `stale`, it gives up and returns the objects as they are.
     pub fn settle_when(
         &mut self,
         is_good: impl Fn(&Settled) -> bool,

@@ -48,7 +48,7 @@ fn step(line: &str) -> Option<Step> {
     })
 }
 
-/// For example `cm/a#1 @one`.
+/// Parses an object such as `cm/a#1 @one`.
 fn created(object: &str, rest: &str) -> Option<(Identity, u32)> {
     let (kind, name) = object.split_once('/')?;
     let (name, number) = name.split_once('#')?;
@@ -74,7 +74,7 @@ fn owners(rest: &str) -> Option<Vec<Reference>> {
     list(rest, "owners").iter().map(|text| reference(text)).collect()
 }
 
-/// For example `cm/a#1!*` or `Nonsense.v1/a#nobody2`.
+/// Parses an owner reference such as `cm/a#1!*` or `Nonsense.v1/a#nobody2`.
 fn reference(text: &str) -> Option<Reference> {
     let (kind, rest) = text.split_once('/')?;
     let (name, uid) = rest.split_once('#')?;

@@ -17,7 +17,7 @@ const POLICIES: [Policy; 3] = [Policy::Background, Policy::Foreground, Policy::O
 /// The longest back-off of an object at the end of a history.
 const BACK_OFF: Duration = Duration::from_secs(60);
 
-/// An object that is deleted after a history, and what the preview says.
+/// A deletion after a history, and the objects that the preview predicts it will delete.
 struct Deletion {
     history: String,
     number: u32,
@@ -63,7 +63,8 @@ pub fn check(
             format!("preview of the deletion of #{number} ({policy:?}) among\n{before}says {predicted:?}, but this is left:\n{after}")
         })
     };
-    // kube-controller-manager retries objects with impossible owners after a back-off, even if they have lost these owners.
+    // kube-controller-manager retries an object with an unresolvable owner only after its back-off, even if the
+    // reference has since been removed.
     let times = SettleTimes { stale: BACK_OFF, deadline: 2 * BACK_OFF, ..times };
     let is_good = |now: &Settled| deletions.iter().all(|it| difference(it, now).is_none());
     let after = pair.settle_when(is_good, times)?;

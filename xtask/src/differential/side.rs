@@ -18,9 +18,9 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;
 
-/// kube-controller-manager looks for new resources every 30 s, and then has to list them.
+/// kube-controller-manager runs discovery every 30 s, and then has to list the new resources.
 const DISCOVERED_DEADLINE: Duration = Duration::from_secs(75);
-/// If the collector changes an object at the same time, the patch is repeated. This many conflicts in a row are a bug.
+/// A patch is retried if it conflicts with a write by the collector. This many conflicts in a row indicate a bug.
 const CONFLICTS_MAX: u32 = 50;
 
 /// A server and its collector. The fields are dropped in this order, so the collector stops before its server.
@@ -75,7 +75,7 @@ impl Side {
         }
     }
 
-    /// Starts a new collector, which knows nothing of the one before.
+    /// Starts a new collector process.
     pub fn start_collector(&mut self) -> Result<(), Failure> {
         self.collector = Some(self.launcher.start()?);
         Ok(())
@@ -97,7 +97,7 @@ impl Side {
         format!("{}: server's logs in {}\n{log}", self.name, self.rig.dir().display())
     }
 
-    /// Returns an error if the server or the collector has ended.
+    /// Returns an error if the server or the collector has exited.
     pub fn check_alive(&mut self) -> Result<(), Failure> {
         self.rig.check_alive()?;
         self.collector()?.check_alive()
@@ -125,7 +125,7 @@ impl Side {
     pub fn end(&mut self, history: &str, left: &Snapshot) -> Result<(), Failure> {
         for object in left.values() {
             let path = object.identity.path(history);
-            // Both requests fail if the collector has deleted the object first.
+            // Errors are ignored, because the collector may delete the object first.
             let nothing = json!({ "metadata": { "finalizers": null, "ownerReferences": null } });
             self.api.merge_patch(&path, &nothing).ok();
             self.api.delete(&path, Policy::Background).ok();
@@ -134,7 +134,7 @@ impl Side {
         [Place::One, Place::Two].into_iter().try_for_each(|place| self.end_namespace(history, place))
     }
 
-    /// The server returns 409 for a namespace that is already being deleted.
+    /// Deletes a namespace, ignoring the 409 that the server returns if it is already terminating.
     fn end_namespace(&self, history: &str, place: Place) -> Result<(), Failure> {
         let path = kinds::namespace().path("", &place.namespace(history));
         unless_conflict(self.api.delete(&path, Policy::Background).map(|_| ()))
@@ -162,7 +162,7 @@ impl Side {
         self.histories.get(history).into_iter().flat_map(|known| &known.uids)
     }
 
-    /// What `kubectl gc preview delete` says that a deletion takes along, by the numbers of the objects.
+    /// The numbers of the objects that `kubectl gc preview delete` predicts will be deleted.
     pub fn preview(
         &self,
         program: &Path,
@@ -238,7 +238,8 @@ impl Side {
         }
     }
 
-    /// Creates or deletes the definition of widgets. All histories share it, so only the first of them changes it.
+    /// Creates or deletes the CRD of widgets, and waits until the collector notices. All histories share the CRD, so
+    /// only the first call for each change has an effect.
     fn redefine(&mut self, is_defined: bool) -> Result<(), Failure> {
         if std::mem::replace(&mut self.is_defined, is_defined) == is_defined {
             return Ok(());
@@ -382,7 +383,7 @@ fn unless_conflict(result: Result<(), Failure>) -> Result<(), Failure> {
     }
 }
 
-/// Defines a kind with two versions. Collectors watch the first one.
+/// Defines a kind with two versions. Collectors watch `v1`.
 fn define_kind(api: &Api, kind: Kind) -> Result<(), Failure> {
     let versions = [kinds::version("v1", true), kinds::version(OTHER_VERSION, false)];
     let resource = kind.resource();

@@ -72,7 +72,8 @@ impl Suite {
     }
 
     fn run(&mut self, scenario: &Scenario) -> Result<(), Failure> {
-        // If the shared collector has died, the scenario at that time has reported it. The next one gets a new collector.
+        // If the shared collector has died, an earlier scenario has already reported that. Replace it for this
+        // scenario.
         let is_dead = self.collector.as_mut().is_some_and(|collector| collector.check_alive().is_err());
         if is_dead || !scenario.shares_collector {
             self.collector = None;

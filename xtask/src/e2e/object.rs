@@ -103,7 +103,7 @@ impl fmt::Display for State {
     }
 }
 
-/// An object that will be created.
+/// A builder for a new object.
 #[must_use = "an object exists once it has been created"]
 pub struct Draft<'w> {
     api: &'w Api,
@@ -156,7 +156,7 @@ impl<'w> Draft<'w> {
         self
     }
 
-    /// Uses another namespace than the scenario's.
+    /// Overrides the scenario's namespace.
     pub fn in_namespace(mut self, namespace: &str) -> Self {
         self.namespace = namespace.into();
         self

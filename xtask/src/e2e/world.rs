@@ -17,7 +17,7 @@ use crate::rig::Audit;
 /// A finalizer that only the tests remove.
 pub const HOLD: &str = "article.example/hold";
 
-/// A few objects are collected within milliseconds. The rest of the minute is for slow machines and back-off.
+/// A few objects are collected within milliseconds. The rest is a margin for slow machines and back-off.
 pub const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The environment of a scenario.
@@ -27,10 +27,10 @@ pub struct World<'s> {
     launcher: &'s mut Launcher,
     collector: &'s mut Option<Collector>,
     namespace: String,
-    /// How often [`World::settle`] has created garbage.
+    /// How many canary objects [`World::settle`] has created.
     canaries: u32,
-    /// Cluster-scoped objects, which are not deleted with the namespace, and objects with finalizers, which would block
-    /// its deletion.
+    /// The paths of objects that need explicit cleanup: cluster-scoped objects, which are not deleted with the
+    /// namespace, and objects with finalizers, which would block its deletion.
     leftovers: Vec<String>,
     other_namespaces: Vec<String>,
     audit_log: PathBuf,
@@ -121,7 +121,7 @@ impl World<'_> {
         self.leftovers.push(path);
     }
 
-    /// The state of an object, or `None` if the object was deleted or another one has its name.
+    /// The state of an object, or `None` if it was deleted or replaced.
     pub fn state(&self, object: &Object) -> Result<Option<State>, Failure> {
         let found = self.api.get(&object.path)?.map(|value| State::of(&value));
         Ok(found.filter(|state| state.uid == object.uid))
@@ -163,7 +163,7 @@ impl World<'_> {
 
 /// Checks what the collector does.
 impl World<'_> {
-    /// Repeats a check until its condition is true, for at most [`DEADLINE`] and while the collector runs.
+    /// Polls until a condition is true. Fails after [`DEADLINE`], or if the collector exits.
     pub fn eventually<T>(
         &mut self,
         what: &str,
@@ -172,7 +172,7 @@ impl World<'_> {
         eventually_while_running(self.collector, what, DEADLINE, || look(&self.api))
     }
 
-    /// Waits until an object has the state that `is` checks.
+    /// Waits until the object's state satisfies the predicate `is`.
     pub fn becomes(
         &mut self,
         object: &Object,
@@ -222,10 +222,9 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits until the collector has certainly processed all earlier events. To detect this, it creates garbage, which
-    /// is processed after them, and waits until it is deleted. It does this for ConfigMaps and ClusterRoles, because
-    /// each kind has its own watch. It does it twice, so that items that were still in the queues in the first round
-    /// are processed too.
+    /// Waits until the collector has processed all earlier events, by creating garbage and waiting for its deletion.
+    /// Both ConfigMaps and ClusterRoles are used, because each kind has its own watch. A second round covers items that
+    /// were still queued during the first.
     pub fn settle(&mut self) -> Result<(), Failure> {
         for _ in 0..2 {
             for resource in [kinds::config_map(), kinds::cluster_role()] {
@@ -307,7 +306,8 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits until a page of the collector contains a text, and returns the page. The HTTP status does not matter.
+    /// Waits until the collector's response for `path` contains `text`, and returns the response. The HTTP status is
+    /// ignored.
     pub fn wait_for_page(&mut self, path: &str, text: &str) -> Result<String, Failure> {
         let collector = self.collector.as_mut().ok_or_else(|| Failure::new("no collector runs"))?;
         poll::eventually(&format!("{path} says {text:?}"), DEADLINE, || {
@@ -332,8 +332,8 @@ impl World<'_> {
 }
 
 impl Drop for World<'_> {
-    /// Removes what the scenario has left. Errors are ignored: on the rig, the deletion of a namespace never completes,
-    /// and a failed scenario may have left anything.
+    /// Cleans up after the scenario. Errors are ignored: on the rig, the deletion of a namespace never completes, and a
+    /// failed scenario may have left objects in any state.
     fn drop(&mut self) {
         for path in &self.leftovers {
             self.api.merge_patch(path, &json!({ "metadata": { "finalizers": null } })).ok();

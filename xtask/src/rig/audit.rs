@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::failure::{Doing, Failure};
 use crate::rig::DAEMON_USER;
 
-/// How each event in the log begins.
+/// The prefix of every event in the log.
 const START: &str = r#"{"kind":"Event","apiVersion":"audit.k8s.io/v1","#;
 
 /// The collector's requests, as far as the audit policy records them.
@@ -24,7 +24,7 @@ pub struct Audit {
 
 /// A DELETE request, which the server may have refused.
 pub struct Delete {
-    /// The ID that the request had in the header `Audit-ID`, or that the server has chosen.
+    /// The request's `Audit-ID` header, or else the ID that the server generated.
     pub id: String,
     pub resource: String,
     pub namespace: String,
@@ -32,7 +32,7 @@ pub struct Delete {
     /// The request's body, if the audit policy records it.
     pub options: Value,
     pub is_accepted: bool,
-    /// Whether the collector was gone before the server answered. The server may have deleted the object.
+    /// Whether the collector disconnected before the server answered. The server may still have deleted the object.
     pub is_abandoned: bool,
     /// When the server received the request.
     pub received: Timestamp,
@@ -41,7 +41,7 @@ pub struct Delete {
 }
 
 impl Audit {
-    /// Reads the log from this byte on.
+    /// Reads the log, starting at the byte offset `from`.
     pub fn read(path: &Path, from: u64) -> Result<Audit, Failure> {
         let mut log = File::open(path).doing(|| format!("cannot open {}", path.display()))?;
         log.seek(SeekFrom::Start(from)).doing(|| "cannot read the audit log".into())?;
@@ -69,8 +69,8 @@ impl Audit {
         Ok(audit)
     }
 
-    /// Returns an error if a DELETE request did not name the UID and the resourceVersion of its object (D11). It could
-    /// then delete another object than the one that was checked.
+    /// Returns an error if a DELETE request lacked the UID or the resourceVersion precondition (D11). Such a request
+    /// could delete an object that was replaced or changed after the check.
     pub fn check_preconditions(&self) -> Result<(), Failure> {
         let is_conditional = |delete: &&Delete| {
             let preconditions = &delete.options["preconditions"];
@@ -89,8 +89,8 @@ impl Delete {
     fn of(event: &Value) -> Result<Option<Delete>, Failure> {
         let options = event["requestObject"].clone();
         let code = event["responseStatus"]["code"].as_u64();
-        // If the collector is killed or its connection is closed, the server may get the headers of a request without
-        // its body, and refuses it.
+        // Skip refused requests without a body. They occur when the collector is killed or disconnected after sending
+        // only the headers.
         if options.is_null() && code >= Some(400) {
             return Ok(None);
         }
@@ -141,7 +141,7 @@ mod tests {
             ours("1", "watch", &Value::Null, 200),
             ours("1", "watch", &Value::Null, 200),
             ours("2", "delete", &Value::Null, 400),
-            // The server was killed while it wrote the first of these.
+            // The server was killed while it was writing event 3.
             ours("3", "delete", &both, 409)[..80].to_owned() + &ours("4", "delete", &both, 200),
             ours("5", "delete", &both, 409),
         ]

@@ -1,7 +1,7 @@
-//! Builds the servers from Go modules and keeps them by version in `target/rig`.
+//! Builds the servers from Go modules and caches them by version in `target/rig`.
 //!
-//! A Kubernetes release pins all of its dependencies in its own `go.mod`, so this file only has its version. The module
-//! proxy, GOFLAGS and every other setting of Go come from the caller's environment.
+//! A Kubernetes release pins all its dependencies in its `go.mod`, so this file only needs to pin the release. The
+//! module proxy, GOFLAGS and other Go settings come from the caller's environment.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ use crate::flags::{Servers, Storage};
 use crate::poll::{Poll, eventually};
 use crate::process::{Process, is_installed, output, tied};
 
-/// The patch release that is built for each minor version; `docs/compatibility.md` has the results for these.
+/// The patch release that is built for each minor version. `docs/compatibility.md` has their test results.
 const RELEASES: [&str; 4] = ["v1.34.4", "v1.35.4", "v1.36.3", "v1.37.2"];
 const DEFAULT_RELEASE: &str = RELEASES[2];
 const KUBERNETES: &str = "k8s.io/kubernetes";
@@ -63,7 +63,7 @@ impl FromStr for Release {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Program {
     Etcd,
-    /// Answers etcd's API from an SQLite database, as in k3s.
+    /// Implements the etcd API on an SQLite database, as in k3s.
     Kine,
     KubeApiserver,
     KubeControllerManager,
@@ -117,7 +117,7 @@ impl Binaries {
         self.path(Program::KubeControllerManager)
     }
 
-    /// Builds what is missing. If another process is building, waits for it.
+    /// Builds the programs that are not cached yet. If another process is building, waits for it.
     fn build_missing(&self, programs: &[Program]) -> Result<(), Failure> {
         let is_missing = |program: &Program| !self.path(*program).is_file();
         if !programs.iter().any(is_missing) {
@@ -154,14 +154,14 @@ impl Binaries {
         let version = match program {
             Program::Kine => return Module { path: program.package(), version: KINE_VERSION },
             Program::KubeApiserver => &self.version,
-            // These work with the API server of every release, so they are built once.
+            // These programs work with every API server release, so only their default release is built.
             Program::Etcd | Program::KubeControllerManager | Program::E2eTest => DEFAULT_RELEASE,
         };
         Module { path: KUBERNETES, version }
     }
 }
 
-/// Returns the servers that the flags select, and more programs of the same release. Missing ones are built first.
+/// Returns the servers that the flags select, after building them and the programs in `more` if necessary.
 pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries, Failure> {
     let Release(version) = servers.kubernetes.clone().unwrap_or_default();
     let binaries = Binaries { version, storage: servers.storage.unwrap_or_default() };
@@ -201,7 +201,7 @@ fn rig_dir() -> PathBuf {
     dirs::workspace().join("target/rig")
 }
 
-/// Allows one build at a time: two would compile the same packages twice.
+/// Takes the build lock, so that concurrent runs do not compile the same packages twice.
 fn lock() -> Result<File, Failure> {
     if !is_installed("go") {
         return Err(Failure::new(
@@ -229,8 +229,9 @@ impl Module<'_> {
         rig_dir().join(name.map_or_else(|| self.version.into(), |name| format!("{name}-{}", self.version)))
     }
 
-    /// Writes a module that requires this one with exactly the dependencies that it was released with. Go cannot build
-    /// Kubernetes with `go install PACKAGE@VERSION`, because its `go.mod` replaces modules by directories.
+    /// Writes a wrapper module that requires this module with exactly the dependencies of its release.
+    /// `go install PACKAGE@VERSION` cannot build Kubernetes, because its `go.mod` replaces modules with local
+    /// directories.
     fn write_source(&self) -> Result<PathBuf, Failure> {
         let source = self.dir().join("src");
         fs::create_dir_all(&source).doing(|| format!("cannot create {}", source.display()))?;
@@ -248,8 +249,9 @@ impl Module<'_> {
         Ok(source)
     }
 
-    /// Kubernetes v1.36.3 contains its staging modules as directories and requires them as v0.0.0; each is also published
-    /// as v0.36.3. With that version in both places, Go's build cache also serves the tests of `contrib/gctest`.
+    /// Rewrites `go.mod` to use the published staging modules (v0.36.3 for Kubernetes v1.36.3) instead of local
+    /// directories. Using that version in both `require` and `replace` lets the tests of `contrib/gctest` share Go's
+    /// build cache.
     fn go_mod(&self, original: &str) -> String {
         let staging_version = self.version.replacen("v1", "v0", 1);
         let mut go_mod = String::new();
@@ -270,7 +272,7 @@ impl Module<'_> {
     }
 }
 
-/// Pure Go, so that no C compiler is needed; kine then uses a translation of SQLite.
+/// A `go` command with cgo disabled, so that no C compiler is needed. kine then uses a pure Go port of SQLite.
 fn go(source: &Path, args: &[&str]) -> Command {
     let mut command = tied("go");
     command.current_dir(source).env("CGO_ENABLED", "0").args(args);

@@ -49,7 +49,7 @@ pub struct Extras {
     pub audit_policy: Option<&'static str>,
     /// Additional flags for kube-apiserver.
     pub apiserver_flags: Vec<String>,
-    /// The certificate authority for clients, if those flags give the server a certificate.
+    /// The CA that clients must trust, if `apiserver_flags` sets a custom serving certificate.
     pub authority: Option<PathBuf>,
 }
 
@@ -117,7 +117,7 @@ impl Rig {
         Ok(Replica { process, admin_kubeconfig })
     }
 
-    /// The address of etcd's clients.
+    /// The address on which etcd listens for clients.
     pub fn etcd_address(&self) -> SocketAddr {
         SocketAddr::from(([127, 0, 0, 1], self.ports[0]))
     }
@@ -143,7 +143,7 @@ impl Rig {
         self.dir.file("daemon.kubeconfig")
     }
 
-    /// The programs of this rig, to start another one like it.
+    /// The binaries of this rig, for starting a second rig with the same versions.
     pub fn binaries(&self) -> &Binaries {
         &self.binaries
     }
@@ -163,7 +163,7 @@ impl Rig {
         self.dir.file("audit.log")
     }
 
-    /// Returns an error with the end of the log if the API server has ended.
+    /// Returns an error with the tail of the log if the API server has exited.
     pub fn check_alive(&mut self) -> Result<(), Failure> {
         self.apiserver.check_alive()
     }
@@ -192,7 +192,7 @@ pub struct Replica {
     pub admin_kubeconfig: PathBuf,
 }
 
-/// The differences between the kube-apiservers of one rig.
+/// The settings that differ between the kube-apiservers of one rig.
 struct Instance {
     name: &'static str,
     audit_log: &'static str,
@@ -208,7 +208,7 @@ impl Instance {
     }
 }
 
-/// Finds free ports. Another process may take one before the server does. Then the server's log says so.
+/// Finds free ports. This is racy: if another process takes a port first, the server logs that it cannot bind.
 pub fn free_ports<const N: usize>() -> Result<[u16; N], Failure> {
     let mut ports = [0; N];
     // All listeners stay open until the end, otherwise the same port could be returned twice.
@@ -262,14 +262,14 @@ fn start_etcd(binary: &Path, dir: &RunDir, client_port: u16, peer_port: u16) -> 
     Process::start("etcd", etcd, &dir.file("etcd.log"))
 }
 
-/// As in k3s, kine stores an SQLite database in its current directory. This is etcd's directory, so that checks can copy
-/// and restore the data of either.
+/// As in k3s, kine stores its SQLite database in the working directory. It runs in etcd's data directory, so that
+/// checks can back up and restore either storage in the same way.
 fn start_kine(binary: &Path, dir: &RunDir, client_port: u16) -> Result<Process, Failure> {
     let data = dir.file("etcd");
     fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
     let mut kine = tied(binary);
     kine.current_dir(&data).args(["--listen-address", &format!("127.0.0.1:{client_port}")]);
-    // By default, kine keeps the last 1000 revisions, and no check could make one expire.
+    // By default, kine retains the last 1000 revisions, so checks could not force a resourceVersion to expire.
     kine.args(["--metrics-bind-address", "0", "--compact-min-retain", "0"]);
     Process::start("kine", kine, &dir.file("kine.log"))
 }
@@ -288,7 +288,7 @@ fn start_apiserver(
     apiserver.args(["--endpoint-reconciler-type", "none"]);
     apiserver.args(["--secure-port", &port.to_string(), "--service-cluster-ip-range", "10.96.0.0/16"]);
     apiserver.arg("--audit-policy-file").arg(dir.file("audit-policy.yaml"));
-    // The whole log must be in one file.
+    // The large maximum size prevents rotation, because tests read only one file.
     apiserver.arg("--audit-log-path").arg(dir.file(audit_log)).args(["--audit-log-maxsize", "10000"]);
     // kube-apiserver creates its certificate here.
     apiserver.arg("--cert-dir").arg(dir.file("certificates"));
@@ -302,7 +302,8 @@ fn start_apiserver(
     Process::start(name, apiserver, &dir.file(&format!("{name}.log")))
 }
 
-/// Writes the tokens of both users. They differ between runs, so that an old kubeconfig cannot delete objects of this run.
+/// Writes the tokens of both users. They differ between runs, so that an old kubeconfig cannot delete objects of this
+/// run.
 fn write_tokens(dir: &RunDir) -> Result<(), Failure> {
     let [admin, daemon] = [token(dir, "admin"), token(dir, "daemon")];
     let lines = format!(
@@ -325,7 +326,7 @@ fn write_service_account_key(dir: &RunDir) -> Result<(), Failure> {
         .doing(|| "cannot write the service-account key".into())
 }
 
-/// The certificate file that kube-apiserver writes also contains its CA.
+/// The CA file that clients trust. The default is kube-apiserver's generated certificate file, which includes its CA.
 fn authority(dir: &RunDir, extras: &Extras) -> PathBuf {
     extras.authority.clone().unwrap_or_else(|| dir.file("certificates").join("apiserver.crt"))
 }
@@ -339,7 +340,7 @@ fn write_kubeconfigs(dir: &RunDir, extras: &Extras, port: u16) -> Result<(), Fai
     Ok(())
 }
 
-/// Returns a client with the permissions of an administrator.
+/// Waits until the server is ready, applies `deploy/rbac.yaml`, and returns an administrator's client.
 fn wait_until_ready(dir: &RunDir, extras: &Extras, apiserver: &mut Process) -> Result<Api, Failure> {
     let ca = authority(dir, extras);
     eventually("kube-apiserver writes its certificate", READY_DEADLINE, || {

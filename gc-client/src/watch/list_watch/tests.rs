@@ -22,7 +22,7 @@ fn error(words: &[&str]) -> Error {
     }
 }
 
-/// Writes down the events that the requests alone do not show.
+/// Appends to the trace the events that cannot be inferred from the requests.
 fn write_event(text: &mut String, event: &WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
     match event {
         WatchEvent::VersionDecreased(version) => write!(text, " went back to {version},").unwrap(),
@@ -61,7 +61,7 @@ fn apply(list_watch: &mut ListWatch, line: &str, text: &mut String) {
     }
 }
 
-/// Describes the next request, after the wait before it.
+/// Appends the next request to the trace, preceded by any back-off.
 fn next(list_watch: &mut ListWatch, text: &mut String) {
     let call = list_watch.next_call(&mut |event| write_event(text, &event));
     let parameter = |path: &str, name: &str| {
@@ -271,8 +271,7 @@ fn kube_rs_577_backoff_grows_up_to_a_limit() {
     "#]]);
 }
 
-/// Found by simulation: the server was restored between two pages, and half of one state and half of another counted as
-/// a list.
+/// Found by simulation: the server was restored between two pages, and the list mixed objects from both states.
 #[test]
 fn s7_restore_between_pages_restarts_list() {
     check(&expect![[r#"
@@ -367,7 +366,7 @@ fn s7_restored_server_is_listed_again() {
         ended 7: ended, probing, probe
         probed 31: went back to 31, list ""
     "#]]);
-    // Versions that are no numbers cannot be compared.
+    // Non-numeric resourceVersions cannot be compared.
     check(&expect![[r#"
         start: list ""
         page x/2: watch x/2

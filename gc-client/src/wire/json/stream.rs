@@ -12,7 +12,7 @@ use crate::wire::source::Source;
 /// as long, since one character may take six bytes.
 const VALUE_BYTES_MAX: usize = 64 << 20;
 
-/// Consumes the next value and returns it. Only its end has been found; the caller parses it.
+/// Consumes the next value and returns it. The value is not validated; the caller parses it.
 pub(super) fn next_value<R: Read>(source: &mut Source<R>) -> Result<&[u8], WireError> {
     next_byte(source)?;
     let (mut end, mut searched) = (ValueEnd::default(), 0);
@@ -32,7 +32,7 @@ pub(super) fn next_value<R: Read>(source: &mut Source<R>) -> Result<&[u8], WireE
     }
 }
 
-/// Consumes the next value and returns it. Any other value than an object is an error.
+/// Consumes the next value and returns it. Fails unless it is an object.
 pub(super) fn next_object<'s, R: Read>(source: &'s mut Source<R>, what: &str) -> Result<&'s [u8], WireError> {
     check_next(source, b'{', what)?;
     next_value(source)
@@ -53,7 +53,7 @@ pub(super) fn skip_space<R: Read>(source: &mut Source<R>) -> Result<Option<u8>, 
     }
 }
 
-/// Consumes the next byte that is not white space. Any other byte than this one is an error.
+/// Consumes the next byte that is not white space. Fails unless it equals `byte`.
 pub(super) fn expect<R: Read>(source: &mut Source<R>, byte: u8, what: &str) -> Result<(), WireError> {
     check_next(source, byte, what)?;
     source.consume(1);

@@ -1,4 +1,4 @@
-//! The bounds that the tests use, with the expected numbers.
+//! The search bounds that the tests use, with the expected counts of worlds, states and steps.
 
 use super::{Bound, Counts, Time};
 

@@ -9,8 +9,8 @@ pub(super) const OBJECTS_MAX: usize = 3;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct World {
     pub objects: usize,
-    /// For each object and each owner: 0 without a reference, 1 with a non-blocking one, 2 with a blocking one. The
-    /// last owner never exists.
+    /// An adjacency matrix with a row per object and a column per owner: 0 is no reference, 1 is non-blocking, and 2 is
+    /// blocking. The last column is an owner that never exists.
     references: Vec<u8>,
     /// The object that has a finalizer of another controller.
     pub held: Option<usize>,
@@ -54,8 +54,8 @@ impl World {
     }
 }
 
-/// Returns all worlds with these limits. Only one of the worlds that differ in the numbers of their objects is
-/// included. With `holds`, one object may have a finalizer of another controller.
+/// Returns all worlds within these limits, up to renumbering of the objects. With `holds`, one object may have a
+/// finalizer of another controller.
 pub(super) fn worlds(objects: usize, references_max: usize, holds: bool) -> Vec<World> {
     let mut found = Vec::new();
     let orders = permutations(objects);

@@ -1,5 +1,4 @@
-//! The collector as a table of results: what it does in each state with each event and each reply is computed once and
-//! cached.
+//! The collector as a memoized transition table: its reaction to each event and reply in each state is computed once.
 //!
 //! The results come from the real code (`gc_core::State` and its attempts). Two states are the same if their graphs and
 //! caches print the same text. Two attempts are the same if their debug output is the same, because it contains every
@@ -20,8 +19,8 @@ use super::super::worker::{check_preconditions, show_reply, show_request};
 use super::Time;
 use super::server::{Contents, GONE, NAMESPACE, Server, bit_of, name};
 
-/// With `Time::Passes`, this time passes in each step. It is longer than any proof is valid and any delay before a
-/// second read.
+/// The duration of a step with `Time::Passes`. It exceeds the lifetime of every proof, and every delay before a second
+/// read.
 const TICK: Duration = Duration::from_secs(10);
 
 /// The items that a step has added to the queues, one bit per item.
@@ -40,7 +39,7 @@ pub(super) enum Change {
     Seen(usize, u8),
     /// An object was deleted. This was its last content.
     Gone(usize, u8),
-    /// A list has shown an object with this content, or does not contain the object if it is [`GONE`].
+    /// A relist returned the object with this content, or omitted the object if the content is [`GONE`].
     Listed(usize, u8),
     Found(usize),
 }
@@ -132,8 +131,8 @@ impl CollectorTable {
         number
     }
 
-    /// The owners that a read has shown in foreground deletion. As long as no time passes, other attempts may use these
-    /// reads too (D15).
+    /// A bit set of the owners that a read found in foreground deletion. As long as no time passes, other attempts may
+    /// reuse these reads (D15).
     pub(super) fn found_waiting(&self, number: u32) -> Result<u8, Violation> {
         let state = self.state(number)?;
         let found = |(_, uid): &(usize, &String)| {
@@ -475,12 +474,12 @@ fn releasing(
 
 /// Prints every field of an attempt that can matter later, with sets and maps sorted.
 fn print(doing: &Doing) -> String {
-    // Attempts that differ only in the time of the request are the same. The facts are only for the journal.
+    // Ignore the request time and the facts for the journal, so that otherwise equal attempts are merged.
     let printed = without(&format!("{doing:?}"), "request_evidence: Evidence", '}');
     in_order(&without(&printed, "facts: [", ']'), "released: {")
 }
 
-/// Removes a part of a debug output.
+/// Removes the text from the first `opening` up to the next `closing`.
 fn without(printed: &str, opening: &str, closing: char) -> String {
     let Some((before, rest)) = printed.split_once(opening) else { return printed.to_owned() };
     let after = rest.find(closing).map_or("", |end| &rest[end..]);

@@ -10,16 +10,16 @@
 //!
 //! In each state, every possible step is tried:
 //!
-//! - A user deletes an object with any propagation policy, or deletes it again with another one. A user removes the
-//!   other controller's finalizer from an object that is being deleted.
-//! - The graph receives the next event of an object. The events of one object stay in order. Those of different objects
-//!   do not, as if each object had another kind. At the start, no event has been received.
+//! - A user deletes an object with any propagation policy, or deletes it again with a different policy. A user removes
+//!   the other controller's finalizer from an object that is being deleted.
+//! - The graph receives the next event of an object. The events of one object stay in order. Events of different
+//!   objects interleave freely, as if each object had a separate watch. At the start, no event has been received.
 //! - With some bounds, a watch is lost, and a list replaces the events that were not received. The list shows only the
 //!   last state of each object, and no objects that were deleted in the meantime.
 //! - One of two workers takes any item from either queue. The queues are sets here, because every order is tried and a
 //!   back-off can take any time.
-//! - A worker sends its request and receives the reply, in one step. If it releases the dependents of an orphaned
-//!   owner, any of them can be next.
+//! - A worker sends its request and receives the reply, in one step. In an Orphan deletion, it can release the
+//!   dependents in any order.
 //! - The graph receives the report of a worker that an owner is absent.
 //!
 //! There are two variants of time. Either no time passes: proofs never expire, and no absence is confirmed by waiting.
@@ -32,8 +32,8 @@
 //! new references. When the collector has nothing left to do, these conditions must hold:
 //!
 //! - The graph has the same objects as the server.
-//! - An object that is not being deleted names only owners that exist, and none that is in foreground deletion or being
-//!   orphaned.
+//! - An object that is not being deleted references only owners that exist and are not in foreground or Orphan
+//!   deletion.
 //! - An object that is being deleted has a finalizer of another controller, or waits for a blocking dependent that has
 //!   one. So objects that only block each other in a cycle must be deleted.
 //! - No finalizer `orphan` is left.
@@ -42,15 +42,15 @@
 //!
 //! # What is left out
 //!
-//! - Worlds that differ only in the numbers of their objects are tried once. A number is only a name and a UID, which
-//!   are compared for equality. Workers have no numbers.
+//! - Worlds that differ only in how their objects are numbered are tried once. The number determines only the name and
+//!   UID, which are just compared for equality. Workers are interchangeable too.
 //! - States are merged if they agree in everything that can matter later: the objects on the server, the printed graph
 //!   and caches, the events that were not received yet, the queues, each field of the running attempts, and the parts
 //!   of the history that the safety rules need. The order of dependents in the graph is ignored, because it affects
 //!   only the order of effects, and the queues are sets.
 //! - The number of an object's content serves as its resourceVersion (see `server.rs`).
 //!
-//! `bounds.rs` has the numbers of worlds, states and steps, and all of these fail if a number has changed:
+//! `bounds.rs` has the expected counts of worlds, states and steps. These commands fail if a count changes:
 //!
 //! - `cargo test` tries 23,798 states.
 //! - `cargo xtask simulate --small-worlds` tries 1,411,876 more, in less than a minute.
@@ -101,7 +101,7 @@ pub struct Bound {
     pub time: Time,
     /// Whether watches can be lost.
     pub relists: bool,
-    /// Whether every object is read before it is deleted, as if D15 did not exist.
+    /// Whether every object is read before it is deleted, instead of deciding from the graph (D15).
     pub reads: bool,
 }
 

@@ -13,7 +13,7 @@ use super::{Bound, Counts, Found};
 
 const WORKERS: usize = 2;
 const POLICIES: [&str; 3] = ["Background", "Foreground", "Orphan"];
-/// Each event changes the content of its object, and an object has fewer different contents than this.
+/// The maximum number of pending events per object. No object changes this often in a correct run.
 const EVENTS_MAX: usize = 10;
 
 /// A state of the world.
@@ -34,8 +34,8 @@ struct Node {
     deletions: u8,
     /// The objects that have been in foreground deletion at any time.
     was_waiting: u8,
-    /// The objects that have been in deletion with `orphan` at any time, and those from which the collector has removed
-    /// `orphan`.
+    /// Bit sets of the objects that were ever in Orphan deletion, and of the objects whose `orphan` finalizer the
+    /// collector has removed.
     was_orphaning: u8,
     orphaned: u8,
     /// The jobs of both workers, sorted, because it does not matter which worker has which job.
@@ -94,7 +94,7 @@ pub(super) struct Search<'w> {
     nodes: Vec<Node>,
     /// The state and the step from which each state was first reached.
     reached: Vec<(u32, Option<Move>)>,
-    /// All steps that are not by users, as (to, from).
+    /// The reversed edges of the state graph, as (to, from), without user actions.
     steps_back: Vec<(u32, u32)>,
     at_rest: Vec<u32>,
     steps: u64,
@@ -270,8 +270,8 @@ impl<'w> Search<'w> {
         job.map_or(Ok(()), |job| self.judge_finalizer(next, &job))
     }
 
-    /// Stores new objects on the server, adds their events, and records which objects are in foreground deletion or
-    /// being orphaned.
+    /// Updates the server's contents, queues the watch events, and records which objects are in foreground or Orphan
+    /// deletion.
     fn write(&self, next: &mut Node, contents: Contents) -> Result<(), Violation> {
         let before = std::mem::replace(&mut next.contents, contents);
         for (object, events) in next.events.iter_mut().enumerate() {
@@ -341,7 +341,7 @@ impl Node {
 }
 
 impl Events {
-    /// Returns false if there is no room.
+    /// Queues the event for a change from `was` to `is`. Returns false if the queue is full.
     fn push(&mut self, was: u8, is: u8) -> bool {
         let Some(place) = self.contents.get_mut(usize::from(self.len)) else { return false };
         *place = if is == GONE { was } else { is };
@@ -420,8 +420,8 @@ impl Search<'_> {
         }
     }
 
-    /// Every owner must be absent, or have been in foreground deletion since the attempt began. None may have been
-    /// orphaned.
+    /// Checks a deletion. Every owner must be absent, or have been in foreground deletion during the attempt. No owner
+    /// may have been deleted with the Orphan policy.
     fn judge_deletion(
         &self,
         node: &Node,
@@ -439,7 +439,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// These owners must be absent, being orphaned, or have been in foreground deletion since the attempt began.
+    /// Checks the removal of references to the owners in `gone`. Each owner must be absent, have been in Orphan
+    /// deletion, or have been in foreground deletion during the attempt.
     fn judge_removal(&self, node: &Node, job: &Job, object: usize, gone: u8) -> Result<(), Violation> {
         let live =
             |owner: usize| self.is_there(node, owner) && (job.waited | node.was_orphaning) & bit(owner) == 0;
@@ -456,8 +457,7 @@ impl Search<'_> {
         node.contents.get(owner).is_some_and(|&number| number != GONE)
     }
 
-    /// Checks a request that removes a finalizer. No dependent may forbid this, except those with events that the graph
-    /// has not received yet.
+    /// Checks that no dependent still blocks the removal of a finalizer. Dependents with undelivered events are exempt.
     fn judge_finalizer(&self, node: &Node, job: &Job) -> Result<(), Violation> {
         let Some(finalizer) = self.machine.takes_finalizer(job.attempt) else { return Ok(()) };
         let owner = 1_u8.checked_shl(job.item.into()).unwrap_or_default();

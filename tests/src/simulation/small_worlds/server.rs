@@ -1,5 +1,5 @@
-//! The simulated API server as a table of results: the response to each request in each state is computed once and
-//! cached.
+//! The simulated API server as a state machine. Each state is saved as a snapshot, and the results of user actions are
+//! memoized.
 //!
 //! A state consists of the *content* of each object: its metadata without the resourceVersion, and how often a user has
 //! changed it. An object never returns to an earlier content, because the collector only removes references and
@@ -31,14 +31,14 @@ const STALE: &str = "1";
 /// The content number of each object.
 pub(super) type Contents = [u8; OBJECTS_MAX];
 
-/// A content of an object.
+/// One version of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Content {
-    /// The metadata, with [`version`] as its resourceVersion.
+    /// The metadata, with a synthetic resourceVersion.
     pub meta: ObjectMeta,
     /// How often a user has changed the object.
     user_changes: u8,
-    /// The owners in its references, and those that it blocks, one bit per owner.
+    /// Bit sets of the owners that the object references, and of the owners that it blocks.
     pub names: u8,
     pub blocks: u8,
 }
@@ -77,7 +77,7 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Creates a server with the objects of a world. Returns also their contents.
+    /// Creates a server with the objects of a world, and returns it with their initial contents.
     pub(super) fn new(world: &World, kind: &'static Kind) -> Result<(Server, Contents), Violation> {
         let mut server = Server {
             kind,
@@ -163,8 +163,7 @@ impl Server {
             references.fold(0, |bits, r| bits | bit_of(&self.uids, &r.uid))
         };
         let (names, blocks) = (bits(false), bits(true));
-        // Contents are numbered in the order in which the search finds them, but versions must grow with the changes of
-        // users.
+        // Contents are numbered in search order, but the resourceVersion must increase with each change by a user.
         meta.resource_version = (1_000 * usize::from(user_changes) + known.len() + 1).to_string();
         known.push(Content { meta, user_changes, names, blocks });
         u8::try_from(known.len() - 1).unwrap_or(GONE)
@@ -232,7 +231,7 @@ impl Server {
         content.map(|content| content.meta.resource_version.clone()).unwrap_or_default()
     }
 
-    /// The object in a request.
+    /// The index of the object that a request targets.
     pub(super) fn object_of(&self, request: &Request) -> Option<usize> {
         let (Request::Read(target) | Request::Delete { target, .. } | Request::Patch { target, .. }) =
             request;
@@ -280,7 +279,7 @@ fn with_version(request: &Request, change: impl Fn(&str) -> String) -> Request {
         Request::Delete { resource_version, .. } => *resource_version = change(resource_version),
         Request::Patch { body, .. } => {
             if let Some(version) = precondition(body, "resourceVersion") {
-                // A strategic merge patch, and an operation of a JSON patch.
+                // The first key matches a strategic merge patch, the second a JSON patch.
                 for key in [r#""resourceVersion":"#, r#""path":"/metadata/resourceVersion","value":"#] {
                     let new = format!("{key}\"{}\"", change(&version));
                     *body = body.replace(&format!("{key}\"{version}\""), &new);

@@ -11,7 +11,7 @@ use crate::failure::{Doing, Failure};
 use crate::kinds;
 use crate::poll::Poll;
 
-/// The leader reads a release when it renews its Lease.
+/// Short Lease timings, because the leader sees the annotation that releases a cascade only when it renews its Lease.
 const FLAGS: [&str; 5] = [
     "--leader-elect",
     "--leader-elect-lease-duration=6s",
@@ -42,13 +42,13 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&cascade)?;
     let release = release_in_log(world, &second)?;
     annotate_lease(world, &release)?;
-    // The cascade of the parent is too large, too. It is a part of the one that was released.
+    // The parent's own cascade also exceeds the limit, but the release of the owner's cascade covers it.
     world.all_gone(&cascade)?;
     keeps_annotation(world, &release)?;
     second.terminate(DEADLINE)
 }
 
-/// R5e: the objects in a backup name the UIDs of the old owners.
+/// R5e: objects restored from a backup still reference their owners' old UIDs. Their deletion is held until a release.
 pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
     let flags = [&FLAGS[..], &["--cascade-limit=restored=3"]].concat();
     let instance = world.start_instance(&flags)?;
@@ -70,7 +70,7 @@ pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
     instance.terminate(DEADLINE)
 }
 
-/// R5g: somebody has saved so many objects that the others are within the limit.
+/// R5g: a cascade stays held after a crash, even if a user has detached enough objects to bring it within the limit.
 pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
     let owner = world.config_map("owner").create()?;
     let saved = world.config_map("saved").owner(&owner).create()?;
@@ -97,7 +97,7 @@ pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
     third.terminate(DEADLINE)
 }
 
-/// R5f: each owner is within the limit, but all of them together are not.
+/// R5f: deleting a CRD deletes many owners. Each cascade is within the limit, but their total is not, so they are held.
 pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
     let widgets = kinds::namespaced("gc-e2e-held.example", "v1", "widgets", "Widget");
     world.define(&widgets, &kinds::simple_definition(&widgets))?;
@@ -109,7 +109,7 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
     }
     let dependents: Vec<&Object> = dependents.iter().collect();
     let instance = world.start_instance(&FLAGS)?;
-    // The finalizers keep the owners until the watch of definitions has shown the deletion.
+    // The finalizers block the owners' deletion until gc-daemon has observed that the CRD is being deleted.
     world.api().delete(
         &format!("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{widgets}"),
         Policy::Background,
@@ -126,7 +126,7 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
     instance.terminate(DEADLINE)
 }
 
-/// R1b
+/// R1b: a new limit in the configuration file takes effect without a restart.
 pub fn limit_is_reloaded(world: &mut World<'_>) -> Result<(), Failure> {
     let dir = RunDir::new("gc-config")?;
     let file = dir.file("config.yaml");
@@ -173,7 +173,7 @@ fn one_is_held(world: &mut World<'_>, instance: &Collector) -> Result<(), Failur
     })
 }
 
-/// The value of the annotation in the last command that the log has.
+/// Waits until gc-daemon logs a command to release a cascade, and returns the annotation value from the latest command.
 fn release_in_log(world: &mut World<'_>, instance: &Collector) -> Result<String, Failure> {
     world.eventually("the log says how to release the cascade", |_| {
         let log = instance.process().whole_log();
@@ -184,7 +184,7 @@ fn release_in_log(world: &mut World<'_>, instance: &Collector) -> Result<String,
     })
 }
 
-/// The leader writes the whole Lease when it renews it.
+/// Checks that the annotation survives a renewal, in which the leader rewrites the whole Lease.
 fn keeps_annotation(world: &mut World<'_>, release: &str) -> Result<(), Failure> {
     let mut first_version = None;
     world.eventually("the Lease is renewed again", |api| {

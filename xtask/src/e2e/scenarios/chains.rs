@@ -24,8 +24,8 @@ pub fn background(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&bystander.deployment, &bystander.replica_set, &bystander.pod])
 }
 
-/// The deletion begins at the bottom. While a finalizer keeps the Pod, the two objects above it stay in foreground
-/// deletion.
+/// The objects disappear from the bottom up. While a finalizer blocks the Pod's deletion, the ReplicaSet and the
+/// Deployment stay in foreground deletion.
 pub fn foreground(world: &mut World<'_>) -> Result<(), Failure> {
     let chain = Chain::create_held(world, "chain")?;
     world.delete(&chain.deployment, Policy::Foreground)?;
@@ -68,9 +68,9 @@ impl Chain {
         Chain::create_with(world, name, true)
     }
 
-    /// Creates the chain so that built-in controllers do not change it, if they run. The Deployment is paused. The Pod
-    /// exists before the ReplicaSet, whose controller can adopt it and creates no other one. No node fits the Pod, so
-    /// it is never scheduled, and its deletion needs no kubelet.
+    /// Creates a chain that built-in controllers would leave alone. The Deployment is paused. The Pod is created before
+    /// the ReplicaSet, whose controller would adopt it instead of creating another Pod. The Pod is unschedulable, so
+    /// its deletion needs no kubelet.
     fn create_with(world: &mut World<'_>, name: &str, held: bool) -> Result<Chain, Failure> {
         let labels = json!({ "app": name });
         let pod_spec = json!({

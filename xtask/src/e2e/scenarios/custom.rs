@@ -11,7 +11,7 @@ use crate::poll::Poll;
 
 const GROUP: &str = "gc-e2e.example";
 
-/// Runs twice, because a definition that is created again is a new object.
+/// Custom resources are collected after their CRD is created, and again after the CRD is deleted and recreated.
 pub fn comes_and_goes(world: &mut World<'_>) -> Result<(), Failure> {
     let widgets = kinds::namespaced(GROUP, "v1", "widgets", "Widget");
     for _ in 0..2 {
@@ -23,8 +23,8 @@ pub fn comes_and_goes(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The API server deletes the objects of a definition together with it. The deletion of their dependents takes longer, and the
-/// kind of the owners is unknown then.
+/// Deleting a CRD deletes all its objects. Their dependents must still be collected after the owners' kind has
+/// disappeared from discovery.
 pub fn definition_is_deleted(world: &mut World<'_>) -> Result<(), Failure> {
     const DEPENDENTS: usize = 300;
     let widgets = kinds::namespaced("gc-e2e-deleted.example", "v1", "widgets", "Widget");

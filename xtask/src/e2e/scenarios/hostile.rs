@@ -1,4 +1,4 @@
-//! Valid objects with which a tenant could stop the deletion of others.
+//! Valid objects that a tenant could use to block the collection of other objects.
 
 use gc_client::Method;
 use gc_tests::encode::{EncodeMeta, full_object, nested};
@@ -15,7 +15,8 @@ use crate::ttl_kinds::TtlKind;
 
 const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
 
-/// S5: the API server stores this Job, but cannot encode its events as JSON, because a field is nested too deeply.
+/// S5: the API server stores this Job, but cannot encode its watch events as JSON, because a field is nested too
+/// deeply. Other Jobs must still expire.
 pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
     let batch = TtlKind::batch();
     world.start_collector()?;
@@ -38,7 +39,8 @@ pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
     expired
 }
 
-/// O1, F1: a ComponentStatus has no UID, and some names are too long for a request.
+/// O1, F1: orphaning completes even if the dependents' other owners cannot be verified. A ComponentStatus has no UID,
+/// and some names are too long for a request.
 pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
     let name = world.namespace().to_owned();
     let owner = world.object(&kinds::cluster_role(), &name).create()?;
@@ -66,7 +68,8 @@ pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
     dependents.iter().try_for_each(|it| world.delete(it, Policy::Background))
 }
 
-/// S5, O3: the continue token contains the last name of a page, and a PodDisruptionBudget can have any name.
+/// S5, O3: no object is missed when a page of a list ends with a very long name or with invalid UTF-8. The continue
+/// token contains that name, and a PodDisruptionBudget can have any name.
 pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     const PAGE_SIZE: usize = 5_000;
     let budgets = kinds::namespaced("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget");
@@ -81,7 +84,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
             full_object(&meta, &[]).into_iter().map(|it| if it == b'~' { 0x80 } else { it }).collect();
         api.create_protobuf(&budgets.path(&namespace, ""), &body)?;
         let owner = world.config_map("owner").create()?;
-        // These names are between that byte and its replacement.
+        // `é` sorts between the invalid byte and its replacement U+FFFD, so a corrupted continue token would skip these
+        // objects.
         let kept = world.object(&budgets, &format!("cé-kept-{round}")).owner(&owner).create()?;
         let garbage = world
             .object(&budgets, "cé-garbage")
@@ -99,7 +103,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
 /// S11: the API server stores this object, but cannot decode it again, because it is nested too deeply.
 pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
-    // Nobody can delete the object, so the definition stays, too.
+    // The object will be undeletable, so its CRD is not registered for cleanup.
     world.api().define(&gadgets, &kinds::simple_definition(&gadgets))?;
     let hostile = world.second_namespace()?;
     let neighbor = world.object(&gadgets, "neighbor").in_namespace(&hostile).create()?;

@@ -1,4 +1,4 @@
-//! Why an object was deleted (R5b).
+//! The journal, which records why an object was deleted (R5b).
 
 use serde_json::Value;
 
@@ -7,7 +7,7 @@ use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::world::World;
 use crate::failure::{Doing, Failure};
 
-/// The journal and the API server's audit log name each other's entries.
+/// The audit ID links a journal entry with the API server's audit log, in both directions.
 pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<(), Failure> {
     let chain = Chain::create(world, "chain")?;
     world.delete(&chain.deployment, Policy::Background)?;
@@ -29,7 +29,7 @@ pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<(), Failure> {
     if found == entry { Ok(()) } else { Err(Failure::new(format!("{id} leads to {found}"))) }
 }
 
-/// The newest entry that a query finds, after the watch has shown the deletion.
+/// Waits until the journal records that the object is gone, and returns the newest entry that matches `query`.
 fn find(world: &mut World<'_>, query: &str) -> Result<Value, Failure> {
     let path = format!("/debug/journal?{query}");
     let page = world.wait_for_page(&path, "\"gone\": \"2")?;

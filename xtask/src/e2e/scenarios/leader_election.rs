@@ -10,16 +10,16 @@ use crate::interrupt::sleep;
 use crate::kinds;
 use crate::poll::Poll;
 
-/// Short durations, so that an expired Lease does not take long.
+/// Short durations, so that the Lease expires quickly.
 const ELECTION: [&str; 4] = [
     "--leader-elect",
     "--leader-elect-lease-duration=6s",
     "--leader-elect-renew-deadline=4s",
     "--leader-elect-retry-period=1s",
 ];
-/// A leader that ends releases its Lease. Otherwise another instance could take over after 5 s at the earliest.
+/// A leader releases its Lease on shutdown. Without the release, a takeover would take at least 5 s.
 const TAKEN_OVER_AFTER_RELEASE: Duration = Duration::from_secs(4);
-/// The duration of the Lease, and some seconds for a busy machine.
+/// The Lease duration plus a margin for a busy machine.
 const TAKEN_OVER_AFTER_CRASH: Duration = Duration::from_secs(10);
 
 const LEADS: &str = "this instance is the leader";
@@ -41,7 +41,7 @@ pub fn takes_over(world: &mut World<'_>) -> Result<(), Failure> {
     third.process().signal("STOP")?;
     wait_for_role(world, &fourth, LEADS)?;
     let fifth = start(world, ON_STANDBY)?;
-    // The new leader does not write either now, so any write would come from an instance that does not lead.
+    // Pause the new leader too, so that any write must come from an instance that is not the leader.
     fourth.process().signal("STOP")?;
     let garbage = garbage(world, "after-pause")?;
     third.process().signal("CONT")?;

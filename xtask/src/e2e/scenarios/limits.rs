@@ -1,4 +1,4 @@
-//! Machines whose limits are too low for the collector.
+//! Runs the collector with too low a limit on open files.
 
 use crate::api::Policy;
 use crate::e2e::world::World;
@@ -7,10 +7,10 @@ use crate::kinds::{self, simple_definition};
 use crate::poll::Poll;
 
 const GROUP: &str = "gc-e2e-many.example";
-/// Together with Kubernetes' own kinds, these are more than 300.
+/// Together with the built-in kinds, this makes more than 300 kinds.
 const DEFINITIONS: usize = 260;
 
-/// Each kind needs a connection for its watch.
+/// Each watched kind needs a connection, so 256 file descriptors are not enough.
 pub fn few_open_files(world: &mut World<'_>) -> Result<(), Failure> {
     define_many(world)?;
     // The collector can raise a soft limit, so everything works.

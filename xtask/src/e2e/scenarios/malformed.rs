@@ -86,8 +86,8 @@ fn everything_else_is_collected(
 
 type Form = (&'static str, fn(&mut Metadata));
 
-/// The ways in which an object can be malformed. The server also accepts an object with 80,000 owner references, but
-/// needs half a minute for it. The tests of the decoders have such an object.
+/// The ways in which an object can be malformed. An object with 80,000 owner references is covered by the decoder tests
+/// instead, because the server needs half a minute to create it.
 const FORMS: [Form; 5] = [
     ("owner-version", |it| it.owners[0][0] += INVALID),
     ("owner-kind", |it| it.owners[0][1] += INVALID),

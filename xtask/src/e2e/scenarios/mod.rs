@@ -28,19 +28,18 @@ pub struct Scenario {
     /// The name that is printed, and that `--only` selects.
     pub name: &'static str,
     pub run: Run,
-    /// Whether the scenario uses the collector that is shared, with default settings. Otherwise there is no collector at
-    /// first, and the scenario starts and stops its own.
+    /// Whether the scenario uses the shared collector with default settings. Otherwise, the scenario starts and stops
+    /// collectors itself.
     pub shares_collector: bool,
     /// Whether kube-controller-manager can pass the scenario too.
     pub suits_reference: bool,
-    /// Whether the scenario compares responses word by word with those that were recorded from the default Kubernetes
-    /// release.
+    /// Whether the scenario compares responses verbatim with recordings from the default Kubernetes release.
     pub needs_default_release: bool,
 }
 
 type Run = fn(&mut World<'_>) -> Result<(), Failure>;
 
-/// All scenarios. Those with their own collectors come last, so that the shared collector is started only once.
+/// All scenarios. The scenarios that share a collector come first, so that it is started only once.
 pub const ALL: &[Scenario] = &[
     shared("experiment", chains::experiment),
     shared("chain_background", chains::background),
@@ -68,14 +67,14 @@ pub const ALL: &[Scenario] = &[
     // kube-controller-manager deletes malformed objects.
     own("malformed_objects", malformed::do_not_stop_collection).not_for_reference(),
     own("job_that_ends_watches", hostile::job_that_ends_watches),
-    // kube-controller-manager can delete the dependents.
+    // kube-controller-manager may delete the dependents that this scenario expects to survive.
     own("unreadable_owners", hostile::unreadable_owners).not_for_reference(),
-    // kube-controller-manager needs one connection for all watches.
+    // kube-controller-manager multiplexes all watches over one connection.
     own("few_open_files", limits::few_open_files).not_for_reference(),
     own("namespace_contents", namespaces::contents),
     own("orphan_1000_killed_half_way", survival::orphan_thousand),
     own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner),
-    // kube-controller-manager does not say who leads.
+    // kube-controller-manager does not report its leader status in `/readyz`.
     own("leader_election", leader_election::takes_over).not_for_reference(),
     // kube-controller-manager allows everybody to read its metrics here.
     own("live_page", secure_port::hides_objects).not_for_reference(),
@@ -88,16 +87,16 @@ pub const ALL: &[Scenario] = &[
     own("limit_is_reloaded", cascades::limit_is_reloaded).not_for_reference(),
     // kube-controller-manager has no dry run.
     own("dry_run", dry_run::changes_nothing).not_for_reference(),
-    // kube-controller-manager sometimes names only the UID.
+    // kube-controller-manager sometimes sends only the UID precondition.
     own("every_delete_is_conditional", safety::every_delete_is_conditional).not_for_reference(),
     // The objects of this scenario have owners that never existed, so no collector may run at this time.
     Scenario {
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)
     },
-    // This one is late, because it leaves 5,000 objects behind. kube-controller-manager trusts each continue token.
+    // Runs late, because it leaves 5,000 objects behind. kube-controller-manager follows corrupted continue tokens.
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
-    // This is the last one, because its kind stays broken. kube-controller-manager no longer collects this kind.
+    // Runs last, because it breaks its kind permanently. kube-controller-manager stops collecting that kind.
     own("undecodable_object", hostile::undecodable_object).not_for_reference(),
 ];
 

@@ -1,4 +1,4 @@
-//! Namespaces that are deleted.
+//! Namespace deletion.
 
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ use crate::poll::Poll;
 
 const GROUP: &str = "gc-e2e-namespaces.example";
 
-/// Pods go first, objects with finalizers keep the namespace, and its conditions say so.
+/// Pods are deleted first. Objects with finalizers block the namespace's deletion, and its conditions report them.
 pub fn contents(world: &mut World<'_>) -> Result<(), Failure> {
     let widgets = kinds::namespaced(GROUP, "v1", "widgets", "Widget");
     world.define(&widgets, &simple_definition(&widgets))?;
@@ -40,7 +40,7 @@ pub fn contents(world: &mut World<'_>) -> Result<(), Failure> {
     )?;
     world.release(&widget)?;
     world.eventually(&format!("namespace {name} is deleted"), |api| api.is_gone(&path))?;
-    // A new namespace with the same name keeps its objects.
+    // Objects in a new namespace with the same name must not be deleted.
     world.api().create_namespace(&name)?;
     let new = world.config_map("plain").in_namespace(&name).create()?;
     world.all_stay(&[&new])?;

@@ -1,4 +1,4 @@
-//! Which owners keep an object.
+//! Which owner references protect an object from garbage collection.
 
 use std::thread;
 use std::time::Duration;
@@ -16,7 +16,7 @@ pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<(), Failure> 
     let second = world.second_namespace()?;
     let owner = world.config_map("owner").in_namespace(&second).create()?;
     let neighbour = world.config_map("neighbour").in_namespace(&second).owner(&owner).create()?;
-    // The finalizer keeps this object until the test has found the event by the object's UID.
+    // The finalizer blocks the deletion until the test has found the event by the object's UID.
     let stranger = world.config_map("stranger").owner(&owner).held().create()?;
     world.event(&stranger, "OwnerRefInvalidNamespace")?;
     world.becomes(&stranger, "is being deleted", |state| state.being_deleted)?;
@@ -25,11 +25,10 @@ pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<(), Failure> 
     world.all_stay(&[&owner, &neighbour])
 }
 
-/// A new object gets the name of the deleted owner. The dependents of the old owner are garbage, those of the new one
-/// are not.
+/// The owner is deleted and recreated under the same name. Only the dependents of the old owner are garbage.
 pub fn owner_replaced(world: &mut World<'_>) -> Result<(), Failure> {
     let old = world.config_map("owner").create()?;
-    // The finalizer keeps this object until the new owner exists.
+    // The finalizer blocks this object's deletion until the new owner exists.
     let child_of_old = world.config_map("child-of-old").owner(&old).held().create()?;
     world.delete(&old, Policy::Background)?;
     let new = world.config_map("owner").create()?;
@@ -55,7 +54,7 @@ pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<(), Failure> {
     no_loop(world)
 }
 
-/// Checks that nothing is retried while nothing happens. The back-off starts at 5 ms and doubles, so a loop that has
+/// Checks that the idle collector is not in a retry loop. The back-off starts at 5 ms and doubles, so a loop that has
 /// just begun retries nine times in this window.
 fn no_loop(world: &mut World<'_>) -> Result<(), Failure> {
     const WINDOW: Duration = Duration::from_millis(2_600);

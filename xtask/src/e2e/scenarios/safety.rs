@@ -7,8 +7,8 @@ use crate::e2e::world::World;
 use crate::failure::Failure;
 use crate::ttl_kinds::TtlKind;
 
-/// Without both preconditions, a DELETE could delete another object than the one that was checked (D11). The API
-/// server's audit log contains all DELETE requests, including those that the server refused.
+/// Every DELETE must have UID and resourceVersion preconditions, or it could hit an object that was replaced or changed
+/// after the check (D11). The audit log contains all DELETE requests, even if the server refused them.
 pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure> {
     // This causes some deletions, in case this scenario runs alone.
     world.start_collector()?;
@@ -22,7 +22,7 @@ pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure>
     let audit = world.audit()?;
     audit.check_preconditions()?;
     let deletes = audit.deletes.len();
-    // Each chain causes at least two deletions. Other scenarios cause more.
+    // Each chain causes at least two deletions, and the Job one. Other scenarios cause more.
     if deletes >= 5 {
         Ok(())
     } else {

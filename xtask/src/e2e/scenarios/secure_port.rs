@@ -1,4 +1,4 @@
-//! Who may read the pages on the secure port (R13).
+//! Authentication and authorization on the secure port (R13).
 
 use gc_client::{Client, Config, Options, Request};
 use serde_json::json;
@@ -47,7 +47,7 @@ pub fn checks_permissions(world: &mut World<'_>) -> Result<(), Failure> {
         (&prometheus, "/debug/journal", 403),
     ] {
         let client = client(world, port, token)?;
-        // The API server needs a moment until a new role applies.
+        // A new role binding takes a moment to become effective.
         world.eventually(&format!("{path} answers {expected}"), |_| {
             let answer = client.send(&Request::get(path, ""))?;
             let text = || format!("{}: {}", answer.code, String::from_utf8_lossy(&answer.body));
@@ -86,7 +86,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: e2e-live
 subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
 ";
 
-/// Each part of the live page names private objects on the plain port, but not to a tenant (R14b).
+/// Every endpoint of the live page shows private objects on the plain port, but hides them from a tenant on the secure
+/// port (R14b).
 pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     for path in world.api().create_manifests(TENANT)? {
         world.remove_at_the_end(path);
@@ -106,7 +107,7 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     let [port] = free_ports::<1>()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
-    // The journal has the real name of each owner whose UID an object names.
+    // The journal records an owner's real name, so a tenant could try to learn it by referencing the owner's UID.
     let guessed = Object { name: "guessed".into(), ..gone[0].clone() };
     let probe = world.config_map("probe").owner(&guessed).create()?;
     world.all_gone(&[&probe])?;

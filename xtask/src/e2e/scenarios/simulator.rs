@@ -5,7 +5,7 @@ use gc_tests::conversation::{Real, differences};
 use crate::e2e::world::World;
 use crate::failure::Failure;
 
-/// Sends all recorded requests to the real server again, and compares the responses. `cargo test` does the same with
+/// Replays all recorded requests against the real server, and compares the responses. `cargo test` does the same with
 /// the simulator.
 pub fn answers_as_the_server_does(world: &mut World<'_>) -> Result<(), Failure> {
     let differences = differences(|| Real::new(world.api().client()));

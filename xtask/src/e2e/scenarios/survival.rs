@@ -45,8 +45,8 @@ pub fn orphan_thousand(world: &mut World<'_>) -> Result<(), Failure> {
     Err(Failure::new(format!("of {DEPENDENTS} dependents {there} are there, {going} going, {owned} owned")))
 }
 
-/// While no collector runs, the owners of the dependent are deleted: one in the background, and the other one with Orphan.
-/// The reference collector releases the dependent, and then deletes it because of the first owner.
+/// While no collector runs, both owners of a dependent are deleted, one with Background and the other with Orphan. The
+/// dependent must survive and lose both references.
 pub fn orphan_with_absent_owner(world: &mut World<'_>) -> Result<(), Failure> {
     let [gone, orphaned] = ["gone", "orphaned"].map(|name| world.config_map(name).create());
     let (gone, orphaned) = (gone?, orphaned?);

@@ -49,7 +49,8 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     world.api().undefine(&gadgets)
 }
 
-/// S10: the preferred version can be watched until somebody creates an object that the webhook does not convert.
+/// S10: an object that the webhook cannot convert breaks the watch of the preferred version. The kind must still be
+/// collected.
 pub fn unconvertible_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-stored.example", "v1", "gadgets", "Gadget");
     world.define(&gadgets, &simple_definition(&gadgets))?;
@@ -75,7 +76,7 @@ pub fn unconvertible_object(world: &mut World<'_>) -> Result<(), Failure> {
     world.api().undefine(&gadgets)
 }
 
-/// An APIService whose Service has no endpoints.
+/// Collection continues while an APIService has no endpoints. A dependent whose owner belongs to that API survives.
 pub fn aggregated_api_down(world: &mut World<'_>) -> Result<(), Failure> {
     world.start_collector()?;
     let ports = json!({ "spec": { "ports": [{ "port": 443 }] } });

@@ -11,7 +11,7 @@ use crate::ttl_kinds::{End, PROTECT, TtlKind, volcano_definition};
 
 const HOUR_S: i64 = 3_600;
 
-/// One job is due, the other one is not.
+/// A Job whose TTL has expired is deleted, and a Job with an hour left is not.
 pub fn batch(world: &mut World<'_>) -> Result<(), Failure> {
     let batch = TtlKind::batch();
     let later = finished(world, &batch, "later", Some(HOUR_S), End::Success)?;
@@ -31,7 +31,7 @@ pub fn volcano(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A profile from a file, which uses every option that is off by default.
+/// Tests a TTL profile from a configuration file. The profile uses every option that is off by default.
 pub fn custom_kind(world: &mut World<'_>) -> Result<(), Failure> {
     let tasks = TtlKind::custom_kind();
     world.define(&tasks.resource, &tasks.definition())?;
@@ -76,7 +76,7 @@ pub fn cascade(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&unrelated])
 }
 
-/// Creates a job with the shortest TTL, and waits until it is deleted.
+/// Creates a finished job with a TTL of zero, and waits until it is deleted.
 pub fn expires(world: &mut World<'_>, kind: &TtlKind, name: &str) -> Result<(), Failure> {
     let job = finished(world, kind, name, Some(0), End::Success)?;
     world.all_gone(&[&job])
