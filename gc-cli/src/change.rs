@@ -123,6 +123,12 @@ fn changed(target: &Target) -> Failure {
 /// garbage collector delete the object.
 fn plan(cluster: &mut Cluster, target: &Target, edit: &Edit<'_>) -> Result<Plan, Failure> {
     let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
+    // The patch replaces a whole list, so it would drop the entries that were not decoded (S9).
+    if let Some(malformed) = &meta.malformed {
+        return Err(Failure::Refused(format!(
+            "{target} is malformed: {malformed}; change it with kubectl edit"
+        )));
+    }
     if !matches!(edit, Edit::RemoveFinalizer(_)) {
         let own = meta.being_deleted.then(|| "it".to_owned());
         if let Some(terminating) = own.or_else(|| cluster.terminating_namespace(&meta.namespace)) {

@@ -272,7 +272,10 @@ fn without_deleted(
     let names: BTreeSet<String> =
         deleted.iter().map(|node| format!("{}/{}", node.namespace(), node.name())).collect();
     // client-go's holder identity is the name of the pod, and usually a UUID after it.
-    let is_held_by_deleted = |lease: &Lease| deleted.iter().any(|pod| lease.holder.starts_with(pod.name()));
+    let is_held_by_deleted = |lease: &Lease| {
+        let mut suffixes = deleted.iter().filter_map(|pod| lease.holder.strip_prefix(pod.name()));
+        suffixes.any(|suffix| !suffix.starts_with(char::is_alphanumeric))
+    };
     let pods = evidence.pods.iter().flatten().filter(|pod| !names.contains(*pod)).cloned().collect();
     ControllerEvidence {
         now_s: evidence.now_s,

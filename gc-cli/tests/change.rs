@@ -268,3 +268,11 @@ fn x6_digest_of_the_dry_run_must_match() {
     );
     assert_eq!(child(&front), "owners [], finalizers [\"example.com/b\"]\n");
 }
+
+#[test]
+fn x6_s9_malformed_object_is_not_changed() {
+    let long_name = "x".repeat(8_000);
+    let (front, _) = start(&format!("cm/child @shop owners=[cm/gone, cm/{long_name}#long]"));
+    let output = run_with(&front, "release cm/child --owner cm/gone --yes", None).0;
+    assert!(output.contains("is malformed"), "{output}");
+}

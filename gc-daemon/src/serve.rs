@@ -88,6 +88,8 @@ gc-daemon, the Kubernetes garbage collector
 /debug/journal
             why objects were deleted or changed, the newest first, in JSON;
             ?uid=UID, or ?resource=pods&namespace=NAMESPACE&name=NAME, or ?auditID=ID
+/debug/remaining
+            the objects that block the deletion of ?uid=UID, in JSON
 /flagz      the flags that are in effect, also those from --config
 /configz    the same in JSON, which --config can read
 /statusz    the version, and when gc-daemon was started

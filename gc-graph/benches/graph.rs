@@ -37,7 +37,7 @@ fn main() {
         // Compare the next two results with the results above to see the cost of an owner with many dependents.
         let dependents = under_one_owner(&random);
         measure("first list under one owner", &empty, &dependents, observe("1000"));
-        let filled = graph_of(&under_one_owner(&listed));
+        let filled = graph_of(&dependents);
         measure("dependents of one owner deleted", &filled, &dependents, Object::delete);
     }
 }

@@ -281,6 +281,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// Drops the items for which `keep` returns false. See [`WorkQueue::retain`].
     pub fn retain(&self, keep: impl FnMut(&T) -> bool) {
         self.lock().queue.retain(keep);
+        // The queue may be drained now.
+        self.shared.drainers.notify_all();
     }
 
     /// Number of items in the queue: ready, delayed, or being processed.

@@ -167,6 +167,9 @@ fn command(seed: u64, options: &Options) -> String {
     if options.steps_max != defaults.steps_max {
         command += &format!(" --steps {}", options.steps_max);
     }
+    if let Some(idle) = options.idle {
+        command += &format!(" --idle-minutes {}", idle.as_secs() / 60);
+    }
     if options.objects_max != defaults.objects_max {
         command += &format!(" --objects {}", options.objects_max);
     }

@@ -120,7 +120,7 @@ fn r2_index_page_lists_all_pages() {
     expect![[r#"
         HTTP/1.1 200 OK
         Content-Type: text/plain; charset=utf-8
-        Content-Length: 1161
+        Content-Length: 1247
         X-Content-Type-Options: nosniff
         Content-Security-Policy: default-src 'none'
         Cache-Control: no-cache, private
@@ -141,6 +141,8 @@ fn r2_index_page_lists_all_pages() {
         /debug/journal
                     why objects were deleted or changed, the newest first, in JSON;
                     ?uid=UID, or ?resource=pods&namespace=NAMESPACE&name=NAME, or ?auditID=ID
+        /debug/remaining
+                    the objects that block the deletion of ?uid=UID, in JSON
         /flagz      the flags that are in effect, also those from --config
         /configz    the same in JSON, which --config can read
         /statusz    the version, and when gc-daemon was started

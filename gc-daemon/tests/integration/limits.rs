@@ -71,8 +71,8 @@ fn r8_daemon_exits_if_a_thread_cannot_start() {
             return std::fs::remove_file(&config).unwrap();
         }
         // Once threads fail to start, use steps smaller than a thread's stack, so that no thread is skipped.
-        kilobytes += if last.contains("cannot start thread") { 128 } else { 1 << 10 };
         ends.push(last);
+        kilobytes += if ends.iter().any(|it| it.contains("cannot start thread")) { 128 } else { 1 << 10 };
     }
     panic!("discovery has always started: {ends:#?}");
 }

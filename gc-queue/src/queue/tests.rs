@@ -308,6 +308,18 @@ fn kubernetes_101928_shut_down_during_a_drain_wins() {
 }
 
 #[test]
+fn q1_dropping_the_last_item_ends_a_drain() {
+    let queue = manual();
+    queue.add("item");
+    thread::scope(|scope| {
+        let drain = scope.spawn(|| queue.shut_down_with_drain());
+        wait_until(&queue, |state| state.drainers == 1);
+        queue.retain(|_| false);
+        assert_eq!(drain.join().unwrap(), Drain::Complete);
+    });
+}
+
+#[test]
 fn kubernetes_119554_every_drainer_wakes() {
     let queue = manual();
     queue.add("item");

@@ -303,6 +303,9 @@ impl ApiServer {
             value["items"] = Value::Null;
             listed = Response::json(200, &value);
         }
+        if options.dry_run {
+            return Ok(listed);
+        }
         for item in page.get("items").and_then(Value::as_array).into_iter().flatten() {
             match self.registry.delete(*actor, scope, object::name(item), &options) {
                 Err(error) if error.code != 404 => return Err(error),

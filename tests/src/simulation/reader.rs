@@ -40,10 +40,6 @@ pub(super) struct Reader {
     outdated: usize,
     /// `Link::restores` at the last list.
     restores_at_last_list: u32,
-    /// Whether the watch is open, as far as the client can know.
-    is_open: bool,
-    /// Whether the event loop has received a complete list from this reader.
-    is_listed: bool,
     list_watch: ListWatch,
     activity: Activity,
 }
@@ -58,8 +54,6 @@ impl Reader {
             changes: VecDeque::new(),
             outdated: 0,
             restores_at_last_list: 0,
-            is_open: false,
-            is_listed: false,
             activity: Activity::Nothing,
         }
     }
@@ -84,14 +78,12 @@ impl Reader {
         let received = self.changes.pop_front()?;
         let is_valid = self.outdated == 0;
         self.outdated = self.outdated.saturating_sub(1);
-        self.is_listed |= is_valid && matches!(received.event, WatchEvent::ListDone(_));
         Some((received, is_valid))
     }
 
     /// Marks the pending events and the last list as stale after a restore.
     pub(super) fn server_was_restored(&mut self) {
         self.outdated = self.changes.len();
-        self.is_listed = false;
     }
 
     /// Whether the reader has seen a resourceVersion newer than `version`, and would therefore detect a restore to it.
@@ -151,14 +143,8 @@ impl Reader {
                 self.activity = Activity::Until(link.now + wait);
                 Ok(text!(link, "waits {} ms", wait.as_millis()))
             }
-            Call::List { path, accept } => {
-                self.is_open = false;
-                self.list(link, &path, accept)
-            }
-            Call::Watch { path, accept, .. } => {
-                self.is_open = false;
-                self.watch(link, &path, accept)
-            }
+            Call::List { path, accept } => self.list(link, &path, accept),
+            Call::Watch { path, accept, .. } => self.watch(link, &path, accept),
         }
     }
 
@@ -200,7 +186,6 @@ impl Reader {
     }
 
     fn failed(&mut self, link: &Link, error: &Error, lasted: Duration) -> String {
-        self.is_open = false;
         let _ = self.list_watch.failed(error, lasted, &mut into(&mut self.changes, self.id, link.now));
         format!("fails: {error}")
     }
@@ -215,7 +200,6 @@ impl Reader {
             return Ok(self.failed(link, &error, Duration::ZERO));
         };
         let _ = self.list_watch.opened(&mut into(&mut self.changes, self.id, link.now));
-        self.is_open = true;
         self.activity = Activity::Watching { id, began: link.now, polled: u64::MAX };
         Ok(text!(link, "{}", query(path)))
     }
@@ -229,7 +213,6 @@ impl Reader {
             let mut receive = |event: &_| wire_event(event, |event| self.list_watch.event(event, &mut sink));
             poll.events.iter().try_for_each(&mut receive)
         };
-        self.is_open = !poll.ended;
         self.activity = Activity::Nothing;
         match result {
             ControlFlow::Continue(()) if poll.ended => {

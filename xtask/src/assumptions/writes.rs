@@ -130,8 +130,9 @@ pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
             let changed = patch(&servers.first, &to_patch.path, &label("late")).expect(&to_patch.path)?;
             refuses_patches(servers, to_patch, &changed)?;
         }
-        replaced_on_a_stale_server(servers)
+        Ok::<(), Failure>(())
     })?;
+    replaced_on_a_stale_server(servers)?;
     Ok(format!("{} kinds", resources.len()))
 }
 
@@ -140,10 +141,15 @@ pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
 fn replaced_on_a_stale_server(servers: &Servers) -> Result<(), Failure> {
     for resource in [kinds::config_map(), widgets()] {
         let made = servers.create(&resource, Value::Null)?;
-        delete(&servers.first, &made.path, Policy::Background, &Value::Null).expect(&made.path)?;
-        let again = object(&resource, &made.name, Value::Null);
-        let again = ask::create(&servers.first, &resource.path(NAMESPACE, ""), &again).expect(&made.path)?;
-        refuses_deletes(servers, &made, &again)?;
+        // This loads the old object into the cache of the second server.
+        ask::list(&servers.second, &resource.path("", ""))?;
+        servers.while_second_is_stale(|| {
+            delete(&servers.first, &made.path, Policy::Background, &Value::Null).expect(&made.path)?;
+            let again = object(&resource, &made.name, Value::Null);
+            let again =
+                ask::create(&servers.first, &resource.path(NAMESPACE, ""), &again).expect(&made.path)?;
+            refuses_deletes(servers, &made, &again)
+        })?;
     }
     Ok(())
 }

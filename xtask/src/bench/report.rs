@@ -116,8 +116,8 @@ pub fn below_floor(plan: &Plan, results: &Results) -> Vec<String> {
     let below = |row: &'static Row| {
         let floor = row.floor?;
         let (ours, reference) = (results.median(row.name, Contender::Ours)?, results.reference(row.name)?);
-        // Skip the row if either result is zero, because there is no ratio.
-        let ratio = row.ratio(ours, reference)?;
+        // A result of zero has no ratio. A throughput of zero is below every floor.
+        let ratio = if row.more_is_better && ours == 0.0 { 0.0 } else { row.ratio(ours, reference)? };
         let words =
             || format!("{}: {ratio:.2} times as good as kube-controller-manager, floor {floor}", row.name);
         (ratio < floor).then(words)

@@ -74,7 +74,7 @@ fn dependent_survives(side: &Side, number: u32) -> Result<bool, Failure> {
     api.create_bare(&configs, "default", &json!({ "name": name, "ownerReferences": [reference] }))?;
     let path = configs.path("default", &name);
     let gone = eventually("the dependent goes", DECIDED_DEADLINE, || api.is_gone(&path));
-    let is_there = gone.is_err();
+    let is_there = gone.is_err() && api.get(&path)?.is_some();
     if is_there && api.get(&v2.path("default", "owner"))?.is_none() {
         return Err(Failure::new("the owner is gone, which nobody deleted"));
     }
