@@ -253,27 +253,36 @@ fn s5_unknown_content_type_is_an_error() {
         >?limit=2
         failed: GET /api/v1/pods: cannot read the answer: expected protobuf, which starts with "k8s\0" (after 1 bytes); list started
         >?limit=2
-        failed: GET /api/v1/pods: cannot read the answer: a list without items (after 2 bytes); list started
+        failed: GET /api/v1/pods: cannot read the answer: a list without items (after 2 bytes)
+        GET /api/v1/namespaces/kube-system/pods?limit=5000; list started
         >?limit=2
         failed: the server answered 501: odd; list started
         >?limit=2; list done at 5
         >?watch timeoutSeconds=1&resourceVersion=5; watching
-        failed: GET /api/v1/pods: cannot read the answer: a field that is longer than the message around it (after 5 bytes); list started
+        failed: GET /api/v1/pods: cannot read the answer: a field that is longer than the message around it (after 5 bytes)
+        GET /api/v1/namespaces/kube-system/pods?limit=5000; list started
         >?limit=2
-        failed: GET /api/v1/pods: cannot read the answer: expected protobuf, which starts with "k8s\0" (after 1 bytes); list started
+        failed: GET /api/v1/pods: cannot read the answer: expected protobuf, which starts with "k8s\0" (after 1 bytes)
+        GET /api/v1/namespaces/kube-system/pods?limit=5000; list started
         >?limit=2
-        failed: GET /api/v1/pods: cannot read the answer: a list without items (after 16 bytes); list started
+        failed: GET /api/v1/pods: cannot read the answer: a list without items (after 16 bytes)
+        GET /api/v1/namespaces/kube-system/pods?limit=5000; list started
         >?limit=2; list done at 6
     "#]]
     .assert_eq(&reflect(vec![
         whole("text/html", b"<html>please log in</html>"),
         whole(PROTOBUF, b"<html>please log in</html>"),
         whole("application/json", b"{}"),
+        // From the third failure on, the reflector tries a list in kube-system (S11).
+        status(500, "InternalError"),
         whole("application/json", br#"{"kind":"Status","apiVersion":"v1","code":501,"message":"odd"}"#),
         list(&[], "5", ""),
         whole(PROTOBUF_WATCH, b"\0\0\0\x03abc"),
+status(500, "InternalError"),
         whole(PROTOBUF_WATCH, &event("VANISHED", "a", "6")),
+status(500, "InternalError"),
         whole("application/json", br#"{"type":"ADDED"}"#),
+status(500, "InternalError"),
         list(&[], "6", ""),
     ]));
 }
@@ -583,8 +592,8 @@ fn s5_reflectors_retry_when_an_outage_ends() {
 
 /// The responses until a reflector has found that it must list these namespaces one by one.
 fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
-    // The tenant has chosen a text that looks like an error of etcd.
-    let body = r#"{"kind":"Status","apiVersion":"v1","code":500,"message":"cannot decode rpc error: x"}"#;
+    // The tenant controls the message. If it is very long, the body is not even parsed as a Status.
+    let body = "cannot decode rpc error: x";
     let failures = (0..failed_lists).map(|_| json(500, "", body));
     failures.chain([list(&[], "1", ""), list(namespaces, "1", "")]).collect()
 }
@@ -595,12 +604,47 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
     script.extend([list(&["a"], "1", ""), status(504, "Timeout"), list(&[], "1", ""), list(&["b"], "1", "")]);
     script.extend(unreadable_object(1, &["victim"]));
     script.extend([list(&[], "2", ""), list(&[], "2", ""), list(&["b"], "2", "")]);
-    expect![[""]].assert_eq(&reflect(script));
+    expect![[r#"
+        list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x; list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x; list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/deleted/pods?limit=5000; listed a
+        GET /api/v1/namespaces/slow/pods?limit=5000
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces/victim/pods?limit=5000; listed b; listed {"deleted", "victim"}; list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/deleted/pods?limit=5000
+        GET /api/v1/namespaces/slow/pods?limit=5000
+        GET /api/v1/namespaces/victim/pods?limit=5000; listed b; listed {"deleted", "slow", "victim"}; list started
+    "#]].assert_eq(&reflect(script));
 }
 
 #[test]
 fn s11_broken_storage_ends_the_lists_by_namespace() {
     let mut script = unreadable_object(3, &["a", "b"]);
     script.extend([status(500, "InternalError"), status(500, "InternalError")]);
-    expect![[""]].assert_eq(&reflect(script));
+    expect![[r#"
+        list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x; list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x; list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/a/pods?limit=5000
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        failed: the server answered 500 InternalError: m; list started
+    "#]]
+    .assert_eq(&reflect(script));
 }

@@ -99,6 +99,9 @@ struct Decision {
     facts: Vec<OwnerFact>,
     /// [`Verdict::Keep`] until all references are classified.
     verdict: Verdict,
+    /// Whether an owner exists, but another dependent has given its virtual node wrong coordinates. Reads of these may
+    /// fail for ever, so nothing else would notice the owner's deletion.
+    has_untracked_owner: bool,
 }
 
 /// Where an object's metadata comes from.
@@ -442,6 +445,9 @@ impl DeleteAttempt {
             Reply::Object(live) | Reply::Malformed(live) if live.uid == reference.uid => {
                 // An owner with the finalizer `orphan` still exists. Its own attempt removes the reference.
                 let is_waiting = live.is_in_foreground_deletion();
+                let virtual_node = state.graph().get(&owner.uid).filter(|node| node.is_virtual());
+                decision.has_untracked_owner |=
+                    virtual_node.is_some_and(|node| state.target(&node.coordinate()) != state.target(&owner));
                 if state.options.decides_from_graph {
                     state.owners.record_waiting(owner, is_waiting, self.request_evidence.since());
                 }
@@ -481,6 +487,9 @@ impl DeleteAttempt {
         });
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);
         match decision.verdict {
+            Verdict::Keep if decision.has_untracked_owner => {
+                retry("its owner exists, but no watch has shown it yet".into())
+            }
             Verdict::Keep => forget(Why::OwnerAlive),
             _ if self.evidence.has_expired() => {
                 let reason = "the server answers so slowly that earlier reads have expired";
@@ -576,7 +585,7 @@ impl DeleteAttempt {
 impl Decision {
     fn new(live: ObjectMeta, source: Source) -> Decision {
         let (classes, facts) = (Vec::new(), Vec::new());
-        Decision { live, source, classes, facts, verdict: Verdict::Keep }
+        Decision { live, source, classes, facts, verdict: Verdict::Keep, has_untracked_owner: false }
     }
 
     /// Adds the class of the next owner reference.

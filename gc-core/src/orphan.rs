@@ -13,11 +13,11 @@ use gc_graph::{Coordinate, Node, OwnerState, Uid};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-use crate::classify::is_possible_name;
+use crate::classify::{Known, is_possible_name};
 use crate::evidence::Evidence;
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
-use crate::{ApiResource, DeleteAttempt, ORPHAN_FINALIZER, Outcome, Reply, Request, State, Step, Why};
+use crate::{ApiResource, Class, DeleteAttempt, ORPHAN_FINALIZER, Outcome, Reply, Request, State, Step, Why};
 
 /// The maximum number of dependents that are released at the same time. An owner may have a hundred thousand, and each
 /// release takes some hundred bytes.
@@ -30,9 +30,10 @@ const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// For how many rounds new dependents are still released after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// The other owners of a dependent are not checked if there are more than this, because each of them
-/// may have to be read.
+/// The other owners of a dependent are read before its release only if there are at most this many.
 pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
+/// How many owners are classified from the graph if there are too many to read. The state is locked meanwhile.
+const CLASSIFIED_OWNERS_MAX: usize = 1_000;
 /// How often an owner with a malformed dependent is checked again. A check costs no request.
 const MALFORMED_RETRY: Duration = Duration::from_secs(10);
 
@@ -345,7 +346,8 @@ impl OrphanAttempt {
         }
         let patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
         let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
-        let other_owners = (!was_owned || has_other_owners(state, &dependent.uid))
+        let needs_check = |node| !has_many_owners(node) && has_other_owners(node);
+        let other_owners = (!was_owned || state.graph().get(&dependent.uid).is_some_and(needs_check))
             .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))
             .flatten();
         ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
@@ -389,13 +391,31 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
 
 /// Whether the dependent has owners that are not orphaning it and must be checked. If they are gone, their references
 /// must be removed too, or the dependent would be garbage collected after its release.
-fn has_other_owners(state: &State, dependent: &Uid) -> bool {
-    let Some(node) = state.graph().get(dependent).filter(|it| !it.is_being_deleted() && !it.is_malformed())
-    else {
-        return false;
-    };
+fn has_other_owners(dependent: Node<'_>) -> bool {
     let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if owner.is_orphaning());
-    node.named_owners().nth(CHECKED_OWNERS_MAX).is_none() && !node.named_owners().all(is_orphaning)
+    !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
+}
+
+fn has_many_owners(dependent: Node<'_>) -> bool {
+    dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
+}
+
+/// Whether the dependent has too many owners to check here, and would be garbage after its release. Its own
+/// [`DeleteAttempt`] removes the references to deleted owners, within the limits for objects with many owners (F2).
+fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
+    let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
+    let Some(node) = node else { return false };
+    let mut has_lost_owner = false;
+    for reference in node.owner_references().take(CLASSIFIED_OWNERS_MAX) {
+        match state.classify(&reference, node.namespace(), false) {
+            Known::Class(Class::Orphaned) => {}
+            Known::Absent(_) => has_lost_owner = true,
+            // Without a watch, the graph would never show that this owner exists.
+            Known::NeedsRead(owner) if state.watches.is_watched(&owner.resource) => has_lost_owner = true,
+            _ => return false,
+        }
+    }
+    has_lost_owner
 }
 
 fn check_orphaning(
@@ -496,6 +516,10 @@ impl ReleaseAttempt {
         if reply.is_none() && self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
             // The patch for another owner has already removed the reference.
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
+        }
+        if reply.is_none() && has_many_lost_owners(state, self.uid()) {
+            let reason = format!("{} must first lose its references to deleted owners", self.dependent);
+            return Step::Done(Outcome::Retry(reason));
         }
         let Some(patch) = &mut self.patch else {
             let Coordinate { api_version, kind, .. } = self.dependent.clone();

@@ -30,6 +30,9 @@ use crate::threads::lock;
 /// The maximum number of dependents of one owner that are orphaned at the same time. Several owners share this limit.
 /// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
+/// How long an owner may release dependents while other owners wait for a worker (F2). Its next attempt continues with
+/// the remaining dependents.
+const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
 /// The delay before an owner's next coordinate is tried, per reference to that owner. Each try scans all of these
 /// references, which takes about a hundredth of the total delay.
@@ -461,6 +464,8 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             (*attempt, AttemptStep { found, ..AttemptStep::next(id()) })
         }
     };
+    let turn_ends_at = shared.now() + ORPHAN_TURN;
+    let must_yield = || turn_ends_at <= shared.now() && !shared.sources.to_orphan.is_empty();
     let mut reply = None;
     loop {
         let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
@@ -477,7 +482,19 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 });
             }
             OrphanStep::Release(releases) => {
-                for (uid, outcome) in release_all(shared, &releases) {
+                let outcomes = release_all(shared, &releases, must_yield);
+                if outcomes.len() < releases.len() {
+                    // After a failure, the usual back-off applies.
+                    let failure = outcomes
+                        .into_iter()
+                        .map(|(_, it)| it)
+                        .find(|it| matches!(it, Outcome::Retry(_) | Outcome::RetryAfter(..)));
+                    return failure.or(Some(Outcome::RetryAfter(
+                        Duration::ZERO,
+                        "other owners have their turn".into(),
+                    )));
+                }
+                for (uid, outcome) in outcomes {
                     attempt.released(&uid, outcome);
                 }
             }
@@ -490,14 +507,19 @@ fn wait_for_search() -> Outcome {
 }
 
 /// Orphans the dependents in parallel (O1). If the program stops, the remaining dependents are retried after the
-/// restart.
-fn release_all(shared: &Shared, releases: &[ReleaseAttempt]) -> Vec<(Uid, Outcome)> {
-    let release = |release: &ReleaseAttempt| (release.uid().clone(), run_release(shared, release.clone()));
+/// restart. Dependents are skipped while `must_yield` is true.
+fn release_all(
+    shared: &Shared,
+    releases: &[ReleaseAttempt],
+    must_yield: impl Fn() -> bool + Sync,
+) -> Vec<(Uid, Outcome)> {
+    let release =
+        |it: &ReleaseAttempt| (!must_yield()).then(|| (it.uid().clone(), run_release(shared, it.clone())));
     // All owners share the concurrency limit, so that one tenant cannot occupy all connections for a resource (F2).
     let owners = shared.releasing_owners.fetch_add(1, Ordering::Relaxed) + 1;
     let outcomes = in_parallel(releases, (RELEASES_IN_PARALLEL / owners).max(1), "orphan", release);
     shared.releasing_owners.fetch_sub(1, Ordering::Relaxed);
-    outcomes
+    outcomes.into_iter().flatten().collect()
 }
 
 fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {

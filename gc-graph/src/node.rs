@@ -7,7 +7,7 @@ use hashbrown::HashSet;
 use crate::change::{Coordinate, OwnerReference, SourceId, group_of};
 use crate::graph::Graph;
 use crate::store::{
-    ABSENT, BEING_DELETED, BLOCKS, HAS_POLICY_FINALIZER, IN_FOREGROUND_DELETION, MALFORMED, NONE, ORPHANING,
+    ABSENT, BEING_DELETED, HAS_POLICY_FINALIZER, IN_FOREGROUND_DELETION, MALFORMED, NONE, ORPHANING,
     TWO_KINDS, VIRTUAL,
 };
 use crate::uid::Uid;
@@ -197,7 +197,7 @@ impl<'g> Node<'g> {
         store.references(self.index).map(move |edge| {
             let edge = store.edge(edge);
             let is_blocked =
-                edge.owner != NONE && edge.has(BLOCKS) && store.is(edge.owner, IN_FOREGROUND_DELETION);
+                edge.owner != NONE && store.blocks(edge) && store.is(edge.owner, IN_FOREGROUND_DELETION);
             is_blocked.then(|| Node::new(self.graph, edge.owner))
         })
     }
@@ -281,10 +281,11 @@ impl<'g> Node<'g> {
         }
     }
 
-    /// The dependents that have at least one reference to it with `blockOwnerDeletion: true`, each once.
+    /// The dependents that have at least one reference to it with `blockOwnerDeletion: true`, each once. Dependents
+    /// in another namespace cannot have this owner, and are left out.
     pub fn blocking_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
         let store = &self.graph.store;
-        let blocks = move |first: &u32| store.group(*first).any(|edge| store.edge(edge).has(BLOCKS));
+        let blocks = move |first: &u32| store.group(*first).any(|edge| store.blocks(store.edge(edge)));
         let to_node = move |edge| Node::new(self.graph, store.edge(edge).dependent);
         store.dependents(self.index).filter(blocks).map(to_node)
     }

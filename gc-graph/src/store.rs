@@ -138,18 +138,17 @@ pub(crate) struct ReferenceCounts {
 }
 
 impl ReferenceCounts {
-    /// Pairs each counter with whether this edge contributes to it.
-    fn of(&mut self, edge: &Edge, is_idle: bool) -> [(&mut u32, bool); 3] {
-        let blocks = edge.has(BLOCKS);
+    /// Pairs each counter with whether a reference contributes to it.
+    fn of(&mut self, blocks: bool, is_idle: bool) -> [(&mut u32, bool); 3] {
         [(&mut self.references, true), (&mut self.blocking, blocks), (&mut self.idle, blocks && is_idle)]
     }
 
-    fn add(&mut self, edge: &Edge, is_idle: bool) {
-        self.of(edge, is_idle).into_iter().for_each(|(count, counts)| *count += u32::from(counts));
+    fn add(&mut self, blocks: bool, is_idle: bool) {
+        self.of(blocks, is_idle).into_iter().for_each(|(count, counts)| *count += u32::from(counts));
     }
 
-    fn remove(&mut self, edge: &Edge, is_idle: bool) {
-        self.of(edge, is_idle).into_iter().for_each(|(count, counts)| *count -= u32::from(counts));
+    fn remove(&mut self, blocks: bool, is_idle: bool) {
+        self.of(blocks, is_idle).into_iter().for_each(|(count, counts)| *count -= u32::from(counts));
     }
 }
 
@@ -538,7 +537,7 @@ impl Store {
         }
         let namespace = self.intern_namespace(namespace);
         self.namespaces.release(self.node(index).namespace);
-        self.node_mut(index).namespace = namespace;
+        self.set_namespace(index, namespace);
         if is_named {
             return;
         }
@@ -697,6 +696,25 @@ impl Store {
 
 /// Counts of references to nodes in foreground deletion.
 impl Store {
+    /// Whether an edge blocks the deletion of its owner. A reference from another namespace is invalid and never does,
+    /// so that no tenant can block the objects of others (D3).
+    pub(crate) fn blocks(&self, edge: &Edge) -> bool {
+        let [dependent, owner] = [edge.dependent, edge.owner].map(|index| self.node(index).namespace);
+        // The namespace of an owner that was never observed is only a guess.
+        let is_guess = self.is(edge.owner, VIRTUAL | ABSENT) && !self.is(edge.owner, IN_FOREGROUND_DELETION);
+        edge.has(BLOCKS) && (dependent == owner || [dependent, owner].contains(&CLUSTER_SCOPED) || is_guess)
+    }
+
+    /// Moves a node to a namespace, which can change whether its edges block.
+    fn set_namespace(&mut self, index: u32, namespace: u32) {
+        if std::mem::replace(&mut self.node_mut(index).namespace, namespace) == namespace {
+            return;
+        }
+        let nodes = self.references(index).map(|edge| self.edge(edge).owner).chain([index]);
+        let counted: Vec<u32> = nodes.filter(|node| self.reference_counts.contains_key(node)).collect();
+        counted.into_iter().for_each(|node| self.start_counting(node));
+    }
+
     /// Counts the references to a node that enters foreground deletion.
     pub(crate) fn start_counting(&mut self, index: u32) {
         self.reference_counts.insert(index, self.count_references(index));
@@ -705,7 +723,7 @@ impl Store {
     fn count_references(&self, index: u32) -> ReferenceCounts {
         let mut counts = ReferenceCounts::default();
         for edge in self.references_to(index).map(|edge| self.edge(edge)) {
-            counts.add(edge, !self.is(edge.dependent, BEING_DELETED));
+            counts.add(self.blocks(edge), !self.is(edge.dependent, BEING_DELETED));
         }
         counts
     }
@@ -728,7 +746,7 @@ impl Store {
         while at != NONE {
             let Edge { owner, next_reference, .. } = *self.edge(at);
             if owner != NONE
-                && self.edge(at).has(BLOCKS)
+                && self.blocks(self.edge(at))
                 && self.is(owner, IN_FOREGROUND_DELETION)
                 && let Some(counts) = self.reference_counts.get_mut(&owner)
             {
@@ -739,12 +757,12 @@ impl Store {
     }
 
     /// Updates the counts of the owner after an edge was added, or before it is removed.
-    fn update_counts(&mut self, edge: u32, update: fn(&mut ReferenceCounts, &Edge, bool)) {
+    fn update_counts(&mut self, edge: u32, update: fn(&mut ReferenceCounts, bool, bool)) {
         let edge = *self.edge(edge);
         if self.is(edge.owner, IN_FOREGROUND_DELETION) {
-            let is_idle = !self.is(edge.dependent, BEING_DELETED);
+            let (blocks, is_idle) = (self.blocks(&edge), !self.is(edge.dependent, BEING_DELETED));
             if let Some(counts) = self.reference_counts.get_mut(&edge.owner) {
-                update(counts, &edge, is_idle);
+                update(counts, blocks, is_idle);
             }
         }
     }

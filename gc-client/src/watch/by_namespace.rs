@@ -76,12 +76,13 @@ impl Reflector {
     }
 }
 
-/// Whether one unreadable object can cause this error. Lists then fail with 500, and watches with 429, because
-/// the server's watch cache cannot list the resource either.
-///
-/// The message can quote the object, so no words in it may rule this out.
+/// Whether one unreadable object can cause this error. A list then fails with 500, times out, or is cut off in the
+/// middle of a successful response. The body of such an error is ignored, because it can quote the object.
 fn may_be_unreadable_object(error: &Error) -> bool {
-    let Error::Status(status) = error else { return false };
-    status.is_status
-        && (status.code == 500 || (status.code == 429 && status.message.contains("failed to list")))
+    match error {
+        // The watch cache cannot list the resource. Without these words, a later list fails and shows the same.
+        Error::Status(status) if status.code == 429 => status.message.contains("failed to list"),
+        Error::Status(status) => matches!(status.code, 500 | 504),
+        _ => matches!(error, Error::Decode { .. }),
+    }
 }

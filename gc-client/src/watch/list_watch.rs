@@ -401,8 +401,10 @@ impl ListWatch {
         if !matches!(error, Error::Status(_)) {
             self.count_missing_bookmark();
         }
-        // A 429 does not count towards a relist, which would add load to an overloaded server.
-        let is_overloaded = matches!(error, Error::Status(status) if status.code == 429);
+        // A relist would add load to an overloaded server, so the first 429s do not count. But a broken watch cache
+        // answers 429 for ever, and then only lists show changes.
+        let is_overloaded =
+            matches!(error, Error::Status(status) if status.code == 429) && !self.keeps_failing();
         if self.phase == Phase::Watch && self.watch.is_none() && !is_overloaded {
             self.unopened_watches = self.unopened_watches.saturating_add(1);
         }

@@ -149,7 +149,7 @@ impl Monitor {
         }
     }
 
-    /// Records that the server returned an lower resourceVersion than this watch has seen. Returns whether this counts
+    /// Records that the server returned a lower resourceVersion than this watch has seen. Returns whether this counts
     /// as a restore.
     pub(crate) fn version_decreased(&mut self, version: &str, notices: &mut Vec<Notice>) -> bool {
         self.version = parse_version(version).unwrap_or_default();

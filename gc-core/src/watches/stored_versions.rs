@@ -11,19 +11,26 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery, Error};
 
-/// The minimum time between two switches of a resource's watched version. This limits flapping if objects are stored in
-/// several versions, all of which fail.
-const CHANGE_INTERVAL: Duration = Duration::from_secs(600);
+/// How long the preferred version is watched after a stored version has failed, too.
+const CHANGE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// By `resource.group`: the storage version from a conversion error, and the time of that error.
+/// The version to watch and the time of this choice, by `resource.group`. An empty version means the preferred one.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct StoredVersions(BTreeMap<String, (String, Duration)>);
 
 impl StoredVersions {
     /// Records an error of a list or watch. Returns whether another version should be watched.
     pub(super) fn record_error(&mut self, resource: &ApiResource, error: &Error, now: Duration) -> bool {
-        let Some(version) = stored_version(resource, error) else { return false };
-        let name = resource.to_string();
+        let (name, version) = (resource.to_string(), stored_version(resource, error));
+        if let Some(chosen) = self.0.get_mut(&name).filter(|(chosen, _)| *chosen == resource.version) {
+            // A tenant's old object may have led here, and the valid objects of others may not fit into this version.
+            let has_failed = version.is_some() || matches!(error, Error::Status(status) if status.code == 500);
+            if has_failed {
+                *chosen = (String::new(), now);
+            }
+            return has_failed;
+        }
+        let Some(version) = version else { return false };
         let may_change = self.0.get(&name).is_none_or(|(_, since)| *since + CHANGE_INTERVAL <= now);
         if may_change {
             self.0.insert(name, (version.to_owned(), now));
@@ -84,8 +91,10 @@ mod tests {
             watched.version.clone()
         };
         assert_eq!(watched_after(0, "v1"), "v1");
-        assert_eq!(watched_after(599, "v2"), "v1");
-        assert_eq!(watched_after(600, "v2"), "v2");
+        assert_eq!(watched_after(1, "v2"), "v3");
+        assert_eq!(watched_after(60, "v2"), "v3");
+        assert_eq!(watched_after(61, "v2"), "v2");
+        assert_eq!(watched_after(62, "v1"), "v3");
         assert_eq!(watched_after(1200, "unserved"), "v3");
     }
 }

@@ -157,7 +157,8 @@ fn d6_unresolvable_reference_does_not_affect_other_dependents() {
         attempt o
         > = ConfigMap.v1 owner (o) cannot be read
         attempt good
-        > read a/good -> good v1; read a/owner -> o v1; = has an existing owner
+        > read a/good -> good v1; read a/owner -> o v1
+        > = will be tried again: its owner exists, but no watch has shown it yet
     "#]]);
 }
 

@@ -767,6 +767,7 @@ fn s7_owner_in_another_version_is_read_again() {
         live w/owner @ns uid=o
         both cm/b @ns uid=b rv=8 owners=[v0/owner#o]
         attempt b
-        > read widgets.example.com ns/owner -> o v1; = has an existing owner
+        > read widgets.example.com ns/owner -> o v1
+        > = will be tried again: its owner exists, but no watch has shown it yet
     "#]]);
 }

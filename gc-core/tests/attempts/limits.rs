@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use super::world::World;
+use super::world::{World, check};
+use expect_test::expect;
 use gc_core::{DeleteAttempt, Finding, OrphanAttempt, OrphanStep, Outcome, Step, Why};
 use gc_graph::Uid;
 
@@ -150,11 +151,42 @@ fn f2_dependent_with_many_owners_gets_json_patch() {
     for (owners, is_strategic) in [(500, true), (501, false)] {
         let others: String = (1..owners).map(|i| format!(" cm/x#{i}")).collect();
         let mut world = World::new(&format!(
-            "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/d @ns uid=d owners=[cm/o#o{others}]"
+            "both cm/x @ns uid=1\nboth cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/d @ns uid=d owners=[cm/o#o{others}]"
         ));
         assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
         assert_eq!(world.transcript().contains("$patch"), is_strategic, "{owners}");
     }
+}
+
+#[test]
+fn o1_dependent_with_many_lost_owners_stays() {
+    let lost: String = (0..17).map(|i| format!(" cm/x#{i}")).collect();
+    let mut world = World::new(&format!(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/d @ns uid=d owners=[cm/o#o{lost}]"
+    ));
+    assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
+    assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(18)));
+}
+
+#[test]
+fn d3_dependent_in_another_namespace_does_not_block() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
+        both cm/d @tenant uid=d owners=[cm/o#o!] finalizers=[example.com/hold] deleting
+        attempt o
+        > read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'; = finalizer foregroundDeletion removed
+    "#]]);
+}
+
+#[test]
+fn g9_wrongly_named_virtual_owner_is_read_again() {
+    check(expect![[r#"
+        both cm/hostile @tenant uid=h owners=[cs/odd#o]
+        live cm/o @ns uid=o
+        both cm/d @ns uid=d owners=[cm/o#o]
+        attempt d
+        > read ns/d -> d v1; read ns/o -> o v1; = will be tried again: its owner exists, but no watch has shown it yet
+    "#]]);
 }
 
 /// API servers accept 10,000 operations, and each removal takes two.

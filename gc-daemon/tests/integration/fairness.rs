@@ -64,3 +64,23 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
     world.delete("cm/owner @others", "Orphan");
     others_are_collected(&world, "@others");
 }
+
+/// The tenant has more owners than there are workers, and each needs half a minute to release its dependents.
+#[test]
+fn f2_owners_with_many_dependents_take_turns() {
+    let owners: Vec<String> = (0..6).map(|i| format!("cm/owner-{i} @tenant")).collect();
+    let dependents =
+        (0..3_600).map(|i| format!("\nsecret/dependent-{i} @tenant owners=[cm/owner-{}]", i % 6));
+    let objects = owners.join("\n") + "\ncm/owner @others" + &dependents.collect::<String>();
+    let world = World::with(&objects, &["--concurrent-gc-syncs=2"], |_| {});
+    world.fault(FaultRule::new(
+        "/api/v1/namespaces/tenant/secrets/*",
+        Effect::Delay(Duration::from_millis(200)),
+    ));
+    owners.iter().for_each(|owner| world.delete(owner, "Orphan"));
+    world.until("dependents are released", |world| {
+        world.requests().iter().any(|it| it.method == Method::Patch)
+    });
+    world.delete("cm/owner @others", "Orphan");
+    others_are_collected(&world, "@others");
+}

@@ -594,7 +594,7 @@ impl Truth {
             let key = (dependent.meta.uid.clone(), owner_uid.to_owned());
             let Some(reference) = self.references.get(&key) else { continue };
             let broken = if finalizer == FOREGROUND_FINALIZER {
-                self.judge_foreground(dependent, reference)
+                self.judge_foreground(owner, dependent, reference)
             } else {
                 self.judge_orphaning(owner, dependent, reference)
             };
@@ -606,8 +606,18 @@ impl Truth {
         Ok(())
     }
 
-    fn judge_foreground(&self, dependent: &Object, reference: &Reference) -> Option<(Check, &'static str)> {
+    fn judge_foreground(
+        &self,
+        owner: &Object,
+        dependent: &Object,
+        reference: &Reference,
+    ) -> Option<(Check, &'static str)> {
         let (step, version) = reference.blocks_since?;
+        // D3: a reference from another namespace is invalid.
+        let namespaces = [&*owner.meta.namespace, &*dependent.meta.namespace];
+        if namespaces[0] != namespaces[1] && !namespaces.contains(&"") {
+            return None;
+        }
         let is_expected = self.can_be_expected(dependent.kind);
         let (life_step, life_began) = self.life_began;
         let is_starting = self.began(self.step) < life_began + FIRST_LISTS_WITHIN;

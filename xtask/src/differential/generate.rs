@@ -310,13 +310,18 @@ impl Generator {
             if self.is_undefined() && reference.named_kind() == Some(Kind::Widget) {
                 self.features.insert(Feature::UnservedOwner);
             }
-            let Uid::Object(number) = reference.uid else { continue };
-            let owner = self.identities.get(&number).map(|identity| identity.place);
-            if place != Place::Cluster && owner.is_some_and(|owner| ![place, Place::Cluster].contains(&owner))
-            {
+            if self.is_foreign(place, reference) {
                 self.features.insert(Feature::WrongNamespace);
             }
         }
+    }
+
+    /// Whether the owner is in another namespace. Such references are generated as non-blocking, because of the
+    /// intended difference `foreign`.
+    fn is_foreign(&self, place: Place, reference: &Reference) -> bool {
+        let Uid::Object(number) = reference.uid else { return false };
+        let owner = self.identities.get(&number).map(|identity| identity.place);
+        place != Place::Cluster && owner.is_some_and(|owner| ![place, Place::Cluster].contains(&owner))
     }
 
     fn propose(&mut self, burst: &Burst) -> Option<Step> {
@@ -422,7 +427,7 @@ impl Generator {
     fn toggle(&mut self, number: u32, object: &Object) -> Step {
         let mut owners = object.owners.clone();
         for owner in &mut owners {
-            owner.block = self.random.below(2) == 0;
+            owner.block = self.random.below(2) == 0 && !self.is_foreign(object.identity.place, owner);
         }
         Step::Own { number, owners }
     }
@@ -462,7 +467,7 @@ impl Generator {
             if let Some(same) = present.iter().find(|present| present.uid == reference.uid) {
                 reference = same.clone();
             }
-            reference.block = self.random.below(2) == 0;
+            reference.block = self.random.below(2) == 0 && !self.is_foreign(place, &reference);
             reference.controller = references.is_empty() && self.random.below(4) == 0;
             if references.iter().all(|other| other.uid != reference.uid) {
                 references.push(reference);

@@ -120,6 +120,20 @@ const SCRIPTS: &[Script] = &[
             cm/bottom#3 @one owners=[cm/middle#2!] finalizers=[history.example/x] deleting",
     },
     Script {
+        name: "foreign",
+        why: "an object in another namespace cannot block an owner; with kube-controller-manager it can",
+        steps: "
+            create cm/owner#1 @one
+            create cm/held#2 @two owners=[cm/owner#1!] finalizers=[history.example/x]
+            (wait)
+            delete #1 Foreground",
+        reference: &["
+            cm/owner#1 @one finalizers=[foregroundDeletion] deleting
+            cm/held#2 @two owners=[cm/owner#1!] finalizers=[history.example/x] deleting"],
+        ours: "
+            cm/held#2 @two owners=[cm/owner#1!] finalizers=[history.example/x] deleting",
+    },
+    Script {
         name: "level",
         why: "gc-daemon processes a new dependent of an owner in foreground deletion, whichever of the two a watch \
               shows first; kube-controller-manager processes it only when the deletion of the owner begins, and when \

@@ -222,6 +222,26 @@ fn s5_repeated_server_errors_start_new_list() {
 }
 
 #[test]
+fn s5_only_lasting_429s_lead_to_a_list() {
+    check(&expect![[r#"
+        start: list ""
+        page 5: watch 5
+        unopened 429: wait 282 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened 429: wait 659 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened 429: wait 1177 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened 429: wait 2670 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened 429: wait 7214 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened 429: wait 10973 ms, probing, probe
+        probed 5: resumed, list ""
+    "#]]);
+}
+
+#[test]
 fn s5_kind_whose_watches_never_open_is_listed_again() {
     check(&expect![[r#"
         start: list ""
@@ -243,7 +263,7 @@ fn s5_kind_whose_watches_never_open_is_listed_again() {
         unopened 429: wait 23398 ms, probing, probe
         probed 7: resumed, watch 7
         unopened 429: wait 29195 ms, probing, probe
-        probed 7: resumed, watch 7
+        probed 7: resumed, list ""
     "#]]);
 }
 

@@ -73,7 +73,8 @@ pub const ALL: &[Scenario] = &[
     own("few_open_files", limits::few_open_files).not_for_reference(),
     own("namespace_contents", namespaces::contents),
     own("orphan_1000_killed_half_way", survival::orphan_thousand),
-    own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner),
+    // kube-controller-manager may delete the dependent because of its absent owner.
+    own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner).not_for_reference(),
     // kube-controller-manager does not report its leader status in `/readyz`.
     own("leader_election", leader_election::takes_over).not_for_reference(),
     // kube-controller-manager allows everybody to read its metrics here.

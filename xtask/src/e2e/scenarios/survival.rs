@@ -51,13 +51,23 @@ pub fn orphan_with_absent_owner(world: &mut World<'_>) -> Result<(), Failure> {
     let [gone, orphaned] = ["gone", "orphaned"].map(|name| world.config_map(name).create());
     let (gone, orphaned) = (gone?, orphaned?);
     let dependent = world.config_map("dependent").owner(&gone).owner(&orphaned).create()?;
+    let many =
+        (0..30).map(|i| world.config_map(&format!("gone-{i}")).create()).collect::<Result<Vec<_>, _>>()?;
+    let shared = many
+        .iter()
+        .fold(world.config_map("shared").owner(&orphaned), |it, owner| it.owner(owner))
+        .create()?;
     world.kill_collector();
+    for owner in &many {
+        world.delete(owner, Policy::Background)?;
+    }
     world.delete(&gone, Policy::Background)?;
     world.delete(&orphaned, Policy::Orphan)?;
     world.start_collector()?;
     world.all_gone(&[&orphaned])?;
     world.becomes(&dependent, "has no owner", |state| state.owners.is_empty())?;
-    world.all_stay(&[&dependent])
+    world.becomes(&shared, "has no owner", |state| state.owners.is_empty())?;
+    world.all_stay(&[&dependent, &shared])
 }
 
 fn children(api: &Api, namespace: &str) -> Result<Vec<State>, Failure> {
