@@ -8,7 +8,7 @@ use crate::blocking_cycle::owners_in_a_cycle;
 use crate::classify::Known;
 use crate::evidence::Evidence;
 use crate::journal::{FactSource, OwnerFact, Reason};
-use crate::orphan::CHECKED_OWNERS_MAX;
+use crate::orphan::{CHECKED_OWNERS_MAX, has_many_owners};
 use crate::owner_cache::CONFIRM_DELAY;
 use crate::patch::{Edit, edit_references};
 use crate::patch_attempt::{Change, PatchAttempt};
@@ -99,8 +99,8 @@ struct Decision {
     facts: Vec<OwnerFact>,
     /// [`Verdict::Keep`] until all references are classified.
     verdict: Verdict,
-    /// Whether an owner exists, but another dependent has given its virtual node wrong coordinates. Reads of these may
-    /// fail for ever, so nothing else would notice the owner's deletion.
+    /// Whether an owner exists, but another dependent has given its virtual node wrong coordinates. Reads with
+    /// these coordinates may fail for ever, so nothing else would notice the owner's deletion.
     has_untracked_owner: bool,
 }
 
@@ -363,7 +363,11 @@ impl DeleteAttempt {
             return forget(Why::NoOwners);
         }
         if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
-            return forget(Why::OwnerAlive);
+            // So many owners are checked only in the graph.
+            return match state.graph().get(&self.uid).is_some_and(has_many_owners) {
+                true => forget(Why::OwnerAlive),
+                false => retry(format!("no watch has shown the owners of {} yet", item.target)),
+            };
         }
         if live.resource_version.is_empty() {
             return retry(format!(

@@ -214,6 +214,9 @@ impl OrphanAttempt {
                 Outcome::WaitForKind { api_version, kind }
             }
             Outcome::RetryAfter(..) => failure,
+            Outcome::Enqueue(_) => Outcome::Retry(
+                "a dependent with many owners must first lose its references to deleted ones".into(),
+            ),
             Outcome::Retry(reason) => Outcome::Retry(format!("a dependent was not orphaned: {reason}")),
             other => Outcome::Retry(format!("a dependent was not orphaned: it {other}")),
         }
@@ -344,12 +347,17 @@ impl OrphanAttempt {
         if let Some(node) = state.graph().get(&dependent.uid) {
             self.released.insert(dependent.uid.clone(), node.version());
         }
-        let patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
+        let mut patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
         let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
         let needs_check = |node| !has_many_owners(node) && has_other_owners(node);
         let other_owners = (!was_owned || state.graph().get(&dependent.uid).is_some_and(needs_check))
             .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))
             .flatten();
+        if let (None, Some(patch)) = (&other_owners, &mut patch) {
+            // Only the graph says that no other owner needs a check, and it may be stale.
+            let node = state.graph().get(&dependent.uid).filter(|node| !has_many_owners(*node));
+            patch.graph_version = node.map(Node::version).filter(|version| *version != 0);
+        }
         ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
     }
 
@@ -396,7 +404,7 @@ fn has_other_owners(dependent: Node<'_>) -> bool {
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
 }
 
-fn has_many_owners(dependent: Node<'_>) -> bool {
+pub(crate) fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
@@ -410,8 +418,7 @@ fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
         match state.classify(&reference, node.namespace(), false) {
             Known::Class(Class::Orphaned) => {}
             Known::Absent(_) => has_lost_owner = true,
-            // Without a watch, the graph would never show that this owner exists.
-            Known::NeedsRead(owner) if state.watches.is_watched(&owner.resource) => has_lost_owner = true,
+            Known::NeedsRead(owner) if owner.resource.can_watch => has_lost_owner = true,
             _ => return false,
         }
     }
@@ -471,10 +478,19 @@ impl ReleaseAttempt {
         &self.owner
     }
 
-    /// Works like [`DeleteAttempt::step`](crate::DeleteAttempt::step). Any [`Outcome::Forget`] is a success.
+    /// Works like [`DeleteAttempt::step`](crate::DeleteAttempt::step). Any [`Outcome::Forget`] is a success. After
+    /// [`Outcome::Enqueue`], the caller must add the dependent to the attempt-to-delete queue.
     pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
+        let is_conflict = matches!(reply, Some(Reply::Conflict | Reply::Invalid(_)));
+        if is_conflict && self.patch.as_ref().is_some_and(|patch| patch.graph_version.is_some()) {
+            // The graph is stale, so the dependent may have other owners after all.
+            self.other_owners = DeleteAttempt::before_release(state, self.dependent.clone()).map(Box::new);
+            self.patch =
+                PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()));
+            reply = None;
+        }
         // A tenant can refer to owners that can never be read, such as a TokenReview or a ComponentStatus. They must
         // not block this owner's deletion. Transient errors (a failure, a 404 without proof, many conflicts) are
         // retried, so that no dependent is lost.
@@ -504,6 +520,10 @@ impl ReleaseAttempt {
                 Step::Done(_) => self.other_owners = None,
             }
         }
+        self.remove_reference(state, reply)
+    }
+
+    fn remove_reference(&mut self, state: &mut State, reply: Option<Reply>) -> Step {
         if self.patch.is_none() && state.is_impossible(&self.dependent) {
             // A Role can have a name that is too long for a request. Skipping it is safe: it cannot be deleted either.
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
@@ -518,8 +538,7 @@ impl ReleaseAttempt {
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
         }
         if reply.is_none() && has_many_lost_owners(state, self.uid()) {
-            let reason = format!("{} must first lose its references to deleted owners", self.dependent);
-            return Step::Done(Outcome::Retry(reason));
+            return Step::Done(Outcome::Enqueue(vec![self.uid().clone()]));
         }
         let Some(patch) = &mut self.patch else {
             let Coordinate { api_version, kind, .. } = self.dependent.clone();

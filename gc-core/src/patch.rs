@@ -105,10 +105,17 @@ fn edit_one(index: usize, edit: Edit) -> String {
     operation.to_string()
 }
 
-/// Removes the references to `owner` and to all other owners that are orphaning the dependent (F2), without a
-/// resourceVersion precondition. A JSON patch fails if the references have moved. `None` if the object must be read
-/// first, because the graph does not have the references, or has too many.
-pub(crate) fn remove_owners(state: &State, target: &Target, dependent: &Uid, owner: &Uid) -> Option<Request> {
+/// Removes the references to `owner` and to all other owners that are orphaning the dependent (F2). Without a `version`,
+/// only a JSON patch can conflict, if the references have moved. `None` if the object must be read first, because the
+/// graph does not have the references, or has too many.
+pub(crate) fn remove_owners(
+    state: &State,
+    target: &Target,
+    dependent: &Uid,
+    version: Option<u64>,
+    owner: &Uid,
+) -> Option<Request> {
+    let version = version.map(|it| it.to_string());
     let node = state.graph().get(owner)?;
     let references = || state.graph().get(dependent).into_iter().flat_map(Node::named_owners).enumerate();
     let removed = references().filter_map(|(i, (_, state))| match state {
@@ -125,13 +132,14 @@ pub(crate) fn remove_owners(state: &State, target: &Target, dependent: &Uid, own
     if state.supports_strategic_merge(&target.resource) && has_few_owners {
         let owners: BTreeSet<String> = removed.iter().map(|(_, owner)| owner.to_string()).collect();
         let edits = owners.iter().map(|owner| merge_one(owner, Edit::Remove));
-        return Some(strategic(target, dependent.clone(), "", edits));
+        return Some(strategic(target, dependent.clone(), &version.unwrap_or_default(), edits));
     }
     // Remove in reverse order, because a removal shifts the later indexes.
     let operations = removed.into_iter().rev().flat_map(|(i, owner)| {
         let path = format!("/metadata/ownerReferences/{i}/uid");
         [test(&path, &owner.to_string()), edit_one(i, Edit::Remove)]
     });
+    let operations = version.as_deref().map(require_version).into_iter().chain(operations);
     Some(json_patch(target, dependent.clone(), PatchedField::OwnerReferences, operations))
 }
 
@@ -145,10 +153,17 @@ pub(crate) fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &s
 }
 
 fn at_version(target: &Target, live: &ObjectMeta, change: PatchedField, operations: Vec<String>) -> Request {
-    // If the resourceVersion is stale, the server answers 409, or 422 if the patch no longer applies.
-    let version =
-        json!({"op": "replace", "path": "/metadata/resourceVersion", "value": live.resource_version});
-    json_patch(target, Uid::new(&live.uid), change, [version.to_string()].into_iter().chain(operations))
+    json_patch(
+        target,
+        Uid::new(&live.uid),
+        change,
+        [require_version(&live.resource_version)].into_iter().chain(operations),
+    )
+}
+
+/// If the resourceVersion is stale, the server answers 409, or 422 if the patch no longer applies.
+fn require_version(version: &str) -> String {
+    json!({"op": "replace", "path": "/metadata/resourceVersion", "value": version}).to_string()
 }
 
 fn json_patch(

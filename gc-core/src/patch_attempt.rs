@@ -29,6 +29,8 @@ pub(crate) enum Change {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PatchAttempt {
     pub(crate) object: Coordinate,
+    /// The resourceVersion precondition of a patch that is sent without a read.
+    pub(crate) graph_version: Option<u64>,
     target: Target,
     change: Change,
     conflicts: u32,
@@ -47,7 +49,7 @@ impl PatchAttempt {
     /// `None` if the object cannot be read, because its kind is not served.
     pub(crate) fn new(state: &State, object: Coordinate, change: Change) -> Option<PatchAttempt> {
         let target = state.target(&object)?;
-        Some(PatchAttempt { object, target, change, conflicts: 0, sent: Sent::Nothing })
+        Some(PatchAttempt { object, graph_version: None, target, change, conflicts: 0, sent: Sent::Nothing })
     }
 
     /// The first step has no reply. `request_evidence` is the evidence from the moment at which the request in flight
@@ -92,8 +94,9 @@ impl PatchAttempt {
 
     fn begin(&mut self, state: &State) -> Step {
         let patch = match &self.change {
-            // This patch is correct for every version of the dependent, so it needs no read.
-            Change::RemoveOwner(owner) => patch::remove_owners(state, &self.target, &self.object.uid, owner),
+            Change::RemoveOwner(owner) => {
+                patch::remove_owners(state, &self.target, &self.object.uid, self.graph_version, owner)
+            }
             Change::RemoveFinalizer(_) | Change::Unblock(_) => None,
         };
         self.send(patch.unwrap_or_else(|| Request::Read(self.target.clone())))

@@ -117,13 +117,6 @@ impl WatchProgress {
         self.watches.get(&source).map(|watch| &watch.resource)
     }
 
-    /// Whether any version of this resource is watched.
-    pub(crate) fn is_watched(&self, resource: &ApiResource) -> bool {
-        self.watches
-            .values()
-            .any(|it| it.resource.resource == resource.resource && it.resource.group == resource.group)
-    }
-
     /// All watched resources. The resource that most recently failed a search for dependents comes first: if it fails
     /// again, the others need not be listed.
     pub(crate) fn resources(&self) -> Vec<Arc<ApiResource>> {

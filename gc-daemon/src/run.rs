@@ -709,7 +709,7 @@ impl Loop<'_> {
         self.shared.context.metrics.deletion_log.tick(&self.shared.context.journal);
         self.shared.context.journal.tick();
         self.show_malformed();
-        self.shared.drop_void_items();
+        self.shared.drop_stale_items();
         self.shared.searches.start_next();
         self.ttl.tick();
         if !self.shared.context.flags.runs(Controller::GarbageCollector) {

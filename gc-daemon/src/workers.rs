@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -30,8 +30,7 @@ use crate::threads::lock;
 /// The maximum number of dependents of one owner that are orphaned at the same time. Several owners share this limit.
 /// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
-/// How long an owner may release dependents while other owners wait for a worker (F2). Its next attempt continues with
-/// the remaining dependents.
+/// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
 const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
 /// The delay before an owner's next coordinate is tried, per reference to that owner. Each try scans all of these
@@ -56,7 +55,7 @@ const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
 
 /// A queue is purged of stale items once its length exceeds twice the size of the graph by this number.
-const VOID_ITEMS_KEPT: usize = 10_000;
+const STALE_ITEMS_KEPT: usize = 10_000;
 
 /// The effects buffer is freed if its capacity exceeds this number.
 const EFFECTS_KEPT: usize = 4_096;
@@ -78,6 +77,8 @@ pub struct Shared {
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
     long_attempts: LongAttempts,
+    /// The owners that may exceed their [`ORPHAN_TURN`].
+    long_orphanings: LongAttempts,
     /// The number of owners whose dependents are being orphaned.
     releasing_owners: AtomicUsize,
 }
@@ -88,6 +89,7 @@ impl Shared {
         Shared {
             searches: Searches::new(context.clone(), &sources),
             long_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs),
+            long_orphanings: LongAttempts::new(context.flags.concurrent_gc_syncs),
             sources,
             context,
             findings,
@@ -185,10 +187,10 @@ impl Shared {
 
     /// Drops queue items whose objects have left the graph, once they are the majority (F3). Otherwise an object whose
     /// owner references keep changing would fill the queue with stale items.
-    pub fn drop_void_items(&self) {
+    pub fn drop_stale_items(&self) {
         for queue in [&self.sources.to_delete, &self.sources.to_orphan] {
             let state = lock(&self.sources.state);
-            if VOID_ITEMS_KEPT + 2 * state.graph().len() < queue.items_len() {
+            if STALE_ITEMS_KEPT + 2 * state.graph().len() < queue.items_len() {
                 queue.retain(|uid| state.graph().get(uid).is_some());
             }
         }
@@ -465,7 +467,18 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         }
     };
     let turn_ends_at = shared.now() + ORPHAN_TURN;
-    let must_yield = || turn_ends_at <= shared.now() && !shared.sources.to_orphan.is_empty();
+    // An owner that yields forgets which dependents it has released, and a stale graph does not show them either. So a
+    // few owners always run to their end.
+    let slot = OnceLock::new();
+    let take_slot = || {
+        let flow = shared.flows([Some(uid)].into_iter()).first().copied().unwrap_or_default();
+        shared.long_orphanings.begin(flow, shared.now())
+    };
+    let must_yield = || {
+        turn_ends_at <= shared.now()
+            && !shared.sources.to_orphan.is_empty()
+            && slot.get_or_init(take_slot).is_err()
+    };
     let mut reply = None;
     loop {
         let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
@@ -531,6 +544,9 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {
     };
     let send = |request: &Request| shared.send(request, Reason::Orphaned(&owner));
     let outcome = shared.context.run_attempt(step, send);
+    if let Some(enqueue @ Outcome::Enqueue(_)) = &outcome {
+        settle(shared, enqueue.clone());
+    }
     outcome.unwrap_or_else(|| Outcome::Retry("the program stops".into()))
 }
 

@@ -76,8 +76,8 @@ impl Reflector {
     }
 }
 
-/// Whether one unreadable object can cause this error. A list then fails with 500, times out, or is cut off in the
-/// middle of a successful response. The body of such an error is ignored, because it can quote the object.
+/// Whether one unreadable object can cause this error. A list then fails with 500 or 504, or its response
+/// cannot be decoded. The body of such an error is ignored, because it can quote the object.
 fn may_be_unreadable_object(error: &Error) -> bool {
     match error {
         // The watch cache cannot list the resource. Without these words, a later list fails and shows the same.

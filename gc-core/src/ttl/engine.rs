@@ -1,5 +1,6 @@
 //! Stores the jobs that wait for their TTL, and returns those that are due (T2, T3).
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::num::NonZero;
 use std::sync::Arc;
@@ -302,6 +303,13 @@ impl Engine {
     /// Ends a complete list, and forgets the jobs that it did not contain.
     pub fn end_list(&mut self) {
         self.remove_all(|job| !job.is_listed);
+    }
+
+    /// Ends a list that is complete only for these namespaces (S11).
+    pub fn end_list_by_namespace(&mut self, namespaces: &BTreeSet<String>) {
+        self.remove_all(|job| {
+            !job.is_listed && job.key.split_once('/').is_some_and(|(it, _)| namespaces.contains(it))
+        });
     }
 
     /// Forgets all jobs, because the profile's kind is no longer served (T4). Running attempts are not cancelled.

@@ -11,8 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery, Error};
 
-/// How long the preferred version is watched after a stored version has failed, too.
-const CHANGE_INTERVAL: Duration = Duration::from_secs(60);
+/// How long the preferred version is watched after a stored version has failed, too. Meanwhile, the resource is listed
+/// by namespace (S11), which each change interrupts.
+const NAMESPACED_INTERVAL: Duration = Duration::from_secs(600);
+/// The same for a cluster-scoped resource, which cannot be listed at all meanwhile.
+const CLUSTER_SCOPED_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The version to watch and the time of this choice, by `resource.group`. An empty version means the preferred one.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -24,14 +27,16 @@ impl StoredVersions {
         let (name, version) = (resource.to_string(), stored_version(resource, error));
         if let Some(chosen) = self.0.get_mut(&name).filter(|(chosen, _)| *chosen == resource.version) {
             // A tenant's old object may have led here, and the valid objects of others may not fit into this version.
-            let has_failed = version.is_some() || matches!(error, Error::Status(status) if status.code == 500);
+            let has_failed =
+                version.is_some() || matches!(error, Error::Status(status) if status.code == 500);
             if has_failed {
                 *chosen = (String::new(), now);
             }
             return has_failed;
         }
         let Some(version) = version else { return false };
-        let may_change = self.0.get(&name).is_none_or(|(_, since)| *since + CHANGE_INTERVAL <= now);
+        let interval = if resource.namespaced { NAMESPACED_INTERVAL } else { CLUSTER_SCOPED_INTERVAL };
+        let may_change = self.0.get(&name).is_none_or(|(_, since)| *since + interval <= now);
         if may_change {
             self.0.insert(name, (version.to_owned(), now));
         }

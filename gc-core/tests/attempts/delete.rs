@@ -685,7 +685,7 @@ fn kubernetes_131307_s7_restore_brings_back_the_orphaned_state() {
         both cm/o @ns uid=o rv=10 finalizers=[orphan,x] deleting
         graph cm/c @ns uid=c rv=9 owners=[cm/o#o!]
         orphan o
-        > patch ns/c {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"c"}} -> 404
+        > patch ns/c {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"9","uid":"c"}} -> 404
         > read ns/c -> 404
         > - c: will be tried again in 2000 ms: a read did not find configmaps ns/c, but no watch has shown its deletion
         > = will be tried again in 2000 ms: a read did not find configmaps ns/c, but no watch has shown its deletion

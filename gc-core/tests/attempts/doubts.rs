@@ -59,7 +59,7 @@ fn d16_o2_kubernetes_98471_one_404_for_a_dependent_keeps_its_owner() {
         both cm/1 @ns uid=1 owners=[cm/o#o]
         #1 404
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 404
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 404
         > read ns/1 -> 1 v1
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'

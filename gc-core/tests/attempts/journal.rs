@@ -115,7 +115,7 @@ fn r5b_orphaned_dependents_name_their_owner() {
         both cm/child @ns uid=c owners=[cm/owner#o]
         both cm/owner @ns uid=o finalizers=[orphan] deleting
         orphan o
-        > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"c"}} -> c v1'
+        > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"c"}} -> c v1'
         > - c: stays; 1 owner references removed; read ns/owner -> o v1
         > patch ns/owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
         journal

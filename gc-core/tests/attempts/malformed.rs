@@ -69,21 +69,27 @@ fn s9_o1_an_owner_waits_for_its_malformed_dependent() {
         both cm/good @ns uid=g owners=[cm/owner#o]
         orphan o
         > - b: will be tried again in 10000 ms: ConfigMap.v1 ns/bad (b) is malformed and keeps its owner
-        > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"g"}} -> g v1'
+        > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"g"}} -> g v1'
         > - g: stays; 1 owner references removed
         > = will be tried again in 10000 ms: ConfigMap.v1 ns/bad (b) is malformed and keeps its owner
         orphan o
         > - b: will be tried again in 10000 ms: ConfigMap.v1 ns/bad (b) is malformed and keeps its owner
+        > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"g"}} -> 409
+        > read ns/good -> g v1'
         > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"g"}} -> g v1''
         > - g: stays; 1 owner references removed
         > = will be tried again in 10000 ms: ConfigMap.v1 ns/bad (b) is malformed and keeps its owner
         gone cm/bad @ns uid=b
         orphan o
+        > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"g"}} -> 409
+        > read ns/good -> g v1''
         > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"g"}} -> g v1'''
         > - g: stays; 1 owner references removed; read ns/owner -> o v5; search ->  malformed: ConfigMap.v1 ns/bad (b)
         > = will be tried again in 10000 ms: ConfigMap.v1 ns/owner (o) stays: ConfigMap.v1 ns/bad (b) is malformed and keeps its owner
         dead cm/bad @ns
         orphan o
+        > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"g"}} -> 409
+        > read ns/good -> g v1'''
         > patch ns/good {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"g"}} -> g v1''''
         > - g: stays; 1 owner references removed; read ns/owner -> o v5
         > patch ns/owner o v5 remove finalizers/0 -> o v5'; = finalizer orphan removed

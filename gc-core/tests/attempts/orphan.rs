@@ -11,7 +11,7 @@ fn o1_o2_finalizer_is_removed_after_all_dependents_are_released() {
         both cm/1 @ns uid=1 owners=[cm/o#o!]
         both cm/2 @ns uid=2 owners=[cm/other#p cm/o#o]
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; read ns/2 -> 2 v1; read ns/other -> 404
         > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"p"},{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"2"}} -> 2 v1'
         > - 2: stays; 2 owner references removed; read ns/o -> o v5; patch ns/o o v5 remove finalizers/1 -> o v5'
@@ -31,7 +31,7 @@ fn kubernetes_56348_custom_resources_are_released() {
         > read widgets.example.com ns/1 -> 1 v3
         > patch widgets.example.com ns/1 1 v3 remove ownerReferences/1 remove ownerReferences/0 -> 1 v3'
         > - 1: stays; 2 owner references removed
-        > patch widgets.example.com ns/2 2 test ownerReferences/0/uid=o remove ownerReferences/0 -> 2 v4'
+        > patch widgets.example.com ns/2 2 v4 test ownerReferences/0/uid=o remove ownerReferences/0 -> 2 v4'
         > - 2: stays; 1 owner references removed; read ns/o -> o v5; patch ns/o o v5 remove finalizers/0 -> o v5'
         > = finalizer orphan removed
     "#]]);
@@ -45,11 +45,12 @@ fn o1_missing_or_recreated_dependent_counts_as_released() {
         graph cm/2 @ns uid=2 owners=[cm/o#o]
         live cm/2 @ns uid=other
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 404
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 404
         > read ns/1 -> 404
         > - 1: will be tried again in 2000 ms: a read did not find configmaps ns/1, but no watch has shown its deletion
-        > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"2"}} -> 422
-        > read ns/2 -> other v1; - 2: is gone
+        > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"2"}} -> 422
+        > read ns/2 -> other v1
+        > - 2: will be tried again in 2000 ms: a read did not find configmaps ns/2, but no watch has shown its deletion
         > = will be tried again in 2000 ms: a read did not find configmaps ns/1, but no watch has shown its deletion
     "#]]);
 }
@@ -110,6 +111,21 @@ fn o1_an_unreadable_owner_does_not_keep_another() {
 }
 
 #[test]
+fn o1_stale_dependent_hides_no_lost_owner() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        graph cm/1 @ns uid=1 rv=5 owners=[cm/o#o]
+        live cm/1 @ns uid=1 rv=6 owners=[cm/o#o cm/gone#g]
+        orphan o
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"5","uid":"1"}} -> 409
+        > read ns/1 -> 1 v6; read ns/gone -> 404
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"g"}],"resourceVersion":"6","uid":"1"}} -> 1 v6'
+        > - 1: stays; 2 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > = finalizer orphan removed
+    "#]]);
+}
+
+#[test]
 fn o1_owner_waits_only_for_watched_kinds() {
     check(expect![[r#"
         both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -139,9 +155,9 @@ fn o2_one_failure_keeps_the_finalizer() {
         both cm/2 @ns uid=2 owners=[cm/o#o]
         #1 503
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> the server answered 503
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> the server answered 503
         > - 1: will be tried again: owner references of configmaps ns/1 not changed: the server answered 503
-        > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"2"}} -> 2 v1'
+        > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"2"}} -> 2 v1'
         > - 2: stays; 1 owner references removed
         > = will be tried again: a dependent was not orphaned: owner references of configmaps ns/1 not changed: the server answered 503
     "#]]);
@@ -184,11 +200,11 @@ fn o1_dependent_added_during_release_is_released_too() {
         after #1 both cm/2 @ns uid=2 owners=[cm/o#o]
         after #3 both cm/3 @ns uid=3 owners=[cm/o#o]
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed
-        > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"2"}} -> 2 v1'
+        > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"2"}} -> 2 v1'
         > - 2: stays; 1 owner references removed; read ns/o -> o v5; search -> ConfigMap.v1 ns/3 (3)
-        > patch ns/3 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"3"}} -> 3 v1'
+        > patch ns/3 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"3"}} -> 3 v1'
         > - 3: stays; 1 owner references removed; patch ns/o o v5 remove finalizers/0 -> o v5'
         > = finalizer orphan removed
     "#]]);
@@ -202,7 +218,7 @@ fn o1_dependent_is_read_again_after_a_conflict() {
         #1 conflict
         #3 conflict
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 409
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"2","uid":"1"}} -> 409
         > read ns/1 -> 1 v2
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"2","uid":"1"}} -> 409
         > read ns/1 -> 1 v2
@@ -253,13 +269,14 @@ fn d12_no_patch_without_uid_or_resource_version() {
         live w/1 @ns uid=1 rv= owners=[cm/o#o]
         live w/2 @ns owners=[cm/o#o]
         orphan o
-        > patch widgets.example.com ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 415
-        > patch widgets.example.com ns/1 1 test ownerReferences/0/uid=o remove ownerReferences/0 -> 1 v'
-        > - 1: stays; 1 owner references removed
-        > patch widgets.example.com ns/2 2 test ownerReferences/0/uid=o remove ownerReferences/0 -> 422
+        > patch widgets.example.com ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 415
+        > patch widgets.example.com ns/1 1 v1 test ownerReferences/0/uid=o remove ownerReferences/0 -> 409
+        > read widgets.example.com ns/1 -> 1 v
+        > - 1: will be tried again: widgets.example.com ns/1 was read without a resourceVersion, so it is not changed
+        > patch widgets.example.com ns/2 2 v1 test ownerReferences/0/uid=o remove ownerReferences/0 -> 422
         > read widgets.example.com ns/2 ->  v1
-        > - 2: will be tried again: owner references of widgets.example.com ns/2 not changed: the answer is an object without a UID, which proves nothing
-        > = will be tried again: a dependent was not orphaned: owner references of widgets.example.com ns/2 not changed: the answer is an object without a UID, which proves nothing
+        > - 2: will be tried again: the answer is an object without a UID, which proves nothing
+        > = will be tried again: a dependent was not orphaned: widgets.example.com ns/1 was read without a resourceVersion, so it is not changed
     "#]]);
 }
 
@@ -272,9 +289,9 @@ fn o2_dependent_that_regains_the_reference_is_released_again() {
         both cm/1 @ns uid=1 owners=[cm/o#o!]
         after #1 both cm/1 @ns uid=1 rv=5 owners=[cm/o#o!]
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v5'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"5","uid":"1"}} -> 1 v5'
         > - 1: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
         > = finalizer orphan removed
     "#]]);
@@ -290,10 +307,12 @@ fn o2_owner_ignores_kinds_without_remaining_dependents() {
         graph late/2 @ns uid=2 owners=[cm/o#o]
         after #1 gone late/2 @ns uid=2
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; - 2: waits until the kind Late of late.example.com/v1 is served
         > = will be tried again: a dependent was not orphaned: it waits until the kind Late of late.example.com/v1 is served
         orphan o
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 409
+        > read ns/1 -> 1 v1'
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1''
         > - 1: stays; 1 owner references removed; read ns/o -> o v5; patch ns/o o v5 remove finalizers/0 -> o v5'
         > = finalizer orphan removed
@@ -311,7 +330,7 @@ fn o2_owner_waits_for_no_unserved_version_without_dependents() {
         after #1 gone old/2 @ns uid=2
         after #1 both w/3 @ns uid=3 owners=[cm/o#o]
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; - 2: waits until the kind Old of old.example.com/v0 is served
         > = will be tried again: a dependent was not orphaned: it waits until the kind Old of old.example.com/v0 is served
     "#]]);
@@ -328,7 +347,7 @@ fn o3_dependents_are_searched_before_the_finalizer_is_removed() {
         live w/elsewhere @other uid=e owners=[cm/o#o]
         unlisted w
         orphan o
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; read ns/o -> o v5; search ->  widgets.example.com: 500
         > = will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents in widgets.example.com, which cannot be listed: 500
         graph cm/1 @ns uid=1 rv=2

@@ -414,3 +414,15 @@ fn t2_jobs_are_counted_by_state() {
     expect!["Counts { waiting: 1, due: 0, in_flight: 2, retrying: 0, confirming: 2 }"]
         .assert_eq(&format!("{:?}", world.engine().counts(now_ms)));
 }
+
+#[test]
+fn s11_jobs_are_forgotten_only_in_listed_namespaces() {
+    check(expect![[r#"
+        both job/a @listed uid=a Complete=12:00:00 ttl=10
+        both job/b @broken uid=b Complete=12:00:00 ttl=10
+        list
+        end listed
+        show
+        > 12:00:00 broken/b Waiting, due 12:00:10
+    "#]]);
+}

@@ -256,6 +256,7 @@ impl World {
             "dead" => drop(self.live.remove(&Object::parse(rest).key())),
             "watch" => self.watch(),
             "list" => self.engine().begin_list(),
+            "end" if !rest.is_empty() => self.engine().end_list_by_namespace(&[rest.to_owned()].into()),
             "end" => self.engine().end_list(),
             "stop" => self.engine().stop(),
             "server" => self.server_ahead_ms = Some((rest.parse::<f64>().unwrap() * 1_000.0) as i64),

@@ -99,7 +99,7 @@ impl NamespaceController {
 
     /// Drops the queue items of namespaces that no longer exist (F3). On a standby instance, no worker drains the
     /// queue.
-    pub fn drop_void_items(&self) {
+    pub fn drop_stale_items(&self) {
         let terminations = lock(&self.shared.terminations);
         self.shared.queue.retain(|uid| terminations.contains_key(uid));
     }

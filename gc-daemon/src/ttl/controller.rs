@@ -209,6 +209,7 @@ impl TtlController {
                     state.status = Status::Listed;
                 }
             }
+            WatchEvent::NamespacesListed(namespaces) => state.engine.end_list_by_namespace(namespaces),
             WatchEvent::Failed(error) if state.status == Status::Listing => {
                 warn!("{}: {name} cannot be listed; will retry: {error}", self.name);
             }
@@ -222,7 +223,6 @@ impl TtlController {
             }
             // Each job is read before it is deleted, so it does not matter whether the watch is behind.
             WatchEvent::Bookmark(_)
-            | WatchEvent::NamespacesListed(_)
             | WatchEvent::VersionDecreased(_)
             | WatchEvent::Ended
             | WatchEvent::Probing

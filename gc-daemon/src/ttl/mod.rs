@@ -103,7 +103,7 @@ impl Controllers {
     /// Updates the metrics, and drops items that are no longer needed. Call this about once per second.
     pub fn tick(&self) {
         self.running.iter().for_each(|controller| controller.count_jobs());
-        self.namespaces.iter().for_each(NamespaceController::drop_void_items);
+        self.namespaces.iter().for_each(NamespaceController::drop_stale_items);
     }
 
     /// Stops the controllers after `Context::begin_stop`. Returns the worker threads, which exit after their current

@@ -174,13 +174,13 @@ pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Res
 fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
     let link = &mut world.link;
     link.server.close_all_watches();
-    link.away_until = link.now + for_so_long;
+    link.down_until = link.now + for_so_long;
     // Reads hang instead of failing in one outage in three. Drawing a random number here would change existing seeds.
     link.keeps_reads = for_so_long.as_millis().is_multiple_of(3);
     link.late.clear();
     link.late_expiries.clear();
     for replica in &mut link.replicas {
-        let starting_until = link.away_until + starts_for(chance);
+        let starting_until = link.down_until + starts_for(chance);
         *replica = Replica { starting_until, ..Replica::default() };
     }
     if let Some(collector) = &mut world.collector {
@@ -204,7 +204,7 @@ fn restart_server(world: &mut World<'_>, chance: &mut Random) -> String {
     if chance.permille(500) {
         link.server.compact(now);
     } else if let Some(replica) = link.replicas.first_mut() {
-        text = format!("{text}; {}", fall_behind(replica, now, link.away_until, chance));
+        text = format!("{text}; {}", fall_behind(replica, now, link.down_until, chance));
     }
     text
 }
@@ -214,22 +214,22 @@ fn restart_replica(world: &mut World<'_>, chance: &mut Random, away: Duration) -
     let link = &mut world.link;
     let number = chance.below(link.replicas.len());
     let (now, version) = (link.now, link.server.resource_version());
-    if link.replicas.iter().any(|replica| now < replica.away_until) {
+    if link.replicas.iter().any(|replica| now < replica.down_until) {
         return "one server is away already".into();
     }
     link.close_watches_of(number);
     let Some(replica) = link.replicas.get_mut(number) else { return String::new() };
-    replica.away_until = now + away;
-    replica.starting_until = replica.away_until + starts_for(chance);
+    replica.down_until = now + away;
+    replica.starting_until = replica.down_until + starts_for(chance);
     let text = format!(
         "server {number} is restarted, away until {} ms, and without custom resources until {} ms",
-        replica.away_until.as_millis(),
+        replica.down_until.as_millis(),
         replica.starting_until.as_millis()
     );
     if chance.permille(500) {
         return text;
     }
-    let back_at = replica.away_until;
+    let back_at = replica.down_until;
     format!("{text}; {}", fall_behind(replica, version, back_at, chance))
 }
 
@@ -252,7 +252,7 @@ fn pause(world: &mut World<'_>, chance: &mut Random) -> String {
     // The server may be restored in the meantime. Then the collector must not use what it has read before.
     if long && world.backup.is_some() && chance.permille(600) {
         text = format!("{text}; {}", restore(world, chance));
-        world.paused_until = world.paused_until.max(world.link.away_until);
+        world.paused_until = world.paused_until.max(world.link.down_until);
     }
     text
 }

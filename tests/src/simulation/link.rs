@@ -38,7 +38,7 @@ pub(super) use text;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replica {
     /// The server is unreachable until this time, and requests go to other replicas.
-    pub away_until: Duration,
+    pub down_until: Duration,
     /// The server is starting until this time, and serves no custom resources.
     pub starting_until: Duration,
     /// The resourceVersion of a stale watch cache, and the time at which the cache catches up.
@@ -71,7 +71,7 @@ pub(super) struct Link {
     /// The resourceVersion after the last restore.
     pub restored_to: u64,
     /// All servers are down until this time.
-    pub away_until: Duration,
+    pub down_until: Duration,
     /// Whether reads wait during an outage instead of failing, as behind a load balancer.
     pub keeps_reads: bool,
     /// UIDs of objects for which the collector got a 404 although they exist.
@@ -124,7 +124,7 @@ impl Link {
             is_traced: false,
             restores: 0,
             restored_to: 0,
-            away_until: Duration::ZERO,
+            down_until: Duration::ZERO,
             keeps_reads: false,
             denied: BTreeSet::new(),
             late_expiries: Vec::new(),
@@ -142,7 +142,7 @@ impl Link {
 
     /// Whether no server responds.
     pub(super) fn is_away(&self) -> bool {
-        self.now < self.away_until
+        self.now < self.down_until
     }
 
     /// The server's clock, in Unix milliseconds.
@@ -163,7 +163,7 @@ impl Link {
 
     /// Chooses a reachable replica for the next request.
     fn reach(&mut self) -> usize {
-        let can_be_reached = |(_, replica): &(usize, &Replica)| replica.away_until <= self.now;
+        let can_be_reached = |(_, replica): &(usize, &Replica)| replica.down_until <= self.now;
         let reachable: Vec<usize> =
             self.replicas.iter().enumerate().filter(can_be_reached).map(|(number, _)| number).collect();
         match *reachable.as_slice() {

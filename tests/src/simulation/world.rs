@@ -347,7 +347,7 @@ impl<'t> World<'t> {
         for (number, worker) in collector.workers.iter().enumerate() {
             let ready = if worker.is_orphan { to_orphan } else { to_delete };
             match ready {
-                _ if worker.waits_for_server(&self.link) => wakes.push(self.link.away_until),
+                _ if worker.waits_for_server(&self.link) => wakes.push(self.link.down_until),
                 _ if worker.job.is_some() => moves.push(Move::Work(number)),
                 Some(at) if is_collecting && at <= now => moves.push(Move::Work(number)),
                 at if is_collecting => wakes.extend(at),

@@ -185,7 +185,7 @@ fn gc_queue_does_not_mention_kubernetes() {
 fn no_test_is_ignored_and_no_todo_left() {
     for name in CRATES {
         for (file, source) in rust_files(name) {
-            if file.ends_with("house.rs") {
+            if file.ends_with("architecture.rs") {
                 continue;
             }
             for word in ["#[ignore", "FIXME", "XXX", "todo!(", "unimplemented!("] {
