@@ -3,7 +3,7 @@
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-/// Replaces clap's suggestions where they do not help. For example, it suggests `release` for `delete`.
+/// Replaces clap's unhelpful suggestions with our own tips. For example, clap would suggest `release` for `delete`.
 pub(crate) fn with_advice(mut error: clap::Error, program: &str) -> clap::Error {
     let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
     let wrong = match error.kind() {
@@ -23,7 +23,7 @@ pub(crate) fn with_advice(mut error: clap::Error, program: &str) -> clap::Error 
         object if object.contains('/') => "to find out why an object is not deleted, use why TYPE/NAME",
         _ => "",
     };
-    // clap suggests `-- -x` to pass an unknown flag `-x` as a value, but no object has such a name.
+    // Drop clap's tip to pass an unknown flag as a value (`-- -x`): the user is unlikely to mean an object named `-x`.
     error.remove(ContextKind::Suggested);
     if !advice.is_empty() {
         error.remove(ContextKind::SuggestedSubcommand);

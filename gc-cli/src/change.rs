@@ -1,4 +1,4 @@
-//! `kubectl gc release` and `kubectl gc adopt`: the only commands that change objects, in the only module that can.
+//! `kubectl gc release` and `kubectl gc adopt`, the only commands that change objects. No other module has a `Writer`.
 
 use std::io::{BufRead, Write};
 
@@ -31,7 +31,7 @@ pub(crate) enum Edit<'a> {
 struct Plan {
     title: String,
     rows: Vec<(Label, String)>,
-    /// The changed field, and the UID and the resourceVersion of the object that was read, as preconditions.
+    /// The `metadata` of the patch: the changed field, plus the object's UID and resourceVersion as preconditions.
     metadata: Value,
 }
 
@@ -123,7 +123,8 @@ fn changed(target: &Target) -> Failure {
 /// garbage collector delete the object.
 fn plan(cluster: &mut Cluster, target: &Target, edit: &Edit<'_>) -> Result<Plan, Failure> {
     let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
-    // The patch replaces a whole list, so it would drop the entries that were not decoded (S9).
+    // Refuse to edit a malformed object. The patch replaces all finalizers or all owner references, so it would drop
+    // the entries that could not be decoded (S9).
     if let Some(malformed) = &meta.malformed {
         return Err(Failure::Refused(format!(
             "{target} is malformed: {malformed}; change it with kubectl edit"

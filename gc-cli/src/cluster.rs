@@ -26,7 +26,7 @@ use crate::text;
 pub(crate) const NOT_FOUND: &str = "their list was not found (404)";
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
-/// The maximum number of missing owners to read per namespace. Only a hostile tenant has more.
+/// The maximum number of missing owners to read per namespace. It bounds the requests that a hostile tenant can cause.
 const OWNER_READS_MAX: usize = 1_000;
 
 /// An API server, and everything that was read from it.
@@ -41,7 +41,7 @@ pub(crate) struct Cluster {
     /// Whether `-o wide` was given, so that no names are left out.
     pub(crate) is_wide: bool,
     pub(crate) has_color: bool,
-    /// The gc-daemon of `--daemon`.
+    /// A client for the gc-daemon at the URL in `--daemon`.
     pub(crate) daemon: Option<Daemon>,
     /// gc-daemon's report on what blocks the terminating object. Resources that the report covers need no list.
     pub(crate) remaining: Remaining,
@@ -69,14 +69,15 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// The namespace of most objects that can block the target's deletion. The output omits it from their names.
+    /// The namespace that contains most of the target's blockers: the target itself if it is a Namespace, otherwise the
+    /// target's namespace. The output omits this namespace from object names.
     pub(crate) fn contents_namespace(&self) -> &str {
         let is_namespace = self.resource.kind == "Namespace" && self.resource.group.is_empty();
         if is_namespace { &self.name } else { &self.namespace }
     }
 }
 
-/// As kubectl prints it, for example `deployment.apps/web`.
+/// Formats the target as kubectl does, for example `deployment.apps/web`.
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&text::name(&self.resource.kind, &self.resource.api_version(), "", &self.name, ""))
@@ -129,7 +130,8 @@ impl Cluster {
         }
     }
 
-    /// Looks up a UID in gc-daemon. The fallback lists all objects, because the API server has no lookup by UID.
+    /// Finds the object with `uid`. Asks gc-daemon first, and falls back to listing all objects, because the API server
+    /// has no lookup by UID.
     fn target_with_uid(&mut self, uid: &str) -> Result<Target, Failure> {
         if let Some(daemon) = &self.daemon {
             let records: Vec<Record> = daemon.get(&format!("/debug/journal?uid={uid}"))?;
@@ -186,7 +188,7 @@ impl Cluster {
             Failure::Usage(format!("the server doesn't have a resource type {kind:?}{similar}{failed}"))
         };
         let resource = self.resource(kind).ok_or_else(unknown)?;
-        // OpenShift serves each Namespace a second time, as a Project.
+        // OpenShift also serves each Namespace as a Project, so resolve a Project to its Namespace.
         let is_project = resource.to_string() == "projects.project.openshift.io";
         let resource = self.built_in("", "namespaces").filter(|_| is_project).unwrap_or(resource).clone();
         let namespace = if resource.namespaced { self.namespace.clone() } else { String::new() };
@@ -247,7 +249,7 @@ impl Cluster {
         self.names_among(objects, 0, shown_namespace)
     }
 
-    /// Like [`Cluster::names`], for a sample of `objects` out of `count` in total.
+    /// Like [`Cluster::names`], but `objects` may be only a sample, and `count` is the total number.
     pub(crate) fn names_among(&self, objects: &[Uid], count: usize, shown_namespace: &str) -> String {
         let nodes = objects.iter().filter_map(|uid| self.inventory.graph().get(uid));
         let mut names: Vec<String> = nodes.map(|node| text::node_name(node, shown_namespace)).collect();
@@ -273,7 +275,7 @@ impl Cluster {
     }
 
     /// Lists all objects that can block the target's deletion. A blocker can itself be blocked (namespace, CRD, custom
-    /// resource, dependent), so this takes up to five rounds.
+    /// resource, dependent), so the search follows such chains for up to five rounds.
     pub(crate) fn list_holders(&mut self, target: &Uid) {
         for _ in 0..5 {
             let scopes = self.inventory.scopes(target);
@@ -309,7 +311,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Fails if none of these resources could be listed, because "nothing was found" would be misleading.
+    /// Fails if none of `resources` could be listed, because reporting "nothing was found" would be misleading.
     pub(crate) fn check_listed(
         &self,
         mut resources: impl Iterator<Item = String> + Clone,
@@ -347,13 +349,13 @@ impl Cluster {
         self.broken.clear();
     }
 
-    /// Lists all objects that can be related to this object by owner references, or be contained in it.
+    /// Lists all objects that could be ancestors, descendants or contents of the object with `uid`.
     pub(crate) fn list_family(&mut self, uid: &Uid) {
         let scopes = self.inventory.graph().get(uid).map(|node| self.inventory.family_scopes(node));
         self.list(scopes.into_iter().flatten().filter(|it| !self.listed.contains(it)).collect());
     }
 
-    /// Lists the objects of these scopes in parallel.
+    /// Lists the objects in `scopes` in parallel, and adds them to the inventory.
     pub(crate) fn list(&mut self, scopes: Vec<Scope>) {
         self.broken.extend(self.discovery.failed.iter().cloned());
         let mut lists: Vec<(&ApiResource, &str)> = Vec::new();
@@ -393,7 +395,7 @@ impl Cluster {
         self.listed.extend(scopes);
     }
 
-    /// Reads the owners that were in no list, and records in the inventory which of them exist.
+    /// Sends a GET for each owner that no list returned, and records in the inventory whether the owner exists.
     pub(crate) fn read_missing_owners(&mut self) {
         self.broken.extend(self.discovery.failed.iter().cloned());
         let mut owners: BTreeMap<&str, BTreeSet<Coordinate>> = BTreeMap::new();
@@ -453,7 +455,7 @@ impl Cluster {
             Error::Status(status) if matches!(status.code, 401 | 403) => {
                 self.forbidden.insert(resource);
             }
-            // The resource does not support this verb.
+            // Ignore 405, which means that the resource does not support the verb.
             Error::Status(status) if status.code == 405 => {}
             Error::Status(status) if status.code == 404 => {
                 self.broken.insert(resource, NOT_FOUND.into());
@@ -494,12 +496,13 @@ pub(crate) fn uid_in(words: &[String]) -> Option<&str> {
     (word.len() == 36 && word.chars().enumerate().all(is_valid)).then_some(word)
 }
 
-/// Whether objects of this resource can affect a deletion. Events are numerous, have no finalizers, and own nothing.
+/// Whether objects of `resource` can affect a deletion. Events are excluded: they are numerous, have no finalizers, and
+/// own nothing.
 fn is_relevant(resource: &ApiResource) -> bool {
     resource.preferred && resource.can_list && resource.can_delete && resource.resource != "events"
 }
 
-/// Handles all items on several threads.
+/// Calls `handle` for each item, on up to `THREADS` threads.
 fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
     let queue = Mutex::new(items.into_iter());
     let work = || {

@@ -8,7 +8,7 @@ use crate::args::{Args, Connection};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
 
-/// Prints the possible values of the last word, and then `:4`, so that kubectl does not suggest files.
+/// Prints the completions of the last word, followed by `:4`, the Cobra directive that disables file name completion.
 pub(crate) fn complete(
     connection: &Connection,
     words: &[String],

@@ -54,7 +54,7 @@ pub(crate) struct PortForward {
 }
 
 impl PortForward {
-    /// Forwards a local port to the leader; 0 means any free port. The error says why this is not possible.
+    /// Forwards the local `port` to the gc-daemon leader; 0 means any free port. The error is a message for the user.
     pub(crate) fn start(
         cluster: &Cluster,
         connection: &Connection,
@@ -104,8 +104,8 @@ impl Drop for PortForward {
     }
 }
 
-/// Finds the gc-daemon pod that holds the Lease, or else any running gc-daemon pod, because a dry run takes no Lease.
-/// Only one namespace is searched, because any tenant could give a pod gc-daemon's label.
+/// Finds the gc-daemon pod that holds the Lease. Falls back to any running gc-daemon pod, because dry-run mode uses no
+/// Lease. Only `namespace` is searched, because any tenant could give a pod gc-daemon's label.
 fn find_leader(cluster: &Cluster, namespace: &str) -> Result<String, String> {
     let path = cluster.built_in("", "pods").ok_or("pods are not served")?.path(namespace, "");
     let pods = cluster.list_objects(&format!("{path}?labelSelector=app.kubernetes.io%2Fname%3Dgc-daemon"));
@@ -113,7 +113,7 @@ fn find_leader(cluster: &Cluster, namespace: &str) -> Result<String, String> {
     let lease = cluster.read_built_in("coordination.k8s.io", "leases", namespace, "gc-daemon");
     let holder = lease["spec"]["holderIdentity"].as_str().unwrap_or_default();
     let host = holder.split('_').next().unwrap_or_default();
-    // A pod with `hostNetwork` has the host name of its node.
+    // The Lease identifies its holder by host name: the pod's name, or the node's name if the pod uses `hostNetwork`.
     let leads = |pod: &&Value| pod["metadata"]["name"] == host || pod["spec"]["nodeName"] == host;
     let leader = pods.iter().filter(|pod| pod["status"]["phase"] == "Running").max_by_key(leads);
     let name = leader.and_then(|pod| pod["metadata"]["name"].as_str());

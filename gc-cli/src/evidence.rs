@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Reads the Leases and pods that show whether the controllers behind these finalizers run.
+/// Reads the Leases and pods that indicate whether the controllers responsible for `finalizers` are running.
 pub(crate) fn read_evidence<'a>(
     cluster: &mut Cluster,
     finalizers: impl IntoIterator<Item = &'a str>,
@@ -72,7 +72,8 @@ fn to_lease(name: String, holder: Option<&str>, renewed: Option<&str>) -> Lease 
     Lease { name, holder: holder.unwrap_or_default().into(), renewed_s }
 }
 
-/// The pods with these words in their names, from gc-daemon. `None` if its answer may be incomplete.
+/// Asks gc-daemon for the pods whose names contain any of `words`. Returns `None` if there is no gc-daemon, or if its
+/// answer may be incomplete.
 fn search_pods(cluster: &Cluster, words: &BTreeSet<&str>) -> Option<Vec<String>> {
     let daemon = cluster.daemon.as_ref().filter(|_| cluster.remaining.watched.contains("pods"))?;
     let mut pods = Vec::new();
@@ -133,7 +134,7 @@ pub(crate) fn last_warning(cluster: &Cluster, object: &Value) -> Option<String> 
     if !uid.chars().all(is_safe) {
         return None;
     }
-    // The events of cluster-scoped objects are in the namespace default.
+    // Events about cluster-scoped objects are stored in the `default` namespace.
     let namespace = text(object, "/metadata/namespace").unwrap_or_else(|| "default".into());
     let path = cluster.built_in("", "events")?.path(&namespace, "");
     let path = format!("{path}?fieldSelector=involvedObject.uid%3D{uid},type%3DWarning&limit=100");

@@ -1,5 +1,5 @@
 //! Finds the holders of a terminating object, which are the objects that block its deletion. Uses gc-daemon's graph if
-//! possible (X1c), and lists otherwise.
+//! possible (X1c), and otherwise lists objects from the API server.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,8 @@ use crate::users::find_users;
 /// How many objects are read again, to see whether a deletion makes progress.
 const SAMPLE_MAX: usize = 10;
 
-/// Adds all holders to the inventory. Unless `needs_all` is set, some may only be counted, see [`count`].
+/// Adds the objects that block the deletion of `target` to the inventory. Unless `needs_all` is set, gc-daemon may
+/// report some of them only as a number; see [`count`].
 pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
     let mut from_daemon = BTreeSet::from([target.clone()]);
     if let Some(daemon) = &cluster.daemon
@@ -32,8 +33,8 @@ pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Resu
         cluster.remaining = remaining;
     }
     list(cluster, target);
-    // gc-daemon's report misses the holders of objects that it does not watch, or that are only involved as users of a
-    // claim. If such an object is terminating, fall back to lists.
+    // The inventory can contain terminating objects that gc-daemon did not report, such as objects of unwatched
+    // resources, or pods that use a claim. Their blockers are not in the report either, so fall back to lists.
     let is_unsearched = |node: Node<'_>| {
         node.is_being_deleted()
             && !from_daemon.contains(&node.uid())
@@ -55,7 +56,7 @@ fn list(cluster: &mut Cluster, target: &Uid) {
     }
 }
 
-/// The number of objects with this cause, including those that gc-daemon has only counted.
+/// The number of objects that `found` applies to, including objects that gc-daemon reported only as a number.
 pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
     let Cluster { inventory, remaining, .. } = cluster;
     if let Cause::NotDeleted(finalizer) = found.cause
@@ -68,8 +69,8 @@ pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
     found.objects.len()
 }
 
-/// Seconds since a holder was last deleted. The API server keeps no history, so without gc-daemon this detects only
-/// deletions since this command listed the holders.
+/// Seconds since a blocking object was last deleted. The API server keeps no history, so without gc-daemon only
+/// deletions that happen while this command runs are detected.
 pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Option<u64> {
     let is_gone = |node: Node<'_>| {
         cluster.inventory.resource(node).is_some_and(|resource| {
@@ -78,7 +79,7 @@ pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Opt
         })
     };
     if cluster.listed.is_empty() {
-        // The object waits only for its own finalizers.
+        // Nothing was listed, so the target waits only for its own finalizers, and there is no progress to measure.
         return None;
     }
     let sample = causes.iter().flat_map(|found| &found.objects).take(SAMPLE_MAX);

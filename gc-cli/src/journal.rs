@@ -14,7 +14,8 @@ use crate::failure::Failure;
 use crate::json;
 use crate::text::{self, printable, write_table};
 
-/// Prints why an object was deleted, if `failure` says that it does not exist. Returns any other failure.
+/// If `failure` means that the object does not exist, prints why it was deleted. Otherwise returns `failure` as the
+/// error.
 pub(crate) fn why_it_was_deleted(
     cluster: &mut Cluster,
     words: &[String],
@@ -58,8 +59,8 @@ pub(crate) fn why_it_was_deleted(
              newest ones since its start"
         )));
     };
-    // Prefer gc-daemon's own delete request. If it restarts while the object is terminating, it records the deletion a
-    // second time, as somebody else's.
+    // Prefer the record of gc-daemon's own delete request. If gc-daemon restarts while the object is terminating, it
+    // records the deletion again and attributes it to another client.
     let is_own = |record: &&Record| {
         record.uid == newest.uid && record.action == ActionName::Delete && record.answer == "accepted"
     };

@@ -73,7 +73,8 @@ fn write_names(cluster: &Cluster, fields: &Value, out: &mut dyn Write) -> io::Re
 }
 
 fn collect_names(value: &Value, namespace: &str, names: &mut BTreeSet<String>) {
-    // Some kinds allow spaces and quotes in names, which a script would split into several arguments.
+    // Replace unsafe characters. Some kinds allow spaces and quotes in names, and a script would split such a name into
+    // several arguments.
     let is_safe = |it: char| it.is_ascii_alphanumeric() || "-._:/".contains(it);
     let word = |key: &str| Some(value.get(key)?.as_str()?.replace(|it| !is_safe(it), "\u{fffd}"));
     if let (Some(api_version), Some(kind), Some(name)) = (word("apiVersion"), word("kind"), word("name")) {

@@ -77,7 +77,7 @@ pub fn run(
     };
     match execute(&program, &args, terminal, out, err) {
         Ok(is_found) => 2 * u8::from(is_found),
-        // The reader has exited, as in `kubectl gc stuck | head`.
+        // Not a failure: the reader of the pipe has exited, as in `kubectl gc stuck | head`.
         Err(Failure::Output(error)) if error.kind() == ErrorKind::BrokenPipe => 0,
         Err(failure) => {
             let _ = writeln!(err, "{}", text::printable(&failure.to_string()));
@@ -86,13 +86,14 @@ pub fn run(
     }
 }
 
-/// The command with which kubectl runs this file, for example `kubectl cascade` for `kubectl-cascade.exe` (X7).
+/// Derives the kubectl command from the executable's name, for example `kubectl cascade` from `kubectl-cascade.exe`
+/// (X7).
 fn plugin_name(path: &Path) -> Option<String> {
     let name = path.file_stem()?.to_str()?.strip_prefix("kubectl-")?;
     Some(format!("kubectl {}", name.replace('-', " ").replace('_', "-")))
 }
 
-/// Returns whether the command has found something that needs attention.
+/// Runs the command. Returns true if it found something that needs attention.
 fn execute(
     program: &str,
     args: &Args,

@@ -104,7 +104,7 @@ fn observe(cluster: &mut Cluster, object: &Value, number: usize) -> Option<Uid> 
     let metadata = &object["metadata"];
     let owners = metadata["ownerReferences"].as_array().filter(|owners| !owners.is_empty())?;
     let (api_version, kind) = (text(&object["apiVersion"]), text(&object["kind"]));
-    // The manifest may use a kind that the cluster does not serve yet.
+    // If the cluster does not serve the manifest's kind yet, use a placeholder resource.
     let resource = cluster.kinds.resolve(&api_version, &kind).map(|it| ApiResource::clone(it));
     let resource = resource.unwrap_or_else(|| ApiResource {
         group: group_of(&api_version).into(),

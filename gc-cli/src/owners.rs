@@ -17,7 +17,7 @@ use crate::json;
 use crate::text::{name, printable, write_table};
 use crate::why::words_for_health;
 
-/// An owner reference, with the owner's class and a description of its state.
+/// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
 pub(crate) type Owner<'a> = (&'a OwnerReference, (Option<Class>, String));
 
 /// Prints the owners of an object and the garbage collector's verdict. Returns whether the object should be deleted.
@@ -139,7 +139,8 @@ pub(crate) fn state_of(
 /// Describes an absent owner: it is either gone or in another namespace. The garbage collector treats both cases alike.
 fn state_in_other_namespace(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
     let mut state = "gone".to_owned();
-    // Without the permission to list all namespaces, the answer stays correct, but has less detail.
+    // Ignore errors, such as a forbidden cluster-wide list. The owner is then reported as gone, which is how the
+    // garbage collector treats it.
     let _ = cluster.client.list(resource, "", &mut |owner| {
         if owner.uid == reference.uid {
             state = format!("invalid: it is in the namespace {}", owner.namespace);

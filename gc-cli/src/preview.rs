@@ -23,7 +23,7 @@ use crate::why::words_for_health;
 
 /// Kinds whose deletion destroys more than the object itself. They are printed first.
 const DANGEROUS: [&str; 3] = ["PersistentVolumeClaim", "Namespace", "CustomResourceDefinition"];
-/// Finalizers that Kubernetes itself removes. A preview does not mention them.
+/// Finalizers that Kubernetes itself removes, and that a preview therefore omits.
 const USUAL: [&str; 5] =
     [FOREGROUND_FINALIZER, ORPHAN_FINALIZER, DEFINITION_FINALIZER, CLAIM_FINALIZER, VOLUME_FINALIZER];
 
@@ -32,7 +32,7 @@ pub(crate) struct Deletion<'a> {
     /// The objects, as `TYPE/NAME...` or `TYPE NAME...`.
     pub(crate) objects: &'a [String],
     pub(crate) cascade: Cascade,
-    /// The digest of an earlier preview.
+    /// The digest from `--expect`, which the preview must match.
     pub(crate) expected: Option<&'a str>,
 }
 
@@ -188,7 +188,7 @@ impl Volumes {
     }
 }
 
-/// Deleted objects that wait until a controller removes a finalizer.
+/// Objects that would stay terminating until a controller removes `finalizer`.
 struct Held {
     finalizer: String,
     objects: Vec<Uid>,
@@ -271,7 +271,7 @@ fn without_deleted(
     let deleted: Vec<Node<'_>> = deleted.filter(|node| node.kind() == "Pod").collect();
     let names: BTreeSet<String> =
         deleted.iter().map(|node| format!("{}/{}", node.namespace(), node.name())).collect();
-    // client-go's holder identity is the name of the pod, and usually a UUID after it.
+    // Match by prefix: a Lease's holder identity is usually the pod's name followed by a UUID.
     let is_held_by_deleted = |lease: &Lease| {
         let mut suffixes = deleted.iter().filter_map(|pod| lease.holder.strip_prefix(pod.name()));
         suffixes.any(|suffix| !suffix.starts_with(char::is_alphanumeric))

@@ -1,4 +1,4 @@
-//! One reason why objects still exist, as text and as JSON.
+//! A section of the output, in text or JSON. Each section describes one reason why objects still exist.
 
 use std::io::Write;
 
@@ -11,7 +11,7 @@ use crate::json;
 use crate::text::{highlight, write_table};
 
 pub(crate) struct Section {
-    /// The kind of reason, for scripts.
+    /// The machine-readable name of the cause, such as `UpdateRefused`.
     pub(crate) cause: &'static str,
     pub(crate) title: String,
     pub(crate) rows: Vec<(Label, String)>,

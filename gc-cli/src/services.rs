@@ -6,8 +6,9 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Checks whether the Service found for the finalizer's domain has a ready endpoint. If not, the controller counts as
-/// missing rather than stopped, because a webhook can run in a separate pod.
+/// Infers the health of a finalizer's controller from the endpoints of a Service for the finalizer's domain. Without a
+/// ready endpoint, the result is only `Missing`, not `Stopped`, because the Service may belong to a webhook that runs
+/// separately from the controller.
 pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Option<Health> {
     let (source, service) = find(cluster, finalizer.split('/').next()?, object)?;
     let (namespace, name) = (service["namespace"].as_str()?, service["name"].as_str()?);
@@ -24,10 +25,10 @@ pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Opti
     })
 }
 
-/// Finds a CRD, APIService or webhook of this domain that refers to a Service. Returns its description and the Service
+/// Finds a CRD, APIService or webhook in `domain` that refers to a Service. Returns its description and the Service
 /// reference.
 fn find(cluster: &Cluster, domain: &str, object: &Value) -> Option<(String, Value)> {
-    // Unrelated programs share these domains.
+    // Skip generic domains. Unrelated controllers share them, so a match would prove nothing.
     if !domain.contains('.') || ["kubernetes.io", "k8s.io", "x-k8s.io"].contains(&domain) {
         return None;
     }

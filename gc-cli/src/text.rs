@@ -59,7 +59,7 @@ pub(crate) fn write_table(out: &mut dyn Write, indent: &str, rows: &[Vec<String>
     Ok(())
 }
 
-/// A line in bold, and in the color of its outlook. The text must be clear without the color.
+/// Formats `line` in bold and in the color for `outlook`, if colors are enabled. The text must be clear without color.
 pub(crate) fn highlight(line: &str, outlook: Outlook, has_color: bool) -> String {
     let color = match outlook {
         Outlook::InProgress | Outlook::Waiting => 32,

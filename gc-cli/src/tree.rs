@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::text::{node_name, write_table};
 use crate::{graph, json};
 
-/// Larger groups of similar siblings are collapsed into one line.
+/// A group of similar siblings is collapsed into one line if it has more members than this.
 const SIBLINGS_MAX: usize = 5;
 
 /// Prints the object with all its ancestors and descendants. Other dependents of the ancestors are omitted.
@@ -63,7 +63,7 @@ pub(crate) fn tree(
 
 /// Prints the lines with the status and the age of their objects.
 fn write_rows(cluster: &Cluster, rows: Vec<Row>, out: &mut dyn Write) -> Result<(), Failure> {
-    /// Reading more objects would take longer than the rest of the command.
+    /// The maximum number of objects whose status is read. More reads would dominate the command's run time.
     const READS_MAX: usize = 200;
     let shown: BTreeSet<Uid> = rows.iter().take(READS_MAX).map(|row| row.uid.clone()).collect();
     let objects = cluster.read_all(shown.into_iter().collect());
@@ -150,13 +150,13 @@ struct Printer<'a> {
 struct Line<'a> {
     /// The box-drawing characters before the name.
     prefix: String,
-    /// The prefix of its dependents.
+    /// The prefix that the lines of the object's dependents start with.
     below: String,
     node: Node<'a>,
     owner: Option<Uid>,
     /// The number of siblings collapsed into this line.
     others: usize,
-    /// Whether the object is the target or depends on it, so that all of its dependents are printed.
+    /// Whether the object is the target or a descendant of it. If so, all of its dependents are printed.
     is_below: bool,
 }
 

@@ -1,4 +1,5 @@
-//! `kubectl gc ui`: opens the live page of gc-daemon, or serves the same page from a dry run in this process (X8).
+//! `kubectl gc ui`: opens gc-daemon's web UI. If the cluster has no gc-daemon, runs one in-process in dry-run mode
+//! (X8).
 
 use std::ffi::OsString;
 use std::io::Write;

@@ -32,7 +32,7 @@ pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     0 < pods + claims
 }
 
-/// Finds the pods that use any of these claims, which are in one namespace.
+/// Finds the pods in `namespace` that use any of `claims`.
 fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -> Option<()> {
     let pods = cluster.built_in("", "pods")?.clone();
     let fields = Fields::new([["spec", "volumes"]]).ok()?;
@@ -55,7 +55,8 @@ fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -
     (!users.is_empty()).then_some(())
 }
 
-/// Whether a pod's volume is the claim with this name. The claim of an ephemeral volume is named `POD-VOLUME`.
+/// Whether `volume` refers to the PersistentVolumeClaim named `claim`. The claim of an ephemeral volume is named
+/// `POD-VOLUME`.
 fn is_claim_of(volume: &Value, pod: &str, claim: &str) -> bool {
     let is_ephemeral = volume["ephemeral"].is_object();
     let name = volume["name"].as_str().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `kubectl gc wait`: a line for each change until an object is gone.
+//! `kubectl gc wait`: waits until an object is deleted, and prints a line whenever its blockers change.
 
 use std::io::Write;
 use std::thread;
@@ -35,7 +35,7 @@ pub(crate) fn wait(
     let shown = target.to_string();
     let uid = match cluster.read(&target.resource, &target.namespace, &target.name) {
         Ok((meta, _)) => Uid::new(&meta.uid),
-        // Perhaps the object was gone before this command began.
+        // Not an error: the deletion may have finished before this command started.
         Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => Uid::default(),
         Err(error) => return Err(error.into()),
     };

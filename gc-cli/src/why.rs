@@ -22,7 +22,8 @@ use crate::{holders, json, owners, services};
 const NEEDS_NEW_OBJECT: &str = "clean up by hand, then remove the finalizer: the controller has to create an object, \
                                 which is not possible in a namespace that is being deleted";
 
-/// Prints why the object still exists. Returns whether it should be gone.
+/// Prints why the object still exists. Returns true if the object is terminating, or if the garbage collector should
+/// delete it.
 pub(crate) fn why(
     cluster: &mut Cluster,
     words: &[String],
@@ -225,7 +226,7 @@ fn add_rows(
     }
 }
 
-/// A cause in one line.
+/// Summarizes `cause` in one line.
 pub(crate) fn title(cause: &Cause, objects: &str) -> String {
     match cause {
         Cause::Finalizer(finalizer) => format!("Finalizer {finalizer} on {objects}"),
@@ -274,7 +275,7 @@ fn read(cluster: &Cluster, uid: &Uid) -> Option<Value> {
     cluster.client.read_object(resource, node.namespace(), node.name()).ok()
 }
 
-/// The finalizer whose controller has to act.
+/// The finalizer that identifies the controller responsible for `cause`, if any.
 fn finalizer_of(cause: &Cause) -> Option<&str> {
     match cause {
         Cause::Finalizer(finalizer) => Some(finalizer),
@@ -283,10 +284,10 @@ fn finalizer_of(cause: &Cause) -> Option<&str> {
     }
 }
 
-/// Finds webhooks that refuse to change the objects, so that no controller can remove a finalizer. Webhooks apply to
-/// resources, so one dry run per resource is enough.
+/// Finds admission webhooks that reject updates, and thereby prevent controllers from removing finalizers. Webhooks are
+/// configured per resource, so one dry run per resource is enough.
 fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) -> Vec<Section> {
-    /// A webhook that does not respond can take ten seconds or more.
+    /// The maximum number of dry runs. Each can take ten seconds or more if a webhook does not respond.
     const CHECKS_MAX: usize = 5;
     let mut checked: Vec<&ApiResource> = Vec::new();
     let mut sections = Vec::new();
@@ -303,8 +304,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
         else {
             continue;
         };
-        // Other errors concern this request or the user's permissions. The space in "webhook " avoids matching a 403
-        // about a resource such as `validatingwebhookconfigurations`.
+        // Report only webhook and validation errors; other errors are specific to this request or user. The space in
+        // "webhook " avoids matching a 403 about a resource such as `validatingwebhookconfigurations`.
         let is_of_webhook = status.code != 400 && status.message.contains("webhook ");
         if is_of_webhook || status.code == 422 {
             let fix = if is_of_webhook {
@@ -327,8 +328,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
     sections
 }
 
-/// A section for each unavailable API that blocks the deletion of this namespace or CRD, because its objects cannot be
-/// listed.
+/// Returns a section for each unavailable API that blocks the deletion of a namespace or CRD. Such a deletion cannot
+/// finish while the API's objects cannot be listed.
 fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) -> Vec<Section> {
     let is_namespace = resource.kind == "Namespace" && resource.group.is_empty();
     let broken = cluster.broken.iter().filter(|(_, reason)| *reason != NOT_FOUND);

@@ -230,7 +230,8 @@ fn x6_owners_of_doomed_objects_cannot_be_changed() {
     "#]]);
 }
 
-/// The user may not read `widget/gone`, but the garbage collector can, and would delete the object.
+/// `release` must refuse to remove `cm/owner` if the user cannot read the other owner, `widget/gone`. That owner may
+/// not exist, and the garbage collector would then delete the object.
 #[test]
 fn x6_release_needs_to_know_the_other_owners() {
     check(&expect![[r#"

@@ -1,4 +1,4 @@
-//! `kubectl gc ui`, and `why` with a running gc-daemon. The dry run inside `ui` is the gc-daemon of these tests.
+//! Tests of `kubectl gc ui` and `kubectl gc why --daemon`. They use the dry-run gc-daemon that `ui` starts in-process.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
@@ -138,7 +138,7 @@ fn x1c_daemon_gives_the_same_answers_without_lists() {
     };
     let uid = deployment["metadata"]["uid"].as_str().unwrap();
     for object in ["ns/shop", "deploy/web -o json", "crd/widgets.example.com", "cm/top -n db", uid] {
-        // New watches count as caught up after a second.
+        // Retry until `why` needs no lists: gc-daemon considers a new watch caught up only after a second.
         eventually("lists: 0.", || compare(object));
     }
     // gc-daemon's report would be incomplete in these cases, so `why` must fall back to lists.

@@ -117,7 +117,8 @@ fn x1_contradictory_evidence_does_not_count_as_running() {
     "#]].assert_eq(&health.concat());
 }
 
-/// Anybody can create a Lease with the name of somebody else's controller.
+/// A released Lease must not hide a held Lease with the same name, because any tenant can create a Lease that is named
+/// after a controller.
 #[test]
 fn x1_released_lease_does_not_hide_one_that_is_held() {
     let lease = |(name, holder, age_s): (&str, &str, i64)| Lease {

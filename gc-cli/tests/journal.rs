@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::world::{check, run_reading, start};
 
-/// Runs `why` against a fake gc-daemon whose journal has this entry, or the entries of this array.
+/// Runs `why` against a fake gc-daemon whose journal contains `entry`, which is one entry or an array of entries.
 #[track_caller]
 fn why(args: &str, entry: &Value, expected: &Expect) {
     let daemon = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -24,7 +24,7 @@ fn why(args: &str, entry: &Value, expected: &Expect) {
         connection.write_all((head + &page).as_bytes()).unwrap();
         String::from_utf8_lossy(&request[..length]).lines().next().unwrap_or_default().to_owned()
     };
-    // A UID takes an extra journal request, which shows that the object is gone and no lists are needed.
+    // Given a UID, `why` queries the journal twice: first to learn that the object is gone, then to learn why.
     let (query, requests) = if args.contains("pod/") { ("resource=", 1) } else { ("uid=", 2) };
     let served = thread::Builder::new()
         .name("daemon".into())
@@ -161,7 +161,8 @@ fn x1b_without_a_daemon_there_is_a_hint() {
     "#]]);
 }
 
-/// An entry is written to the journal file when the API server answers, before the `DELETED` event, so `gone` is empty.
+/// `why` must recognize a deletion whose `gone` time is empty. Entries in the journal file have no such time, because
+/// they are written before the `DELETED` event arrives.
 #[test]
 fn r5c_x1b_a_deletion_from_the_journal_file_is_explained() {
     let mut from_file = entry("delete", "expired", &[], "");

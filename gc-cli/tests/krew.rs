@@ -1,4 +1,4 @@
-//! `deploy/krew-manifest`.
+//! Tests of `deploy/krew-manifest`.
 
 use std::process::Command;
 use std::{env, fs, process};

@@ -227,8 +227,8 @@ fn x3_a_list_that_is_not_found_is_named() {
     .assert_eq(&["stuck", "why ns/shop"].map(|command| run(&front, command).0).concat());
 }
 
-/// The owner reference of `cm/b` has the UID of the widget, but another kind and name. The user may not read the
-/// widget.
+/// The owner reference of `cm/b` reuses the UID of a widget that the user cannot read, with another kind and name. Only
+/// `cm/b` must be reported, not the widget's real dependent `cm/a`.
 #[test]
 fn x2_orphans_with_a_forged_uid() {
     check(&expect![[r#"

@@ -99,7 +99,8 @@ fn x2_preview_of_a_namespace_that_owns_objects_elsewhere() {
     "#]]);
 }
 
-/// The garbage collector deletes `cm/child` if the widget does not exist when its API is back.
+/// The preview must report `cm/child` as possibly deleted: its other owner, the widget, may turn out not to exist when
+/// the widget's API recovers.
 #[test]
 fn x2_preview_with_an_owner_whose_kind_is_not_served() {
     check(&expect![[r#"
@@ -120,7 +121,8 @@ fn x2_preview_with_an_owner_whose_kind_is_not_served() {
     "#]]);
 }
 
-/// The garbage collector can read the widget. If it does not exist, `cm/child` and its dependents are deleted.
+/// The preview must report `cm/child` as possibly deleted, because the user cannot check whether its other owner, the
+/// widget, exists.
 #[test]
 fn x2_preview_with_an_unreadable_owner() {
     check(&expect![[r#"

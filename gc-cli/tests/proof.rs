@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use crate::world::run;
 
-/// The number of clusters, unless `PREVIEWS` is set: `cargo xtask simulate --previews` tries 10,000. `PREVIEWS_FROM` is the
-/// first seed.
+/// The default number of random clusters. `$PREVIEWS` overrides it (`cargo xtask simulate --previews` uses 10,000), and
+/// `$PREVIEWS_FROM` sets the first seed.
 const FEW: u64 = 20;
-/// The number of request orders to try. Races can change the result, so the preview must match at least one order.
+/// How many orderings of requests to try. Races can change the result, so the preview needs to match only one ordering.
 const ORDERS: u64 = 30;
 
 #[test]

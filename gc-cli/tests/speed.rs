@@ -1,4 +1,4 @@
-//! How much `kubectl gc why` reads.
+//! Checks how many requests `kubectl gc why` sends.
 
 use std::collections::BTreeMap;
 

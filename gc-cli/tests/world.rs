@@ -40,7 +40,7 @@ use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 
-/// Runs a script, in which the output and the exit status follow each command.
+/// Runs the commands in `script`, and compares their output and exit status with the lines that follow each command.
 #[track_caller]
 pub fn check(script: &Expect) {
     check_with(script, |world, args| {
@@ -54,7 +54,7 @@ pub fn check(script: &Expect) {
     });
 }
 
-/// Like [`check`], but `run` executes each command. It also gets the server, and the time at which the cluster was
+/// Like [`check`], but `run` executes each command. `run` receives the server and the time at which the cluster was
 /// created.
 #[track_caller]
 pub fn check_with(script: &Expect, run: impl Fn(&(Front, Timestamp), &str) -> String) {
@@ -89,7 +89,7 @@ fn folded(value: &Value, indent: &str) -> String {
     format!("{}\n{}\n{indent}{}", brackets[0], parts.join(",\n"), brackets[1])
 }
 
-/// Runs `kubectl gc` with these arguments, and checks that it changes nothing. Returns its output and its exit status.
+/// Runs `kubectl gc` with `args`, and checks that it changes nothing. Returns its output and its exit status.
 pub fn run_reading((front, then): &(Front, Timestamp), args: &str) -> String {
     let then_s = Timestamp::from_second(then.as_second()).unwrap().to_string();
     let output = run(front, args).0.replace(&then_s, "THEN");
@@ -103,7 +103,7 @@ pub fn run_reading((front, then): &(Front, Timestamp), args: &str) -> String {
     output
 }
 
-/// Starts a server with this world. Also returns the time at which it was created.
+/// Starts a simulated API server with the cluster that `world` describes. Also returns the cluster's creation time.
 pub fn start(world: &str) -> (Front, Timestamp) {
     let then = Timestamp::now() - SignedDuration::from_hours(72);
     let mut server = ApiServer::started_at(1, then);
@@ -113,7 +113,7 @@ pub fn start(world: &str) -> (Front, Timestamp) {
     (Front::start(server).unwrap(), then)
 }
 
-/// Runs a command. Returns its complete output with the exit status, and its standard output.
+/// Runs a command. Returns two strings: all output followed by the exit status, and standard output alone.
 pub fn run(front: &Front, args: &str) -> (String, String) {
     run_on(front, args, Terminal::default())
 }
@@ -150,7 +150,7 @@ pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, Str
     (format!("{out}{}exit status {status}\n", text(err)), out)
 }
 
-/// Applies one line of a world.
+/// Applies one line of a cluster description to `server`.
 pub fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
     let (verb, rest) = line.split_once(' ').unwrap_or((line, ""));
     let words: Vec<&str> = rest.split(' ').collect();

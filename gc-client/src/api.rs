@@ -12,7 +12,8 @@ pub(crate) const ACCEPT_METADATA: &str = "application/vnd.kubernetes.protobuf;as
 pub(crate) const ACCEPT_METADATA_LIST: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,\
                            application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
-/// Full objects, for fields besides the metadata, and for servers that refuse the other formats.
+/// The `Accept` header for full objects. Used to read fields outside the metadata, and if a server rejects the
+/// metadata-only formats.
 pub(crate) const ACCEPT_JSON: &str = "application/json";
 /// The `Content-Type` of a JSON merge patch (RFC 7386).
 pub const MERGE_PATCH: &str = "application/merge-patch+json";
@@ -30,7 +31,7 @@ impl Client {
         Ok(decode(&request, &self.send_without_waiting(&request)?, namespace, name, None)?.0)
     }
 
-    /// Reads one object's metadata and some of its fields, in the order of their paths.
+    /// Reads one object's metadata and the requested `fields`. The values have the same order as the paths in `fields`.
     ///
     /// # Errors
     ///
@@ -80,8 +81,7 @@ pub(crate) fn object_path(
     Ok(resource.path(namespace, name))
 }
 
-/// Fails if this cannot be the name of an object or a namespace, by the rule of apimachinery's
-/// `IsValidPathSegmentName`.
+/// Fails if `segment` is not a valid object or namespace name, according to apimachinery's `IsValidPathSegmentName`.
 ///
 /// An empty name would stand for the whole collection, and a DELETE would delete all its objects. A name with a slash,
 /// even an escaped one, would stand for another object, because servers unescape a path before they split it.
@@ -101,8 +101,8 @@ fn undecodable(request: &Request<'_>, cause: String) -> Error {
     Error::Decode { request: request.label(), cause }
 }
 
-/// Decodes the response, and fails unless it is the requested object. Any JSON object would parse with an empty UID,
-/// and callers treat a different UID as proof that the object was deleted.
+/// Decodes the response, and fails unless it is the requested object. Without this check, unrelated JSON would decode
+/// with an empty UID, and callers would take the UID mismatch as proof that the object was deleted.
 pub(crate) fn decode(
     request: &Request<'_>,
     response: &Response,

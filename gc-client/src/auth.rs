@@ -40,7 +40,7 @@ pub(crate) enum Auth {
         authorization: Secret,
         location: Location,
     },
-    /// Read again every minute and after a 401, since projected tokens are rotated while they are in use.
+    /// A file with a bearer token. It is reloaded every minute and after a 401, because projected tokens are rotated.
     TokenFile {
         path: PathBuf,
         location: Location,
@@ -167,7 +167,7 @@ impl ExecPlugin {
         Error::Credentials { source: self.describe(), cause: cause.into() }
     }
 
-    /// Runs the command and parses its output. It is killed after 60 s, or when the gate is closed.
+    /// Runs the command and parses its output. The process is killed after 60 s, or when the client shuts down.
     ///
     /// It inherits standard error, as with kubectl, so that the operator sees its messages.
     pub(crate) fn run(&self, gate: &Gate) -> Result<Credential, Error> {
@@ -217,8 +217,8 @@ impl ExecPlugin {
                 let mut output = Vec::new();
                 let mut limited = stdout.take(PLUGIN_OUTPUT_BYTES_MAX + 1);
                 let result = limited.read_to_end(&mut output);
-                // Send before the pipe is closed. If SIGPIPE then kills the plugin, the reported error is its oversized
-                // output.
+                // Send the result before closing the pipe. Otherwise a plugin with oversized output could die of
+                // SIGPIPE first, and that exit would be reported instead of the real cause.
                 let _ = sender.send(result.map(|_| output));
             })
             .map_err(|error| self.error(format!("no thread to read its output: {error}")))?;
@@ -245,7 +245,7 @@ impl ExecPlugin {
         }
     }
 
-    /// Parses the output, which is JSON or YAML. Errors do not quote the parser, since it may quote a part of the
+    /// Parses the output, which is JSON or YAML. Errors omit the parser's message, which may contain a part of the
     /// token.
     pub(crate) fn parse(&self, output: &[u8]) -> Result<Credential, Error> {
         let not_a_credential = || {

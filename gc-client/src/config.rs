@@ -26,7 +26,8 @@ pub struct ConfigError(pub(crate) String);
 
 impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Names of files, contexts and users may contain line breaks.
+        // Escape control characters to keep the message on one line: file, context and user names may contain line
+        // breaks.
         self.0.chars().try_for_each(|c| {
             if c.is_control() { write!(f, "{}", c.escape_default()) } else { fmt::Write::write_char(f, c) }
         })
@@ -35,7 +36,7 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// A field of a configuration file, for errors.
+/// Identifies a field of a configuration file in error messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Location {
     pub(crate) file: String,
@@ -51,7 +52,8 @@ impl Location {
         ConfigError(format!("{}: {}: {cause}; {fix}", self.file, self.field))
     }
 
-    /// Reads the file that this field names. `default_fix` is used if the cause suggests no fix.
+    /// Reads `path`, and attributes any error to this field. `default_fix` is the advice for errors that have no
+    /// specific advice.
     pub(crate) fn read_file(&self, path: &Path, default_fix: &str) -> Result<Vec<u8>, ConfigError> {
         let Location { file, field } = self;
         read_file(path, default_fix)
@@ -96,7 +98,7 @@ pub(crate) struct TlsSettings {
     pub(crate) identity: Option<(Pem, Pem)>,
     pub(crate) server_name: Option<ServerName<'static>>,
     pub(crate) insecure: bool,
-    /// The cluster's entry, for errors about the system's roots.
+    /// The location of the cluster's configuration. Errors about the system's trust store refer to it.
     pub(crate) cluster_location: Location,
 }
 
@@ -125,7 +127,7 @@ pub struct Config {
     pub(crate) auth: Auth,
     /// The headers for impersonation.
     pub(crate) impersonate: Vec<(HeaderName, HeaderValue)>,
-    /// The proxy's URL, which may contain a password, and the field or variable with the URL.
+    /// The proxy's URL, which may contain a password, and the kubeconfig field or environment variable that set it.
     pub(crate) proxy: Option<(Secret, Location)>,
 }
 
@@ -304,7 +306,7 @@ impl Config {
         let namespace = read_file(&environment.service_account.join("namespace"), "").ok();
         let namespace = namespace.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or_default();
         let location = Location::new("in-cluster configuration", "$KUBERNETES_SERVICE_HOST");
-        // A proxy in the pod's environment is not meant for the API server's cluster address.
+        // Ignore the pod's proxy variables, which are not meant for the API server's in-cluster address.
         let direct = Environment { get: &|_| None, service_account: environment.service_account.clone() };
         let config = Config::new(&format!("https://{host}:{port}"), &location, tls, auth, &direct)?;
         Config { namespace: namespace.trim().to_owned(), ..config }.checked()
@@ -328,7 +330,7 @@ impl Environment<'_> {
     }
 }
 
-/// Parses the server's URL, which has a host and no user, query or fragment.
+/// Parses the server's URL. It must have a host, and must not have a user, query or fragment.
 fn checked_server(server: &str, location: &Location) -> Result<Uri, ConfigError> {
     let fix = "use https://HOST:PORT";
     let uri: Uri = server.parse().map_err(|_| location.error("it is not a URL", fix))?;
@@ -358,7 +360,7 @@ fn checked_server(server: &str, location: &Location) -> Result<Uri, ConfigError>
 fn has_valid_port(uri: &Uri) -> bool {
     let authority = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();
     let host_and_port = authority.rsplit('@').next().unwrap_or_default();
-    // An IPv6 address is in brackets, and has colons itself.
+    // Skip past a bracketed IPv6 address, so that its colons are not mistaken for the port separator.
     let after_host = host_and_port.rsplit(']').next().unwrap_or_default();
     after_host.split_once(':').is_none_or(|(_, port)| port.parse::<u16>().is_ok_and(|port| port != 0))
 }
@@ -367,7 +369,8 @@ fn has_valid_port(uri: &Uri) -> bool {
 ///
 /// # Errors
 ///
-/// If it cannot be read or is larger: the cause, and how to fix it. `default_fix` is used if the cause suggests no fix.
+/// Returns a message with the cause and advice if the file is unreadable or too large. `default_fix` is the advice for
+/// errors that have no specific advice.
 pub fn read_file(path: &Path, default_fix: &str) -> Result<Vec<u8>, String> {
     let failed = |error: io::Error| file_error(path, &error, default_fix);
     let file = std::fs::File::open(path).map_err(failed)?;
@@ -382,7 +385,7 @@ pub fn read_file(path: &Path, default_fix: &str) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
-/// The cause of a file error in plain words, and how to fix it. `default_fix` is used if the cause suggests no fix.
+/// Describes a file error and how to fix it. `default_fix` is the advice for errors that have no specific advice.
 pub fn file_error(path: &Path, error: &io::Error, default_fix: &str) -> String {
     // `~` and `$NAME` can arrive unexpanded, for example from a manifest or from `--flag=~/file`.
     let is_shell_syntax = |part: &str| part.starts_with('~') || part.starts_with('$');

@@ -9,15 +9,16 @@ use crate::{ApiResource, Client, Discovery, Error, Request, Response};
 use hashbrown::HashMap;
 use serde::Deserialize;
 
-/// Aggregated discovery, with plain (unaggregated) discovery as the fallback for servers before Kubernetes 1.26.
+/// The `Accept` header. It requests aggregated discovery, with plain (unaggregated) discovery as the fallback for
+/// servers before Kubernetes 1.26.
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,\
                       application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json";
 
 /// The timeout for `/api`, which is cheap to serve. After a timeout, the request is retried on a new connection.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
 
-/// The maximum number of requests for plain discovery, which needs one for each version of each group. Further versions
-/// are in [`Discovery::failed`].
+/// The maximum number of requests for plain discovery, which needs one for each version of each group. Versions beyond
+/// the limit are reported in [`Discovery::failed`].
 const GROUP_VERSIONS_MAX: usize = 2_000;
 
 /// Reads which resources the server serves. This takes two requests, or one for each version of each group if the
@@ -30,8 +31,8 @@ const GROUP_VERSIONS_MAX: usize = 2_000;
 ///
 /// # Errors
 ///
-/// If `/api` or `/apis` cannot be read. If a single version cannot be read, it is in [`Discovery::failed`]. So is the
-/// core group after a 404 for `/api`, since the server may just be starting.
+/// If `/api` or `/apis` cannot be read. An unreadable group version is only reported in [`Discovery::failed`]. A 404
+/// for `/api` is treated the same way, since the server may just be starting.
 ///
 /// # Example
 ///
@@ -103,7 +104,7 @@ enum Contents {
 }
 
 impl Group {
-    /// A group of plain discovery, whose versions are read later.
+    /// Creates a group from plain discovery. The resources of its versions are fetched later.
     fn plain(
         name: String,
         preferred_version: Option<String>,
@@ -150,7 +151,8 @@ fn is_aggregated(response: &Response) -> bool {
     has("as=APIGroupDiscoveryList") && has("g=apidiscovery.k8s.io") && (has("v=v2") || has("v=v2beta1"))
 }
 
-/// Parses a document of this kind. Without checking the kind, any other JSON document would count as empty discovery.
+/// Parses a discovery document, and fails unless its kind is `expected`. Otherwise unrelated JSON would look like a
+/// server without resources.
 fn read(path: &str, response: &Response, expected: &str) -> Result<Document, Error> {
     let decode = |cause: String| Error::Decode { request: format!("GET {path}"), cause: shorten(&cause) };
     if response.content_type.starts_with("text/") {
@@ -206,8 +208,8 @@ fn resource(group: &str, version: &str, found: ResourceEntry) -> Option<(ApiReso
     (!resource.kind.is_empty()).then_some((resource, names))
 }
 
-/// Marks versions as failed if the name of a group, version or resource is not valid in a path, since a request for it
-/// could reach another path.
+/// Marks a version as failed if its name, its group's name or a resource name is not a valid URL path segment. Such a
+/// name could redirect requests to another path.
 fn reject_invalid_names(group: &mut Group) {
     let is_possible_group = group.name.is_empty() || is_path_segment(&group.name);
     for version in &mut group.versions {
@@ -223,7 +225,7 @@ fn reject_invalid_names(group: &mut Group) {
     }
 }
 
-/// Whether this can be the name of a group, version or resource.
+/// Whether `name` is a valid group, version or resource name in a URL path.
 fn is_path_segment(name: &str) -> bool {
     let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"-._".contains(&b);
     (1..=253).contains(&name.len()) && name.bytes().all(is_plain) && !name.bytes().all(|b| b == b'.')
@@ -246,7 +248,7 @@ fn fetch(get: Get<'_>, group: &str, version: &str, requests: usize) -> Contents 
 
 /// Adds a group and marks the preferred version of each resource.
 fn add_group(discovery: &mut Discovery, group: Group) {
-    // The index of the preferred version of each resource.
+    // Maps each resource name to the index of its preferred version in `discovery.resources`.
     let mut preferred_versions: HashMap<String, usize> = HashMap::new();
     for version in group.versions {
         let is_preferred = version.name == group.preferred_version;
@@ -319,7 +321,7 @@ struct VersionDiscovery {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ResourceEntry {
-    /// With plain discovery, subresources have a slash.
+    /// The plural name. Plain discovery also lists subresources, with names such as `pods/status`.
     #[serde(alias = "name")]
     resource: String,
     #[serde(default, alias = "singularName")]

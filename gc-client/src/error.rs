@@ -136,7 +136,7 @@ mod tests {
         assert!(!parse_status(404, None, body("NotFound", "").as_bytes()).proves_absent(&pods(), ""));
         let too_long = body("NotFound", &"n".repeat(NAME_BYTES_MAX + 1));
         assert_eq!(parse_status(404, None, too_long.as_bytes()).name, "");
-        // An unknown resource in a known version: a Status with empty details.
+        // The 404 for an unknown resource has empty details, so it must not prove that the object is absent.
         let unknown = br#"{"kind":"Status","apiVersion":"v1","reason":"NotFound","code":404,"details":{}}"#;
         assert!(!parse_status(404, None, unknown).proves_absent(&pods(), "a"));
     }

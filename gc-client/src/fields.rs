@@ -30,7 +30,8 @@ const READ_ALWAYS: &str = "apiVersion kind metadata metadata.name metadata.names
     metadata.deletionTimestamp metadata.finalizers metadata.ownerReferences";
 
 impl Fields {
-    /// Checks the paths. Values are returned in the same order. One path may be a prefix of another.
+    /// Validates `paths`. Reads, lists and watches return the values in the order of `paths`. One path may be a prefix
+    /// of another.
     ///
     /// # Errors
     ///

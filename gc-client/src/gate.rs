@@ -11,12 +11,12 @@ use crate::Error;
 /// with 429 and a growing `Retry-After`.
 const LISTS_MAX: usize = 16;
 
-/// After this timeout, the next list starts even if no slot is free, so that slow or endless lists do not block other
-/// lists (S3). The first list of a resource after a server restart may take seconds. The timeout admits 160 lists per
-/// second, fewer than a server can queue.
+/// How long the next list waits for a free slot before it starts anyway, so that slow lists cannot block other lists
+/// (S3). After a server restart, for example, a list can take seconds. This timeout admits 160 lists per second, fewer
+/// than a server can queue.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
 
-/// All limits of a client. Closing it wakes all waiting threads.
+/// Enforces a client's concurrency and rate limits. Closing the gate wakes all waiting threads.
 pub(crate) struct Gate {
     requests: Limiter,
     /// Limits concurrent lists. A reflector holds its permit until its watch is open.
@@ -38,7 +38,7 @@ pub(crate) struct Permit<'g>(&'g Limiter);
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        // The channel can be empty, because lists that start after the timeout add no message.
+        // Do not block: the channel can be empty, because a permit that was granted after a timeout added no message.
         _ = self.0.1.try_recv();
     }
 }
@@ -84,7 +84,7 @@ impl Gate {
         }
     }
 
-    /// Sleeps. Fails at once if the gate is closed.
+    /// Sleeps for `duration`. Returns `Error::ShutDown` as soon as the gate is closed.
     pub(crate) fn pause(&self, duration: Duration) -> Result<(), Error> {
         match self.closed.recv_timeout(duration) {
             Err(RecvTimeoutError::Timeout) => Ok(()),
@@ -139,7 +139,7 @@ mod tests {
         let mut bucket = TokenBucket::new(10.0, 3, start);
         let waits_ms: Vec<u128> = (0..5).map(|_| bucket.reserve(start).as_millis()).collect();
         assert_eq!(waits_ms, [0, 0, 0, 100, 200]);
-        // After a long pause the bucket holds the burst again, and no more.
+        // After a long pause, the bucket must refill only up to `burst` tokens.
         let later = start + Duration::from_secs(60);
         let waits_ms: Vec<u128> = (0..4).map(|_| bucket.reserve(later).as_millis()).collect();
         assert_eq!(waits_ms, [0, 0, 0, 100]);

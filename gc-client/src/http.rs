@@ -51,8 +51,8 @@ pub struct Options {
     pub burst: u32,
     /// The timeout for the response headers, and for each read of the body. Lists and watches have separate timeouts.
     pub response_timeout: Duration,
-    /// The `User-Agent` header, which the server's audit log contains. Up to the first `/`, it is the field manager of
-    /// patches.
+    /// The `User-Agent` header, which appears in the audit log. The API server uses the part before the first `/` as
+    /// the field manager of patches.
     pub user_agent: String,
 }
 
@@ -164,8 +164,8 @@ impl Client {
         Ok(Client { inner: Arc::new(inner), response_timeout: options.response_timeout })
     }
 
-    /// A handle to the same client with another [`Options::response_timeout`], which cannot be longer than the
-    /// client's.
+    /// Returns a handle to the same client with a different [`Options::response_timeout`]. `timeout` is capped at the
+    /// value that the client was created with.
     #[must_use]
     pub fn with_response_timeout(&self, timeout: Duration) -> Client {
         let response_timeout = timeout.min(self.inner.options.response_timeout);
@@ -199,8 +199,8 @@ impl Client {
         self.send_with(request, Retry::default(), permission)
     }
 
-    /// Like [`send_ok`](Client::send_ok), but returns a 429 or 503 at once instead of waiting and trying again, since
-    /// the caller has other work to do.
+    /// Like [`send_ok`](Client::send_ok), but returns a 429 or 503 at once instead of waiting and retrying. Meant for
+    /// callers that have other work to do.
     pub fn send_without_waiting(&self, request: &Request<'_>) -> Result<Response, Error> {
         let retry = Retry { waits: RETRIES_MAX, ..Retry::default() };
         require_success(self.send_with(request, retry, &reads_only)?)
@@ -254,7 +254,8 @@ impl Client {
         self.open_in(|agents| &agents.list, path, accept, within)
     }
 
-    /// Opens a stream for a watch. Its connection uses less memory, since it is idle most of the time.
+    /// Opens a stream for a watch. The connection uses smaller buffers than for a list, because watches are idle most
+    /// of the time.
     ///
     /// # Errors
     ///
@@ -302,8 +303,8 @@ impl Client {
     /// Sends a GET and checks whether the open connections still work. They can die silently if a load balancer or a
     /// firewall drops them.
     ///
-    /// The request uses the connection of the previous probe. If this connection gives no response `within` that time,
-    /// but a new one does, all connections count as dead and are closed. Requests and streams on them fail with
+    /// The request uses the connection of the previous probe. If this connection times out after `within`, but a new
+    /// connection gets a response, all connections count as dead and are closed. Requests and streams on them fail with
     /// [`Error::Transport`], and their callers try again. If the new connection gets no response either, the server is
     /// slow or down, and the connections stay open. (HTTP/2 has pings for this, but an HTTP/1.1 stream occupies its
     /// connection.)
@@ -328,7 +329,7 @@ impl Client {
         }
         match outcome {
             Ok(response) if response.code < 300 => Ok(response),
-            // `send` handles retries and credentials.
+            // After any other outcome, repeat the request with `send`, which retries and renews credentials.
             _ => self.send(request),
         }
     }
@@ -344,7 +345,7 @@ impl Client {
         self.inner.gate.acquire_list()
     }
 
-    /// How many outages of the server have ended, as far as lists and watches have noticed.
+    /// How many times lists and watches have seen the server recover from an outage.
     pub(crate) fn ended_outages(&self) -> u64 {
         self.inner.outages.ended()
     }
@@ -517,7 +518,7 @@ impl Inner {
         let too_large = match error {
             ureq::Error::BodyExceedsLimit(_) => Some("the answer is larger than 16 MiB"),
             ureq::Error::LargeResponseHeader(..) => Some("the headers of the answer are larger than 8 KiB"),
-            // ureq's parser has no public error type.
+            // Match the message, because ureq's parser has no public error type.
             ureq::Error::Protocol(error) if error.to_string().contains("too many headers") => {
                 Some("the answer has more than 128 headers")
             }
@@ -612,7 +613,7 @@ fn invalid(request: &Request<'_>, cause: &str) -> Error {
     Error::Invalid { request: request.label(), cause: cause.to_owned() }
 }
 
-/// Returns the format for a content type. `request` is for the error.
+/// Returns the wire format for `content_type`. `request` describes the request in the error message.
 pub(crate) fn format_of(content_type: &str, request: impl FnOnce() -> String) -> Result<Format, Error> {
     Format::from_content_type(content_type).ok_or_else(|| {
         let cause = format!("expected protobuf or JSON, found {content_type:.100?}");
@@ -644,7 +645,8 @@ impl Stream {
 impl Read for Stream {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let result = self.reader.read(buf);
-        // A shutdown can look like the end of the body.
+        // A shutdown can look like the end of the body. Return an error, so that a partial body does not appear
+        // complete.
         let has_ended = result.as_ref().map_or(true, |count| *count == 0 && !buf.is_empty());
         if has_ended && self.client.is_shut_down() {
             return Err(io::Error::new(io::ErrorKind::ConnectionAborted, Error::ShutDown.to_string()));

@@ -102,7 +102,8 @@ struct ExecEnv {
     value: Option<String>,
 }
 
-/// An entry and its file. Relative paths in the entry are relative to the file.
+/// A cluster, context or user, and the kubeconfig file that defines it. Relative paths in the entry are resolved
+/// against that file's directory.
 struct Entry<T> {
     name: String,
     value: T,
@@ -150,7 +151,7 @@ impl<T> Entry<T> {
     }
 }
 
-/// The merged files. For each entry and for the current context, the first file that has it wins.
+/// The merged kubeconfig files. If several files define the same entry or `current-context`, the first file wins.
 #[derive(Default)]
 struct Merged {
     files: String,
@@ -206,7 +207,7 @@ fn parse(file: &Path, bytes: &[u8]) -> Result<Kubeconfig, ConfigError> {
         return Ok(Kubeconfig::default());
     }
     let config: Kubeconfig = serde_saphyr::from_str(text).map_err(|yaml| {
-        // The parser's message has the line and the column.
+        // Omit the source snippet, which may contain secrets. The message still has the line and column.
         let message = yaml.without_snippet().to_string();
         if message.starts_with("multiple YAML documents") {
             return error("it has several YAML documents; keep the one that is the kubeconfig".to_owned());
@@ -223,7 +224,7 @@ fn parse(file: &Path, bytes: &[u8]) -> Result<Kubeconfig, ConfigError> {
     Ok(config)
 }
 
-/// The error for files that are often given by mistake in place of a kubeconfig.
+/// Returns a specific error message if `bytes` is a type of file that users often mistake for a valid kubeconfig.
 fn recognize_other_file(bytes: &[u8]) -> Option<&'static str> {
     if bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff") {
         return Some("it is UTF-16, which PowerShell's > writes; save it as UTF-8");
@@ -242,14 +243,14 @@ fn recognize_other_file(bytes: &[u8]) -> Option<&'static str> {
     is_kubeconfig.then_some("it is encoded in base64, as in a Secret; decode it with `base64 -d`")
 }
 
-/// The keys that an error about a line may quote. Any other word may be a part of a secret.
+/// The YAML keys that a parse error may quote. Any other word could be part of a secret.
 const KEYS: &str = "apiVersion args as as-groups as-uid as-user-extra auth-provider certificate-authority \
     certificate-authority-data client-certificate client-certificate-data client-key client-key-data cluster clusters \
     command context contexts current-context env exec extensions insecure-skip-tls-verify name password proxy-url server \
     tls-server-name token tokenFile user username users";
 
-/// The parser's message without quoted text and without duplicate keys, since both may be secrets. `text` is the line
-/// with the error; its key is added if it is one of [`KEYS`].
+/// Removes quoted text and the names of duplicate keys from the parser's `message`, because both may be secrets. `text`
+/// is the offending line; its key is appended if it is one of [`KEYS`].
 fn without_values(message: &str, text: &str) -> String {
     let key = text.trim_start_matches([' ', '-', '{']).split(':').next().unwrap_or_default();
     let key = if KEYS.split(' ').any(|known| known == key) { format!(" ({key})") } else { String::new() };
@@ -263,11 +264,11 @@ fn without_values(message: &str, text: &str) -> String {
     for c in words.chars() {
         match quote {
             Some(open) if c == open => quote = None,
-            // Quoted syntax, such as a colon, is no secret.
+            // Keep quoted punctuation, such as `':'`, which cannot be a secret.
             Some(open) if c.is_ascii_punctuation() && words.contains(&format!("{open}{c}{open}")) => {
                 shown.extend([open, c, open]);
             }
-            // The name of a missing field comes from this program.
+            // Keep the name of a missing field: it comes from our structs, not from the file.
             Some('`') if words.starts_with("missing field") => shown.push(c),
             Some(_) => {}
             None if matches!(c, '"' | '`' | '\'') => quote = Some(c),

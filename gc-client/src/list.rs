@@ -15,13 +15,14 @@ use crate::watch::timeout_reader::TimeoutReader;
 use crate::wire::{ListEnd, WireError, read_list};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 
-/// The number of objects in each page. Pages are read from the stream, so only the server needs memory for them.
+/// The number of objects in each page. The client decodes pages as a stream, so large pages cost memory only on the
+/// server.
 const PAGE_SIZE: u32 = 5_000;
 /// The page size if fields are requested. The server then sends full objects of several kilobytes each.
 const FULL_PAGE_SIZE: u32 = 500;
-/// A longer continue token does not fit into a request.
+/// The length limit for a continue token. A longer token would not fit into the request buffer.
 const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
-/// No cluster has more pages than this. A server that returns more is broken.
+/// The maximum number of pages in a list. Only a broken server returns more.
 const PAGES_MAX: u32 = 10_000;
 /// The timeout for the response headers, and for each read of the body.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
@@ -32,8 +33,8 @@ type Sink<'a> = &'a mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>;
 
 /// Whether this continue token is safe to use. If not, the list must restart without pagination.
 ///
-/// kube-apiserver's token is JSON with the name of the page's last object, and some resources allow any name. JSON
-/// replaces bytes that are not valid UTF-8, so the next page would skip or repeat objects.
+/// kube-apiserver's token is JSON with the name of the page's last object, and some resources allow any name. If the
+/// name is not valid UTF-8, JSON encoding alters it, and the next page would skip or repeat objects.
 pub(crate) fn can_continue(token: &str) -> bool {
     let has_replaced_bytes = |json: Vec<u8>| {
         str::from_utf8(&json)
@@ -43,9 +44,9 @@ pub(crate) fn can_continue(token: &str) -> bool {
 }
 
 impl Client {
-    /// Lists the metadata of all objects of a resource, in one namespace or, if that is empty, in all. The list is a
-    /// consistent read: it shows every write that was confirmed before it began.
-    /// If the list has to start again, `sink` receives some objects twice.
+    /// Lists the metadata of all objects of a resource, in `namespace`, or in all namespaces if `namespace` is empty.
+    /// The list is a consistent read: it reflects every write that was confirmed before it began. If the list has to
+    /// start again, `sink` receives some objects twice.
     ///
     /// # Errors
     ///
@@ -64,7 +65,8 @@ impl Client {
         self.list_fields(resource, namespace, None, &mut sink)
     }
 
-    /// Like [`Client::list`], with some fields of each object, until `sink` returns `Break`.
+    /// Like [`Client::list`], but also reads the requested `fields` of each object, and stops if `sink` returns
+    /// `Break`.
     ///
     /// # Errors
     ///

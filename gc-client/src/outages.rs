@@ -1,4 +1,4 @@
-//! Detects the end of an outage of the server, which ends the back-off of all reflectors.
+//! Detects when the server recovers from an outage, so that all reflectors can cut their back-off short.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
@@ -24,7 +24,8 @@ impl Outages {
         state.answered_at = Some(Instant::now());
     }
 
-    /// Records that a request sent at this time got no response. If another request got one since, there is no outage.
+    /// Records that the request sent at `sent_at` got no response. This counts as an outage unless another request has
+    /// received a response since then.
     pub(crate) fn unanswered(&self, sent_at: Instant) {
         let mut state = self.lock();
         state.is_down |= state.answered_at.is_none_or(|answered_at| answered_at < sent_at);

@@ -38,8 +38,8 @@ pub(crate) fn without_brackets(host: &str) -> &str {
 }
 
 /// Whether an entry of `NO_PROXY` matches. It can be `*`, an address, a CIDR block (`10.0.0.0/8`), a domain with its
-/// subdomains (`example.com`), or only the subdomains (`.example.com`, `*.example.com`). All but a block may end in
-/// `:port`.
+/// subdomains (`example.com`), or only the subdomains (`.example.com`, `*.example.com`). Addresses and domains may end
+/// in `:port`.
 fn matches(entry: &str, host: &str, port: u16) -> bool {
     if entry == "*" {
         return true;

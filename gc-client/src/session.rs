@@ -27,7 +27,8 @@ const CONNECT_WITHIN: Duration = Duration::from_secs(10);
 /// The timeout for sending a request.
 const SEND_WITHIN: Duration = Duration::from_secs(30);
 
-/// How long an idle connection is kept. API servers close it after 90 s, and a request at that moment would fail.
+/// How long an idle connection is kept. It is below the API server's idle timeout of 90 s, so that a request does not
+/// race with the server closing the connection.
 const IDLE_AT_MOST: Duration = Duration::from_secs(60);
 
 /// The sizes of the buffers for input and output of a socket.
@@ -125,7 +126,7 @@ impl Session {
     /// Returns the connections and headers for the next request, after renewing them if necessary.
     ///
     /// The plugin runs while the lock is held, since all requests need its result. It is killed after a timeout, or
-    /// when the gate is closed.
+    /// when the client shuts down.
     pub(crate) fn current(&self, gate: &Gate) -> Result<Snapshot, Error> {
         let mut state = self.lock();
         let now = Instant::now();
@@ -140,7 +141,8 @@ impl Session {
         if gate.is_closed() { Err(Error::ShutDown) } else { Ok(state.current.clone()) }
     }
 
-    /// Renews the credentials of `generation` after a refused request. Returns false if they are still the same.
+    /// Renews the credentials after the server rejected a request that used `generation`. Returns true if newer
+    /// credentials are available.
     pub(crate) fn refresh(&self, gate: &Gate, generation: u64) -> Result<bool, Error> {
         let mut state = self.lock();
         let now = Instant::now();
@@ -171,10 +173,11 @@ impl Session {
         Ok(Snapshot { agents: Arc::new(agents), ..state.current.clone() })
     }
 
-    /// Replaces the connection pools by those of `new`, and closes all other connections.
+    /// Switches to the connection pools of `new`, and closes all older connections.
     pub(crate) fn reconnect(&self, new: &Snapshot) {
         let mut state = self.lock();
-        // If the certificates have changed in the meantime, the current connections are newer.
+        // If the credentials or certificates have changed since `new` was created, `new` is stale, so keep the current
+        // pools.
         if state.current.generation == new.generation {
             let old = std::mem::replace(&mut state.current.agents, new.agents.clone());
             state.retired.push(Arc::downgrade(&old));
@@ -199,8 +202,8 @@ impl Session {
         outcome
     }
 
-    /// Reads the files again. If they are missing or invalid, for example in the middle of a rotation, the old
-    /// credentials stay in use.
+    /// Reloads the token and certificate files. If they are missing or invalid, for example in the middle of a
+    /// rotation, the old credentials stay in use.
     fn reread_files(&self, state: &mut State, now: Instant) {
         state.files_read_at = now;
         let credential = match &self.config.auth {
@@ -242,7 +245,7 @@ impl Session {
 
 impl From<ConfigError> for Error {
     fn from(error: ConfigError) -> Error {
-        // The text begins with the file or the plugin.
+        // The message has the form `SOURCE: CAUSE`, where the source is a file or a plugin.
         let text = error.to_string();
         let (source, cause) = text.split_once(": ").unwrap_or((&text, ""));
         Error::Credentials { source: source.to_owned(), cause: cause.to_owned() }
@@ -302,7 +305,8 @@ fn build_agents(
             .max_idle_connections_per_host(idle_max);
         tls::agent(config.build(), connector.clone(), resolver.clone())
     };
-    // Without TLS, the socket's buffers hold the HTTP content. With a proxy, they hold its response headers.
+    // Only direct TLS connections can use smaller socket buffers. Without TLS or with a proxy, HTTP headers must fit
+    // into these buffers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // Each stream is soon followed by the next one, so a few idle connections are enough.
     let streams = |bytes| agent(if is_direct_tls { bytes } else { SOCKET_BYTES }, IDLE_STREAMS_MAX);
@@ -330,7 +334,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the session's `Authorization` header as if the token file had last been read `ago`.
+    /// Backdates the last read of the token file by `ago`, then returns the session's `Authorization` header.
     fn header_after(session: &Session, ago: Duration) -> String {
         if let Some(then) = Instant::now().checked_sub(ago) {
             session.lock().files_read_at = then;

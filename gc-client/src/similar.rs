@@ -7,8 +7,8 @@ use crate::{ApiResource, Discovery};
 /// The maximum edit distance. A more distant name is probably not a typo.
 const TYPOS_MAX: usize = 2;
 
-/// The served resource with the most similar name. It finds names in another group, singular names, short names and
-/// names with typing errors.
+/// Returns the served resource whose name is closest to `wanted`. Tolerates a wrong group, a singular or short name,
+/// and typos.
 pub fn similar_resource(wanted: &str, discovery: &Discovery) -> Option<String> {
     let (name, wanted_group) = wanted.split_once('.').unwrap_or((wanted, ""));
     let distance = |index: usize, candidate: &ApiResource| {

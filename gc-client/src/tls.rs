@@ -32,7 +32,7 @@ const SYSTEM_BUNDLES: [&str; 6] = [
     "/etc/ssl/cert.pem",
 ];
 
-/// The contents of the certificate and key files. If they are unchanged, the TLS configuration is, too.
+/// The contents of the certificate and key files. The TLS configuration needs rebuilding only if they change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Material {
     /// `None` for the system's roots.
@@ -41,7 +41,7 @@ pub(crate) struct Material {
     pub(crate) identity: Option<(PemText, PemText)>,
 }
 
-/// Builds the TLS configuration. Fails on everything that rustls would refuse later.
+/// Builds the TLS configuration. Invalid certificates and keys fail here instead of at the first connection.
 pub(crate) fn client_config(
     settings: &TlsSettings,
     material: &Material,
@@ -134,7 +134,8 @@ fn certificates(pem: &PemText) -> Result<Vec<CertificateDer<'static>>, ConfigErr
     Err(pem.location.error(cause, fix))
 }
 
-/// Fails if the client certificate has expired or is not valid yet. API servers answer it with a 401 without a reason.
+/// Fails if the client certificate has expired or is not valid yet. The API server would only return a 401 without a
+/// reason.
 pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
     let chain = certificates(pem)?;
     let Some(why) = chain.first().and_then(validity_error) else { return Ok(()) };
@@ -202,7 +203,7 @@ pub(crate) struct CachingResolver {
 
 #[derive(Debug)]
 struct CachedAddresses {
-    /// The scheme, which implies the default port, and the host and port.
+    /// The cache key: scheme, host and port. The scheme is included because it determines the default port.
     authority: String,
     addresses: ResolvedSocketAddrs,
     /// The time of the last lookup, successful or not.
@@ -311,7 +312,7 @@ pub(crate) const PLAINTEXT_BYTES: usize = 8 << 10;
 
 /// Buffers for the decrypted content of a connection. They take no memory before they are used.
 fn plaintext_buffers() -> LazyBuffers {
-    // A whole TLS record fits into the input.
+    // The input buffer is large enough for a whole TLS record.
     LazyBuffers::new(2 * PLAINTEXT_BYTES, PLAINTEXT_BYTES)
 }
 
@@ -376,13 +377,14 @@ impl TlsTransport {
     /// complete record after every 4 KB, and copies the partial record each time.
     fn decrypt(&mut self) -> io::Result<()> {
         let StreamOwned { conn, sock } = &mut self.stream;
-        // If rustls must write first, for example during a handshake, the stream handles it.
+        // Stop if rustls needs to write first, for example during a handshake. The caller's next read of the stream
+        // does that write.
         while conn.wants_read() && !conn.wants_write() {
             if conn.read_tls(sock)? == 0 {
                 // End of file. The caller's next read of the stream reports it.
                 return Ok(());
             }
-            // Since data is available, the only possible error is that rustls' buffer is full.
+            // Ignore errors: input is already buffered, so `read_tls` can fail only because rustls' own buffer is full.
             while sock.get_mut().buffers().can_use_input() && conn.read_tls(sock).is_ok() {}
             if let Err(error) = conn.process_new_packets() {
                 // Sends the alert, so that the server learns the reason.
@@ -512,7 +514,7 @@ fn explain_tls(error: &rustls::Error) -> String {
         ) => {
             "; the server's URL has another name than its certificate: set tls-server-name to a name in the certificate"
         }
-        // webpki has no public type for this error.
+        // Match the message, because webpki has no public type for this error.
         rustls::Error::InvalidCertificate(other) if other.to_string().contains("CaUsedAsEndEntity") => {
             return "TLS: the server uses the certificate of an authority; sign one for the server with it"
                 .to_owned();

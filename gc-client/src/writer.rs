@@ -25,7 +25,7 @@ pub struct DeleteOptions<'a> {
 
 /// Sends requests that change objects. A [`Client`] alone refuses them, so a program without a `Writer` cannot write.
 ///
-/// Clones are cheap. Each request is sent once and never repeated, because the reason for it may have disappeared.
+/// Clones are cheap. Each request is sent once and never repeated, because the decision behind it may be stale.
 #[derive(Clone)]
 pub struct Writer {
     client: Client,
@@ -33,7 +33,7 @@ pub struct Writer {
     audit_id: String,
 }
 
-/// Returns an error with the reason if nothing may be written now.
+/// A check that runs before each write. It returns the reason as an error if writes are currently not allowed.
 type Permission = dyn Fn() -> Result<(), String> + Send + Sync;
 
 impl Writer {
@@ -51,7 +51,7 @@ impl Writer {
         Writer { client, permission: Arc::new(permission), audit_id: String::new() }
     }
 
-    /// A handle to the same writer that sends this ID with each request. The API server's audit log then contains it.
+    /// A handle to the same writer that sends `audit_id` with each request, for the API server's audit log.
     #[must_use]
     pub fn with_audit_id(&self, audit_id: &str) -> Writer {
         Writer { audit_id: audit_id.to_owned(), ..self.clone() }
@@ -68,7 +68,7 @@ impl Writer {
     ///
     /// # Errors
     ///
-    /// As [`Client::send`], and [`Error::Invalid`] without permission.
+    /// As [`Client::send`], and [`Error::Invalid`] if the permission check fails.
     pub fn send(&self, request: &Request<'_>) -> Result<Response, Error> {
         self.client.send_write(request, &*self.permission)
     }

@@ -1,4 +1,4 @@
-//! Which credentials the client sends, when it renews them, and that no error shows them.
+//! Tests which credentials the client sends, when it renews them, and that errors never leak them.
 
 use std::time::{Duration, Instant};
 
@@ -75,8 +75,8 @@ fn r1_basic_authentication_and_impersonation() {
     ]));
 }
 
-/// A plugin that counts its runs in the file `runs`, and prints a credential with this status. `$N` is the
-/// number of the run.
+/// A plugin that counts its runs in the file `runs`, and prints a credential with the given `status`, in which `$N`
+/// expands to the run number.
 fn plugin(scratch: &Scratch, status: &str) -> String {
     scratch.plugin(&format!(
         "cd \"$(dirname \"$0\")\"\necho \"$KUBERNETES_EXEC_INFO $FLAVOUR $*\" >> runs\nN=$(wc -l < runs | tr -d ' ')\n\

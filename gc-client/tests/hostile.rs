@@ -1,4 +1,4 @@
-//! Invalid and malicious responses. They take limited time and memory, and never count as a list or an event.
+//! Invalid and malicious responses. The client must reject them, using bounded time and memory.
 
 use std::fmt::Write as _;
 use std::io::{Read, Write};
@@ -27,7 +27,8 @@ fn raw(head: &str, body: &[u8]) -> Reply {
 
 const JSON: &str = "HTTP/1.1 200 OK\nContent-Type: application/json";
 
-/// Serves this response to a list, and to a watch after a valid list. Both must fail without yielding an object.
+/// Serves `answer` first to a list request, then to a watch request that follows a valid list. Both requests must fail
+/// without yielding an object.
 fn read(answer: impl Fn() -> Reply + Send + Sync + Clone + 'static) -> String {
     let mut results = String::new();
     for is_watch in [false, true] {
@@ -92,7 +93,7 @@ fn r7_unrequested_compressed_body() {
     .assert_eq(&read(|| raw(&format!("{JSON}\nContent-Encoding: gzip"), gzip)));
 }
 
-/// A redirect would send the token to another server.
+/// Following a redirect could leak the token to another server.
 #[test]
 fn r7_redirects_are_not_followed() {
     let elsewhere = Server::plain(|_| raw(JSON, b"{}"));
@@ -140,7 +141,7 @@ fn r7_dripping_response_head_times_out() {
     assert!(start.elapsed() < Duration::from_secs(10), "{:?}", start.elapsed());
 }
 
-/// A list may take long, because it delays only its own resource. A shutdown ends it.
+/// A slow list is tolerated, because it delays only its own resource. But a shutdown must cancel it.
 #[test]
 fn r6_shutdown_ends_slow_list() {
     let client = client(&drip("HTTP/1.1 200 OK\nContent-Type: application/json\n\n", b" "));

@@ -28,7 +28,7 @@ fn options<'a>(uid: &'a str, resource_version: &'a str) -> DeleteOptions<'a> {
 
 #[test]
 fn kubernetes_59848_reads_request_metadata_and_bypass_caches() {
-    // A read without `resourceVersion` is a quorum read. With `resourceVersion=0`, it could return stale data.
+    // The request must omit `resourceVersion` to get a quorum read. `resourceVersion=0` could return stale data.
     let server = Server::plain(|_| json(200, "", OBJECT));
     let object = client(&server).read(&config_maps(), "ns", "a").unwrap();
     assert_eq!(
@@ -205,7 +205,7 @@ fn f1_reads_of_objects_return_429_at_once() {
     assert_eq!((error.to_string().as_str(), server.lines().len()), ("the server answered 429: {}", 1));
 }
 
-/// A decision is valid for five seconds, so a write must not wait in the client and then be sent again.
+/// The client must never retry a write, because the decision behind it expires after five seconds.
 #[test]
 fn d11_s7_writes_are_sent_once() {
     let server = Server::plain(|seen| match seen.line.rsplit('/').next() {
@@ -421,7 +421,7 @@ fn r6_shutdown_wakes_readers_and_senders() {
     assert!(matches!(client.open("/watch", "", Duration::from_secs(1)), Err(Error::ShutDown)));
 }
 
-/// A server that stops responding on its open connections when the flag is set. New connections work if
+/// A server that stops responding on its open connections when `is_stalled` is set. New connections work if
 /// `accepts_new` is true.
 fn stalling_server(is_stalled: &Arc<AtomicBool>, accepts_new: bool) -> Server {
     let is_stalled = is_stalled.clone();

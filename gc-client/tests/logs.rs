@@ -69,7 +69,7 @@ fn r2_no_secret_is_logged_at_any_level() {
     for (cluster, user) in cases {
         let config = Config::load(Some(&scratch.kubeconfig(cluster, user)), None).unwrap();
         let client = Client::new(&config, &Options::default()).unwrap();
-        // Failed requests log the most.
+        // Ignore errors: failed requests produce the most log output to check.
         let _ = client.send(&Request::get("/version", ""));
         let _ = client.open("/watch", "", Duration::from_secs(5));
     }

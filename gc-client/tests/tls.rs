@@ -195,7 +195,7 @@ fn r1_rotated_certificates_do_not_interrupt_streams() {
     scratch.write("pki/client.key", &new.key);
     assert_eq!(server_version(&client), Ok("v1.36.3".into()));
     assert_eq!(server.lines(), ["GET /watch", "GET /version", "GET /version"]);
-    // The stream with the old certificate continues, and a shutdown ends it.
+    // The stream that was opened with the old certificate must stay open until the client shuts down.
     let mut bytes = [0; 2];
     stream.read_exact(&mut bytes).unwrap();
     let started = Instant::now();
@@ -209,7 +209,7 @@ fn r1_incomplete_rotation_keeps_old_certificate() {
     let (clients, scratch) = (Authority::new("clients"), Scratch::new("half-rotation"));
     let new = clients.client();
     let (server, client) = rotating(&scratch, &clients, &new);
-    // The new certificate with the old key.
+    // Simulate a half-finished rotation: the certificate is replaced, but the key is not.
     scratch.write("pki/client.crt", &new.certificate);
     let refused = client.send(&Request::get("/version", "")).unwrap();
     assert_eq!((refused.code, server.lines().len()), (401, 1));
@@ -299,7 +299,7 @@ fn s5_long_tls_list_arrives_complete() {
     }
 }
 
-/// With two records, the server would have to process two packets for each deletion.
+/// Headers and body must share one TLS record. Otherwise the server would process two packets for each deletion.
 #[test]
 fn a_request_and_its_body_are_one_record() {
     let authority = Authority::new("right");

@@ -55,7 +55,7 @@ fn cut(content_type: &str, body: &[u8]) -> Reply {
     Reply::Close([head(content_type), chunk(body)].concat())
 }
 
-/// A response that never ends, and contains nothing after this body.
+/// A response that sends `body` and then hangs.
 fn hang(content_type: &str, body: &[u8]) -> Reply {
     Reply::Hang([head(content_type), chunk(body)].concat())
 }
@@ -300,7 +300,7 @@ fn s5_stop_ends_idle_watch() {
     let server = idle_server();
     let (stop, stopped) = crossbeam_channel::bounded(0);
     let mut stop = Some(stop);
-    // The sink drops the sender as soon as the watch is idle. The reflector notices it at the next timeout.
+    // The callback requests a stop by dropping the sender. The idle reflector must notice this at its next timeout.
     Reflector::new(client(&server), pods(), quick()).run(&stopped, &mut |event| {
         if matches!(event, WatchEvent::Bookmark { .. }) {
             stop.take();
@@ -326,8 +326,9 @@ fn s5_stop_ends_busy_watch() {
     assert!(0 < received && received < 10_000, "{received}");
 }
 
-/// Each watch is requested for an hour. The first two time out without a bookmark, which is not a failure. After that
-/// the server is assumed to send none, so the third watch can time out only because it has received a bookmark.
+/// A watch that receives no bookmark within `bookmark_within` must be reopened, without reporting a failure. After two
+/// such timeouts, the reflector assumes that the server sends no bookmarks. The third watch receives a bookmark, which
+/// enables the timeout again.
 #[test]
 fn kubernetes_48638_watch_without_bookmarks_is_reopened() {
     let options = ReflectorOptions {
@@ -551,8 +552,8 @@ fn o3_list_is_complete_after_last_page() {
     .assert_eq(&scripts.map(list_once).concat());
 }
 
-/// Otherwise the namespace controller would delete objects of another namespace, and a search would miss the
-/// dependents in `ns`.
+/// A list of `ns` must fail if it contains an object from another namespace. Otherwise the namespace controller would
+/// delete the wrong objects, and a search would miss the dependents in `ns`.
 #[test]
 fn n3_o3_list_of_another_namespace_is_an_error() {
     let list = r#"{"kind":"PodList","metadata":{"resourceVersion":"7"},"items":[
@@ -563,7 +564,7 @@ fn n3_o3_list_of_another_namespace_is_an_error() {
     .assert_eq(&list_once(vec![json(200, "", list)]));
 }
 
-/// The server returns while the reflector is in a back-off of at least 15 seconds, which must end early.
+/// The server recovers while the reflector is in a back-off of at least 15 seconds. The back-off must end early.
 #[test]
 fn s5_reflectors_retry_when_an_outage_ends() {
     let is_away = Arc::new(AtomicBool::new(true));
@@ -590,9 +591,10 @@ fn s5_reflectors_retry_when_an_outage_ends() {
     assert!(start.elapsed() < Duration::from_secs(10), "{:?}", start.elapsed());
 }
 
-/// The responses until a reflector has found that it must list these namespaces one by one.
+/// The responses that make a reflector fall back to listing `namespaces` one by one.
 fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
-    // The tenant controls the message. If it is very long, the body is not even parsed as a Status.
+    // The fallback must not depend on the error message, which a tenant controls. With a very long message, the body is
+    // not even parsed as a Status.
     let body = "cannot decode rpc error: x";
     let failures = (0..failed_lists).map(|_| json(500, "", body));
     failures.chain([list(&[], "1", ""), list(namespaces, "1", "")]).collect()

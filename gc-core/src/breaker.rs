@@ -7,14 +7,14 @@ use hashbrown::HashMap;
 
 use crate::{ApiResource, Target};
 
-/// A request that takes longer is late. API servers answer within milliseconds, but a webhook that does not respond
-/// delays each request by ten seconds or more.
+/// A request counts as late after this time. API servers answer within milliseconds, but a webhook that does not
+/// respond delays each request by ten seconds or more.
 pub const LATE_AFTER: Duration = Duration::from_millis(500);
 /// The request timeout for a resource that has not been slow recently. It is short, because each request blocks a
 /// worker, and many resources can stop answering at once.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
-/// The timeout is this many times as long as the slowest request of the last minute, so that objects of slow resources
-/// are deleted, too.
+/// The request timeout is the duration of the slowest recent request times this factor, so that requests to a slow
+/// resource can still succeed.
 const TIMEOUT_FACTOR: u32 = 4;
 /// How long a slow request increases the timeout.
 const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
@@ -29,12 +29,12 @@ const FAILURES_MAX: u32 = 50;
 const DELAY_MIN: Duration = Duration::from_millis(200);
 /// The spacing between the retries of postponed items.
 const DELAY_STEP: Duration = Duration::from_millis(1);
-/// All postponed items are tried again within this time, so that no object waits for all the others.
+/// The window over which the retries of postponed items are spread. It caps the delay if there are many items.
 const DELAY_SPREAD: Duration = Duration::from_secs(10);
 /// The minimum time between two warnings about the same resource.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
-/// The maximum number of circuits, more than any cluster has resources. Tenants cannot add circuits, because requests
-/// only go to resources that discovery returns.
+/// The maximum number of circuits (one per resource), which no real cluster reaches. Tenants cannot add circuits,
+/// because requests only go to resources that discovery returns.
 const CIRCUITS_MAX: usize = 10_000;
 /// The maximum number of namespaces in [`Circuit::unanswered`] and [`CircuitBreaker::response_times`]. A full map is
 /// cleared, so each namespace may send another request.
@@ -50,7 +50,7 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// | has received no request lately | half of the free workers |
 /// | does not answer, or has answered 429 | one more each second or after `Retry-After`, up to an eighth of the free workers |
 ///
-/// A worker is free unless a resource of the last two rows occupies it.
+/// A worker is free unless it waits for a resource in one of the last two states of the table.
 ///
 /// A resource may seem broken although only the objects of one tenant fail. Therefore, every other namespace may still
 /// have one request in flight, for as long as its requests are answered (F2).
@@ -59,8 +59,8 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// together may use half of the workers (F2). They share this half, because an overloaded API server is slow
 /// for everybody.
 ///
-/// The caller starts at least two more threads than `workers`, so that some are left when a resource stops answering
-/// while it uses all of them. If many resources stop answering at once, one thread is left for those that still answer.
+/// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
+/// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
 ///
 /// ```
 /// use gc_core::{Admission, CircuitBreaker, RequestEnd, ApiResource, Target};
@@ -117,7 +117,7 @@ pub enum RequestEnd {
 /// The state of one resource.
 #[derive(Clone, Debug, Default)]
 struct Circuit {
-    /// When each request in flight was sent, the oldest first, and the namespace of its object.
+    /// The send time and namespace of each request in flight, oldest first.
     in_flight: Vec<(Duration, String)>,
     answered_at: Option<Duration>,
     /// The number of consecutive failures, not counting late requests.
@@ -134,7 +134,7 @@ struct Circuit {
     unanswered: HashMap<String, Duration>,
     postponed: Postponed,
     warned_at: Option<Duration>,
-    /// How long the slowest recent request took, with or without an answer, and when the last late one ended.
+    /// The duration of the slowest recent request, answered or not, and the time at which the last late request ended.
     slowest: Option<(Duration, Duration)>,
 }
 
@@ -151,7 +151,7 @@ struct ResponseTime {
 /// they would keep a processor busy only to be postponed again.
 #[derive(Clone, Debug, Default)]
 pub struct Postponed {
-    /// When the last item is tried again.
+    /// The retry time of the most recently postponed item.
     last: Duration,
 }
 
@@ -170,7 +170,7 @@ impl CircuitBreaker {
         CircuitBreaker { circuits: HashMap::new(), response_times: HashMap::new(), workers: workers.max(1) }
     }
 
-    /// Whether a request for this object may be sent now.
+    /// Decides whether a request for `target` may be sent now.
     pub fn admit(&mut self, target: &Target, now: Duration) -> Admission {
         let (workers, namespace) = (self.workers, target.namespace.as_str());
         let is_broken = self.circuits.get(&target.resource).is_some_and(|circuit| circuit.is_broken(now));
@@ -195,7 +195,7 @@ impl CircuitBreaker {
             let places = if circuit.is_trusted(now) { workers } else { (free / 2).max(1) };
             return circuit.send_if(in_flight < places, namespace, now);
         }
-        // However many resources do not answer, some workers must stay free for the others.
+        // Limit each broken resource to a share of the free workers, so that some remain for healthy resources.
         let is_below_share = |divisor: usize| occupied == 0 || in_flight < free / divisor;
         if circuit.probe_at <= now && is_below_share(8) {
             circuit.probe_at = now + PROBE_INTERVAL;
@@ -220,7 +220,7 @@ impl CircuitBreaker {
         self.circuit(resource).postpone(now)
     }
 
-    /// Records the end of the request for this object that was sent at `sent_at`.
+    /// Records the result of the request for `target` that was sent at `sent_at`.
     pub fn finish(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
         let Some(circuit) = self.circuits.get_mut(&target.resource) else { return };
         if let Some(place) = circuit
@@ -261,7 +261,7 @@ impl CircuitBreaker {
         }
     }
 
-    /// Forgets everything except the requests in flight, because the server was replaced.
+    /// Clears all state except the requests in flight. Call this when the API server was replaced.
     pub fn reset(&mut self) {
         self.response_times.clear();
         for circuit in self.circuits.values_mut() {

@@ -1,8 +1,8 @@
 //! The limit on mass deletion (R5). A cascade is everything that is deleted because of one owner. If it has more
 //! objects than a limit allows, it is held: nothing of it is deleted until somebody releases it.
 //!
-//! The graph shows the whole cascade before its first object is deleted. Only the list of held cascades has to survive
-//! a restart (R5g), because they stay held when they become smaller.
+//! A cascade is counted in the graph before its first object is deleted. A held cascade stays held even if it shrinks
+//! below the limit, so the list of held cascades must survive a restart (R5g).
 //!
 //! Objects restored from a backup (R5e) refer to owners that were gone before the objects appeared. Each of these
 //! owners may have only a few dependents, so all restored objects of a namespace count as one cascade.
@@ -22,24 +22,25 @@ use crate::{Outcome, OwnerReference, State};
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
 
-/// The highest possible limit. Counting stops here, because it holds the state lock: reading this many owner references
-/// takes a few milliseconds.
+/// The highest configurable cascade limit. Counting holds the state lock, so it stops after this many owner references,
+/// which take a few milliseconds to read.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
 /// Only this many owners of an object are checked. Only a hostile object has more.
 const OWNERS_MAX: usize = 16;
-/// A cascade is counted again after this time. Meanwhile, as many objects may be deleted as were counted.
+/// How long the count of a cascade is valid. During this time, the counted number of objects may be deleted without a
+/// recount.
 const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
-/// API servers assign UIDs of 36 bytes. An owner with a longer UID has never existed, so nobody has
-/// deleted it by mistake.
+/// Owners with a longer UID are exempt from cascade limits. Real UIDs have 36 bytes, so such an owner never existed and
+/// cannot have been deleted by mistake.
 const UID_BYTES_MAX: usize = 256;
 const ADMITTED_MAX: usize = 1_000;
 const HELD_MAX: usize = 1_000;
 /// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every
 /// renewal of the Lease.
 const SAVED_MAX: usize = 32;
-/// The maximum number of released cascades. Each owner in a released cascade counts as one. If there are more, owners
-/// whose own cascade exceeds a limit are held again.
+/// The maximum number of tracked releases, including one for each intermediate owner in a released cascade. If a
+/// release is evicted, its cascade may be held again.
 const RELEASED_MAX: usize = 10_000;
 /// The interval at which a held cascade is counted again.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
@@ -54,7 +55,8 @@ const RESTORED_MAX: usize = 1_000;
 /// million.
 const RESTORED_COUNT_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Stands for restored objects in [`CascadeLimit::resource`]. No resource without an API group has this name.
+/// The pseudo-resource that selects restored objects in [`CascadeLimit::resource`]. No resource in the core group has
+/// this name.
 pub const RESTORED: &str = "restored";
 
 /// How many objects a cascade may have.
@@ -62,9 +64,10 @@ pub const RESTORED: &str = "restored";
 pub struct CascadeLimit {
     /// The resource whose objects count, as in `replicasets.apps`, or [`RESTORED`]. `None` means all objects.
     pub resource: Option<String>,
-    /// At most [`CASCADE_LIMIT_MAX`].
+    /// The maximum number of objects in a cascade. It must not exceed [`CASCADE_LIMIT_MAX`].
     pub objects: usize,
-    /// A larger cascade is allowed if it has at most this share of all such objects in the cluster.
+    /// A cascade that exceeds `objects` is still allowed if it covers at most this percentage of the matching objects
+    /// in the cluster.
     pub percent: usize,
 }
 
@@ -106,10 +109,10 @@ impl HeldCascade {
     }
 
     /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters:
-    /// an owner reference can contain any text, even commands for the shell.
+    /// it comes from an untrusted owner reference, and could inject shell commands.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
-        // The command must differ from the one that was refused.
+        // A refused release stays invalid, so add one to the count if the text would otherwise be the same.
         let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
         key.chars()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '/'))
@@ -146,8 +149,8 @@ pub(crate) struct Cascades {
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
     groups: OwnerGroups,
-    /// The objects of released cascades with several owners, until all of them are deleted. Only an operator
-    /// adds entries.
+    /// The objects of released cascades with several owners, until all of them are deleted. The map needs no limit,
+    /// because only a manual release adds an entry.
     #[serde(with = "crate::recording::pairs")]
     released_objects: HashMap<Root, HashSet<Uid>>,
     /// Owners of restored objects that an attempt has found absent, for as long as the graph has them as virtual nodes.
@@ -161,9 +164,9 @@ enum Root {
     /// The owner's UID and namespace. The namespace is empty if the owner is cluster-scoped or its kind is not served.
     /// With the UID alone, anybody could add objects to the cascade of an owner in another namespace.
     Owner(Uid, String),
-    /// Their owners have this kind, and were deleted together.
+    /// The objects' owners have this kind, and were deleted together.
     Kind(GroupKind),
-    /// They are restored objects in this namespace.
+    /// The objects were restored into this namespace.
     Restored(String),
 }
 
@@ -198,7 +201,7 @@ struct Allowance {
 struct Release {
     objects: usize,
     left: usize,
-    /// False if the cascade is released only as a part of a larger one.
+    /// Whether the release was read from the Lease. False if it was derived from the release of an enclosing cascade.
     is_in_lease: bool,
     /// Dependents that were admitted but not yet subtracted from `left`, because their deletion may
     /// fail and be retried.
@@ -206,9 +209,9 @@ struct Release {
 }
 
 impl Release {
-    /// Allows the deletion of a dependent. Returns how many objects are left for its own cascade.
+    /// Allows the deletion of `dependent`. Returns the remaining budget, which the dependent's own cascade may use.
     fn admit(&mut self, dependent: &Uid) -> usize {
-        // A larger cascade cannot be counted, so its release has no limit.
+        // A cascade above `CASCADE_LIMIT_MAX` has no exact count, so its budget is never reduced.
         if self.objects <= CASCADE_LIMIT_MAX {
             self.in_flight.insert(dependent.clone());
         }
@@ -242,7 +245,7 @@ impl State {
         for reference in owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX) {
             let (roots, owner) = self.roots(reference, namespace);
             for root in roots {
-                // An object counts once, however many of its owners are gone.
+                // Several owners can lead to the same cascade. Count the item only once in each cascade.
                 if checked.contains(&root) {
                     continue;
                 }
@@ -273,7 +276,7 @@ impl State {
         let served = self.owner_coordinate(reference, namespace);
         let owner = served.clone().unwrap_or_else(|| reference.coordinate_in(""));
         let own = Root::Owner(owner.uid.clone(), owner.namespace.clone());
-        // The cascade may have been held while the owner's kind was still served.
+        // If the cascade was held while the owner's kind was still served, its root may include the namespace.
         let earlier = served.is_none().then(|| Root::Owner(owner.uid.clone(), namespace.into()));
         let restored = Root::Restored(namespace.into());
         let is_held = |root: &Root| self.cascades.held.contains_key(root);
@@ -285,7 +288,8 @@ impl State {
         if is_restored && self.graph.get(&owner.uid).is_some() {
             self.cascades.absent_virtual_owners.insert(owner.uid.clone());
         }
-        // Restored objects are counted by namespace, but a cluster-scoped owner has dependents in many.
+        // Restored objects are counted per namespace, but the dependents of a cluster-scoped owner can span namespaces.
+        // So check that owner's cascade as well.
         let is_cluster_scoped = served.is_some() && owner.namespace.is_empty() && !namespace.is_empty();
         if roots.is_empty() || (is_cluster_scoped && matches!(roots[..], [Root::Restored(_)])) {
             roots.push(own);
@@ -298,7 +302,7 @@ impl State {
         limits.find(|limit| limit.resource.as_deref() == Some(RESTORED)).map(|limit| limit.objects)
     }
 
-    /// How long an object must wait because of this cascade. `None` if it may be deleted.
+    /// How long `item` must wait because of the cascade `root`. `None` if it may be deleted now.
     fn delay(&mut self, item: &Uid, root: &Root, owner: Coordinate, namespace: &str) -> Option<Duration> {
         let now = self.now();
         if self.cascades.held.contains_key(root) {
@@ -426,7 +430,7 @@ impl State {
         }
     }
 
-    /// Whether [`State::recheck_cascades`] has something to do without a release.
+    /// Whether [`State::recheck_cascades`] must be called even if there are no releases.
     pub fn has_cascades_to_recheck(&self) -> bool {
         !self.cascades.held.is_empty()
             || !self.cascades.groups.is_empty()
@@ -477,7 +481,7 @@ impl State {
             return;
         }
         self.cascades.held.remove(root);
-        // Objects that were not counted are checked after `HELD_DELAY`.
+        // Requeue the cascade's objects. Any beyond `CASCADE_LIMIT_MAX` are retried after `HELD_DELAY` anyway.
         let mut objects = Vec::new();
         self.visit_cascade(root, |node| objects.push(node.uid()));
         effects.extend(objects.iter().cloned().map(Effect::AttemptToDelete));
@@ -515,7 +519,7 @@ impl State {
             if let Root::Kind(kind) = &root {
                 self.search_group(kind);
             }
-            // Restored objects can only be counted after their owners were read.
+            // Keep the saved size for restored objects: they cannot be recounted until their owners have been read.
             let size =
                 if let Root::Restored(_) = root { cascade.size.clone() } else { self.cascade_size(&root) };
             self.cascades.hold(HeldCascade { size, is_inherited: true, ..cascade.clone() }, self.clock.now());
@@ -614,7 +618,7 @@ impl Cascades {
 
     fn release(&mut self, key: String, objects: usize, is_in_lease: bool) {
         if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&key) {
-            // Keep the releases from the Lease: reading one again would reset its count.
+            // Prefer to evict derived releases. A release from the Lease would be read again, with a fresh budget.
             let has_others = self.released.values().any(|it| !it.is_in_lease);
             self.released.retain(|_, it| has_others && it.is_in_lease);
         }

@@ -1,4 +1,4 @@
-//! What the state knows about the owner in an owner reference, and which resource serves an object.
+//! Classifies owners from the graph and the caches, and maps objects to the resources that serve them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::evidence::WAITING_AGE_MAX;
 use crate::state::{State, from_proof_time};
 use crate::{ApiResource, Class, DependentSearch, OwnerReference, Target};
 
-/// What is known about the owner in an owner reference without a request.
+/// The result of classifying an owner from the graph and the caches, without an API request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Known {
     Class(Class),
@@ -20,9 +20,9 @@ pub(crate) enum Known {
     NeedsRead(Target),
     /// No resource serves the owner's kind (D7).
     KindNotServed,
-    /// The owner was absent, but its kind may exist again.
+    /// The owner was absent and its kind is not served, but a restore from a backup may have brought both back.
     KindMayReturn,
-    /// The item is cluster-scoped and the owner's kind is namespaced, or no object can have the owner's name (D6).
+    /// The item is cluster-scoped and the owner's kind is namespaced, or the owner's name is invalid (D6).
     Unresolvable,
 }
 
@@ -89,8 +89,8 @@ impl State {
         }
     }
 
-    /// If the owner's kind is not served, the owner cannot be read. But a watch may have shown its deletion before, for
-    /// example because the kind's CustomResourceDefinition was deleted.
+    /// Classifies an owner that cannot be read because its kind is not served. A watch may have reported the owner's
+    /// deletion earlier, for example when its CustomResourceDefinition was deleted.
     fn classify_without_kind(&self, reference: &OwnerReference, item_namespace: &str) -> Known {
         let OwnerReference { api_version, kind, .. } = reference;
         // The scope of the kind is unknown, so try both scopes.
@@ -115,8 +115,8 @@ impl State {
     /// The coordinate of the owner in a reference: in the item's namespace if the owner's kind is namespaced. `None` if
     /// no resource serves the kind.
     ///
-    /// If only another version of the kind is served, the owner is looked up there, but only if it is known from a
-    /// watch. The apiVersion may be a mistake, and a 404 would then prove nothing.
+    /// If the referenced version is not served, falls back to another version, but only for an owner that was observed
+    /// or proved absent. For an unknown owner, the apiVersion may be a mistake, so a 404 would prove nothing.
     pub(crate) fn owner_coordinate(
         &self,
         reference: &OwnerReference,
@@ -182,8 +182,8 @@ impl State {
 
 /// Mapping of objects to resources.
 impl State {
-    /// Where the object with this coordinate is served. `None` if its kind is not served, if the kind is namespaced and
-    /// the coordinate has no namespace, or if no object can have the name.
+    /// The request target for `coordinate`. `None` if the kind is not served, a required namespace is missing, or the
+    /// name is invalid.
     pub(crate) fn target(&self, coordinate: &Coordinate) -> Option<Target> {
         let of_kind = self.kinds.resource_at(coordinate)?;
         // Two resources can have the same kind. Use the resource that listed the object (D18).
@@ -197,7 +197,7 @@ impl State {
         Some(Target { resource: Arc::clone(resource), namespace, name: coordinate.name.clone() })
     }
 
-    /// Whether the kind is served, but no object can have this coordinate (D6).
+    /// Whether the kind is served, but `coordinate` has an invalid name or lacks a required namespace (D6).
     pub(crate) fn is_impossible(&self, coordinate: &Coordinate) -> bool {
         self.kinds.resolve(&coordinate.api_version, &coordinate.kind).is_some()
             && self.target(coordinate).is_none()
@@ -215,8 +215,8 @@ impl State {
     }
 }
 
-/// Whether the server can be asked for an object of this name, which must be one segment of a path
-/// (`IsValidPathSegmentName` in apimachinery). An owner reference may contain any text.
+/// Whether `name` can be used as a segment of a request path (`IsValidPathSegmentName` in apimachinery). Names from
+/// owner references need this check, because they can contain any text.
 pub(crate) fn is_possible_name(name: &str) -> bool {
     let escaped_len =
         || name.bytes().map(|byte| if byte.is_ascii_alphanumeric() { 1 } else { 3 }).sum::<usize>();
@@ -226,7 +226,7 @@ pub(crate) fn is_possible_name(name: &str) -> bool {
         && !name.contains(['/', '%'])
 }
 
-/// Whether a watch has shown this object, in any version of its API group.
+/// Whether `node` was observed in a list or watch and matches `coordinate`, ignoring the API version.
 fn is_observed_at(node: &Node<'_>, coordinate: &Coordinate) -> bool {
     let Coordinate { api_version, kind, namespace, name, .. } = coordinate;
     !node.is_virtual() && node.is_found_by([api_version, kind, name], namespace)

@@ -1,4 +1,4 @@
-//! A bounded cache of objects, with a value for each.
+//! A bounded cache that maps object coordinates to values.
 
 use std::cell::Cell;
 
@@ -56,7 +56,7 @@ impl<V> CoordinateCache<V> {
         self.find(&coordinate.uid, |known| known == coordinate)
     }
 
-    /// The value of this object, in any version of its API group.
+    /// Looks up `coordinate`, ignoring the version in its apiVersion.
     pub(crate) fn get_in_any_version(&self, coordinate: &Coordinate) -> Option<&V> {
         self.find(&coordinate.uid, |known| known.is_same_object(coordinate))
     }

@@ -1,4 +1,4 @@
-//! Attempt to delete: decides about one node of the graph and executes the decision, one request at a time (D1 to D17).
+//! Decides whether one object of the graph is garbage, and executes the decision one request at a time (D1 to D17).
 
 use std::time::Duration;
 
@@ -19,9 +19,9 @@ use crate::{
     Request, Step, Target, Verdict, Why, policy_of_finalizers, verdict,
 };
 
-/// How many owner references [`DeleteAttempt::next_owner_reads`] looks at. The state is locked meanwhile.
+/// The maximum number of owner references that [`DeleteAttempt::next_owner_reads`] scans under the state lock.
 const OWNERS_AHEAD_MAX: usize = 1_000;
-/// An object with more owner references is read instead of copied from the graph.
+/// An object with more owner references than this is read from the API server instead of copied from the graph.
 const COPIED_REFERENCES_MAX: usize = 1_000;
 /// The maximum number of decisions in one attempt, if the object keeps changing (D11). After that, the item returns to
 /// the queue with back-off.
@@ -55,14 +55,14 @@ pub struct DeleteAttempt {
     /// The resourceVersion of the last DELETE request. If the server refused it, a retry with this
     /// version is pointless.
     deleted_version: String,
-    /// Whether the references were made non-blocking (D9). A webhook may have restored them.
+    /// Whether the references were already made non-blocking (D9). This is done only once, because a webhook may keep
+    /// reverting the patch.
     has_unblocked: bool,
     /// See [`DeleteAttempt::before_release`].
     is_before_release: bool,
-    /// The evidence for the owners' classes.
+    /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
-    /// Evidence from the moment at which the request in flight was created. Its reply proves nothing about a later
-    /// time.
+    /// The time and epoch at which the request in flight was created. The age of its reply is measured from then.
     request_evidence: Evidence,
 }
 
@@ -99,8 +99,8 @@ struct Decision {
     facts: Vec<OwnerFact>,
     /// [`Verdict::Keep`] until all references are classified.
     verdict: Verdict,
-    /// Whether an owner exists, but another dependent has given its virtual node wrong coordinates. Reads with
-    /// these coordinates may fail for ever, so nothing else would notice the owner's deletion.
+    /// Whether an owner exists, but its virtual node has wrong coordinates from another dependent's reference. The item
+    /// must then be retried, because the owner's deletion could otherwise go unnoticed.
     has_untracked_owner: bool,
 }
 
@@ -130,7 +130,7 @@ impl DeleteAttempt {
     }
 
     /// Checks the owners of a dependent that is about to be orphaned (O1). The graph need not have the dependent. The
-    /// caller sends reads and patches, but never a deletion, so no limit applies (R5).
+    /// caller sends reads and patches, but never a deletion, so cascade limits do not apply (R5).
     pub(crate) fn before_release(state: &State, coordinate: Coordinate) -> Option<DeleteAttempt> {
         let (attempt, target) = (DeleteAttempt::new(coordinate.uid.clone()), state.target(&coordinate)?);
         let (stage, evidence) =
@@ -143,7 +143,7 @@ impl DeleteAttempt {
         &self.uid
     }
 
-    /// The reason of the write request in flight, for logs and the journal.
+    /// The reason for the write request in flight, for logs and the journal.
     pub fn reason(&self) -> Reason<'_> {
         match &self.stage {
             Stage::Delete(_, decision, _) | Stage::PatchReferences(_, decision) => {
@@ -158,8 +158,8 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::ReadOwner(..))
     }
 
-    /// Up to `max` owners that this attempt reads next, including the one in flight. The caller may read them in
-    /// parallel and answer the requests from these replies. See [`DeleteAttempt::was_sent_at`].
+    /// Up to `max` owners that this attempt reads next, including the read in flight. The caller may prefetch them in
+    /// parallel and pass the replies to later steps. See [`DeleteAttempt::was_sent_at`].
     ///
     /// The lookahead is bounded, because it would otherwise scan all references if none needs a read.
     pub fn next_owner_reads(&self, state: &mut State, max: usize) -> Vec<Target> {
@@ -223,8 +223,8 @@ impl DeleteAttempt {
                 self.request_evidence = state.evidence();
                 self.request_evidence
             }
-            // Earlier answers are only about the item. Their age does not matter, because the DELETE has the item's
-            // resourceVersion as a precondition.
+            // Restart the evidence at the first owner read. The age of the item's own read does not matter, because the
+            // DELETE has the item's resourceVersion as a precondition.
             Stage::ReadOwner(_, decision) if decision.classes.is_empty() => self.request_evidence,
             _ if is_answered => self.evidence.followed_by(self.request_evidence, &state.clock),
             _ => self.evidence.followed_by(self.evidence, &state.clock),
@@ -260,8 +260,8 @@ impl DeleteAttempt {
         let (coordinate, is_virtual) = (node.coordinate(), node.is_virtual());
         let seen = object_from_graph(state, &node);
         let Some(target) = state.target(&coordinate) else {
-            // Do not wait if the coordinate is invalid: it lacks a namespace or has an illegal name (D6). Do not wait
-            // either if other dependents refer to this UID by a served kind, because they need a decision.
+            // Wait for the kind to be served, with two exceptions: the coordinate is invalid (D6), or other dependents
+            // refer to this UID by a served kind and must not be delayed.
             if state.is_impossible(&coordinate) || state.has_readable_coordinate(&self.uid) {
                 return Step::Done(Outcome::Found(Finding::Impossible(coordinate)));
             }
@@ -334,8 +334,8 @@ impl DeleteAttempt {
             Reply::Object(live) if Uid::new(&live.uid) == self.uid => {
                 state.owners.forget_absent(&self.uid);
                 if item.is_virtual {
-                    // Usually its watch will show it soon. If the object was created and deleted while the watch was
-                    // down, only another read can find this out (kubernetes/kubernetes#56121).
+                    // Retry until the object is observed. If it is created and deleted while its watch is down, only
+                    // another read can detect the deletion (kubernetes/kubernetes#56121).
                     return retry("it exists, but no watch has shown it yet".into());
                 }
                 self.decide(state, item, live)
@@ -363,7 +363,7 @@ impl DeleteAttempt {
             return forget(Why::NoOwners);
         }
         if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
-            // So many owners are checked only in the graph.
+            // There are too many owners to read. They are checked in the graph instead, so retry until it has them.
             return match state.graph().get(&self.uid).is_some_and(has_many_owners) {
                 true => forget(Why::OwnerAlive),
                 false => retry(format!("no watch has shown the owners of {} yet", item.target)),
@@ -426,8 +426,9 @@ impl DeleteAttempt {
             return Known::Class(Class::Orphaned);
         }
         match state.classify(reference, namespace, decision.source == Source::Graph) {
-            // This owner's watch may be stale, so read the owner: if it is gone, an orphaned item must lose this
-            // reference, too. Once one owner is confirmed to exist, the item is safe and the others need no read.
+            // Another owner is orphaning the item. Read this owner in case the graph is stale: if it is gone, its
+            // reference must be removed too. Once one owner is confirmed to exist, the item is safe and the others need
+            // no read.
             Known::Class(Class::Solid)
                 if checked.iter().any(is_orphaned) && !decision.classes.contains(&Class::Solid) =>
             {
@@ -447,7 +448,7 @@ impl DeleteAttempt {
         };
         let class = match reply {
             Reply::Object(live) | Reply::Malformed(live) if live.uid == reference.uid => {
-                // An owner with the finalizer `orphan` still exists. Its own attempt removes the reference.
+                // An owner with the finalizer `orphan` still exists. The owner's `OrphanAttempt` removes the reference.
                 let is_waiting = live.is_in_foreground_deletion();
                 let virtual_node = state.graph().get(&owner.uid).filter(|node| node.is_virtual());
                 decision.has_untracked_owner |=
@@ -512,7 +513,7 @@ impl DeleteAttempt {
     fn patch_references(&mut self, state: &State, item: Item, decision: Decision) -> Step {
         let request = edit_references(state, &item.target, &decision.live, |i, reference| {
             match &decision.verdict {
-                // An object may have 100,000 references, so this must not take linear time.
+                // Use a binary search, because an object may have 100,000 references.
                 Verdict::RemoveReferences(indexes) if indexes.binary_search(&i).is_ok() => Some(Edit::Remove),
                 Verdict::Delete { .. } if reference.blocks() => Some(Edit::Unblock),
                 _ => None,
@@ -546,8 +547,8 @@ impl DeleteAttempt {
         }
     }
 
-    /// D11, D15: the only place that creates deletes, always with the UID and resourceVersion of the decision.
-    /// It creates none for an object of a cascade that is too large (R5).
+    /// D11, D15: the only place where the garbage collector creates a delete request, always with UID and
+    /// resourceVersion preconditions. If the object's cascade is held, the deletion is postponed (R5).
     fn delete(&mut self, state: &mut State, item: Item, decision: Decision, policy: Propagation) -> Step {
         if decision.live.resource_version.is_empty() || decision.live.uid.is_empty() {
             return retry(format!(
@@ -599,7 +600,7 @@ impl Decision {
     }
 }
 
-/// The last check before the finalizer `foregroundDeletion` is removed. Returns an outcome if it must stay.
+/// The last check before the finalizer `foregroundDeletion` is removed. Returns an outcome if the finalizer must stay.
 fn keeps_finalizer(state: &mut State, owner: &Uid) -> Option<Outcome> {
     if state.graph().get(owner).is_some_and(Node::is_blocked) {
         return Some(Outcome::Retry("a new dependent appeared".into()));

@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 /// server from a backup takes longer than this, so no proof from before the restore deletes the dependents of an owner
 /// that exists again (S7).
 pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
-/// How long a read that shows an owner in foreground deletion is valid for its other dependents. A second DELETE can
-/// turn the foreground deletion into an orphaning, and dependents that are deleted after that are lost. The value is
-/// about the duration of a read and a delete, and long enough for many dependents to share one read.
+/// How long a read that found an owner in foreground deletion may be reused for other dependents. It is short, because
+/// a second DELETE can change the policy to Orphan, after which no dependent should be deleted. It covers about one
+/// read and one delete, which is enough for many dependents to share the read.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
 /// The age of one or several facts about the objects on the API server, and the epoch to which they belong.
@@ -89,7 +89,7 @@ impl Clock {
         self.epoch += 1;
     }
 
-    /// Evidence from this moment.
+    /// New evidence with the current time and epoch.
     pub(crate) fn evidence(&self) -> Evidence {
         Evidence { epoch: self.epoch, since: self.now, has_expired: false }
     }
@@ -99,7 +99,7 @@ impl Clock {
         evidence.epoch != self.epoch
     }
 
-    /// Whether a fact from this time is still valid.
+    /// Whether a fact that was established at `since` is still valid.
     pub(crate) fn is_recent(&self, since: Duration) -> bool {
         self.now.saturating_sub(since) <= PROOF_AGE_MAX
     }
@@ -109,8 +109,8 @@ impl Clock {
 mod tests {
     use super::*;
 
-    /// Takes answers like `0-2 2-5`: the second at which each request was sent, and the one at which its answer
-    /// arrived. Facts expire after five seconds.
+    /// Whether evidence expires during a series of requests such as `0-2 2-5`. Each pair is the send time and the
+    /// response time in seconds. Facts expire after five seconds.
     fn has_expired(answers: &str) -> bool {
         let mut clock = Clock::default();
         let mut evidence: Option<Evidence> = None;

@@ -15,8 +15,8 @@ const ITEMS_KEPT: usize = 1_000;
 /// An apiVersion and a kind.
 type KindKey = (String, String);
 
-/// Each item waits for one kind only, so an object whose owner references are rewritten again and again takes one
-/// entry.
+/// The items that wait until a kind is served. Each item waits for one kind only, so repeated changes to its owner
+/// references cannot grow the queue.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct KindQueue {
     items: HashMap<Uid, Arc<KindKey>>,
@@ -107,8 +107,8 @@ impl KindQueue {
     }
 }
 
-/// Whether an item still depends on this kind, as its own kind or in an owner reference. An owner that orphans its
-/// dependents waits for a dependent's kind. That dependent may be gone, so the owner is always requeued.
+/// Whether `node` has the given kind, or an owner of that kind. An orphaning owner may wait for a dependent's kind
+/// instead. That does not count, so that the owner is requeued in case the dependent is gone.
 fn needs_kind(node: &Node<'_>, api_version: &str, kind: &str) -> bool {
     let is_own = node.api_version() == api_version && node.kind() == kind;
     let mut references = node.named_owners();

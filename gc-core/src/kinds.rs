@@ -21,9 +21,9 @@ pub struct Kinds {
 }
 
 impl Kinds {
-    /// Takes every served version of every resource, without subresources. Two resources of the same version can have
-    /// the same kind, like OpenShift's `templates` and `processedtemplates`. Then the first one is used, so resources
-    /// that can be read and deleted must come first (D18).
+    /// Builds the mapping from every served version of every resource, without subresources. Two resources of the same
+    /// version can have the same kind, like OpenShift's `templates` and `processedtemplates`. Then the first one is
+    /// used, so resources that can be read and deleted must come first (D18).
     pub fn new(resources: impl IntoIterator<Item = ApiResource>) -> Kinds {
         let mut kinds = Kinds::default();
         for resource in resources {
@@ -57,7 +57,7 @@ impl Kinds {
         self.by_api_version.get(api_version)?.get(kind)
     }
 
-    /// The resource that serves a kind in any version, the preferred one first. All versions have the same objects.
+    /// The resource that serves a kind, in its preferred version if possible. All versions serve the same objects.
     pub(crate) fn resolve_any_version(&self, api_version: &str, kind: &str) -> Option<&Arc<ApiResource>> {
         self.resolve_in_group(group_of(api_version), kind)
     }
@@ -67,7 +67,7 @@ impl Kinds {
     }
 
     /// The resource that could have an object at this coordinate. `None` if the kind is not served (D7), if it is
-    /// namespaced and the coordinate has no namespace, or if no object can have the name (D6).
+    /// namespaced and the coordinate has no namespace, or if the name is invalid (D6).
     pub fn resource_at(&self, coordinate: &Coordinate) -> Option<&Arc<ApiResource>> {
         let resource = self.resolve(&coordinate.api_version, &coordinate.kind)?;
         let is_in_place = !resource.namespaced || !coordinate.namespace.is_empty();

@@ -23,10 +23,11 @@
 
 use std::time::Duration;
 
-/// A Lease without a holder and with at most this duration was released by its holder, which writes no more.
+/// The duration that a leader sets when it releases the Lease. A Lease with no holder and at most this duration can be
+/// acquired immediately.
 const RELEASED_DURATION: Duration = Duration::from_secs(1);
-/// The minimum time between two requests after a conflict or a notification, so that an object that changes all the
-/// time causes a bounded number of requests.
+/// The minimum time between two requests after a conflict or a notification. It limits the request rate if the Lease
+/// changes constantly.
 const REQUEST_INTERVAL_MIN: Duration = Duration::from_millis(100);
 
 /// The three durations of kube-controller-manager's `--leader-elect-…` flags.
@@ -105,18 +106,19 @@ pub enum Next {
 pub struct LeaderElector {
     identity: String,
     timing: Timing,
-    /// The Lease as last seen, and when a change of it was last seen.
+    /// The last observed Lease, and when it was last seen to change.
     observed: Option<(Lease, Duration)>,
     /// The request to send at `next_at`.
     request: LeaseRequest,
     next_at: Duration,
     sent_at: Duration,
-    /// The deadline for this instance's writes. `None` unless it has held the Lease since it last saw another holder.
+    /// The deadline for this instance's writes. Set when it acquires or renews the Lease, and cleared when it sees
+    /// another holder or releases the Lease.
     leader_until: Option<Duration>,
 }
 
 impl LeaderElector {
-    /// A candidate. No other process may have the same identity, not even an earlier one on the same host.
+    /// Creates a candidate. `identity` must be unique to this process, even across restarts on the same host.
     pub fn new(identity: &str, timing: Timing) -> LeaderElector {
         LeaderElector {
             identity: identity.to_owned(),
@@ -147,7 +149,7 @@ impl LeaderElector {
     /// Until when this instance may assume that there is a leader. `None` if nobody holds the Lease.
     pub fn known_until(&self) -> Option<Duration> {
         let (lease, changed_at) = self.observed.as_ref().filter(|(lease, _)| !lease.holder.is_empty())?;
-        // The next leader needs a moment to take the Lease over, and this instance a moment to see it.
+        // Add `renew_deadline` as a grace period, for the next leader to take over and for this instance to notice.
         Some(*changed_at + self.expires_after(lease) + self.timing.renew_deadline)
     }
 
@@ -168,7 +170,7 @@ impl LeaderElector {
         }
     }
 
-    /// Takes the reply to the request that [`LeaderElector::next`] returned.
+    /// Processes the reply to the request that [`LeaderElector::next`] returned.
     pub fn handle(&mut self, now: Duration, reply: LeaseReply) {
         let was_write = !matches!(self.request, LeaseRequest::Read);
         self.request = LeaseRequest::Read;
@@ -204,8 +206,8 @@ impl LeaderElector {
             self.leader_until = None;
         }
         let is_released = lease.holder.is_empty() && lease.duration <= RELEASED_DURATION;
-        // After somebody has edited the Lease, the leader may write until its next renewal fails. So even a Lease that
-        // names this instance, or nobody, is not free at once, unless this instance has held it.
+        // Take the Lease at once only if this instance was its last leader, or if it was released. Do not trust
+        // `holder` alone: after a manual edit, the old leader may keep writing until its next renewal fails.
         let is_free = self.leader_until.is_some() || is_released;
         let free_at = if is_free { now } else { changed_at + self.expires_after(&lease) };
         self.take_at(now, free_at, LeaseRequest::Update(self.claim(&lease)));

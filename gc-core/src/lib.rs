@@ -69,7 +69,7 @@ pub enum Step<T = Outcome> {
 /// The result of an attempt. It tells the caller what to do with the queue item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Nothing more to do until something changes (D17). Forget the item's failures.
+    /// Nothing more to do until something changes (D17). Reset the item's back-off.
     Forget(Why),
     /// Add these nodes to the attempt-to-delete queue, and forget the item (D3).
     Enqueue(Vec<Uid>),
@@ -78,7 +78,7 @@ pub enum Outcome {
     /// Add the item again with exponential back-off (D14).
     Retry(String),
     /// Add the item again after this delay, for example to confirm that an object is absent (D16), or because the
-    /// server is overloaded. The next attempt makes a new decision, because this one may be outdated by then.
+    /// server is overloaded. The next attempt makes a new decision, because the current decision may be stale by then.
     RetryAfter(Duration, String),
     /// No resource serves this kind (yet). The [`State`] keeps the item, and [`State::set_kinds`] returns it when the
     /// kind is served (D7, D17). Forget the item.
@@ -122,7 +122,7 @@ pub enum Why {
     /// D3: all blocking dependents are being deleted.
     WaitsForDependents,
     /// D6: an owner reference can never be resolved. The item is cluster-scoped and the owner's kind is namespaced, or
-    /// no object can have the owner's name.
+    /// the owner's name is invalid.
     UnresolvableOwner,
     /// S9: some of the item's metadata could not be read. It is checked again after it has changed.
     Malformed,

@@ -1,4 +1,5 @@
-//! Attempt to orphan: first the dependents lose their references, then the owner loses its finalizer (O1, O2).
+//! Orphans the dependents of an owner: first *releases* each dependent by removing its owner reference, then removes
+//! the owner's finalizer (O1, O2).
 //!
 //! Once the owner is gone, nothing on the server says that its dependents were meant to stay. A stale watch may have
 //! missed some of them. So before the finalizer is removed, all kinds are listed, and the lists must contain no
@@ -20,7 +21,7 @@ use crate::watch_progress::Wait;
 use crate::{ApiResource, Class, DeleteAttempt, ORPHAN_FINALIZER, Outcome, Reply, Request, State, Step, Why};
 
 /// The maximum number of dependents that are released at the same time. An owner may have a hundred thousand, and each
-/// release takes some hundred bytes.
+/// release takes a few hundred bytes.
 const RELEASES_MAX: usize = 1_000;
 /// The maximum number of rounds in which one attempt releases new dependents. After that, the owner returns to the
 /// queue with back-off.
@@ -30,7 +31,8 @@ const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// For how many rounds new dependents are still released after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// The other owners of a dependent are read before its release only if there are at most this many.
+/// The maximum number of owners that are read before a dependent is released. With more owners, only the graph is
+/// checked.
 pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
 /// How many owners are classified from the graph if there are too many to read. The state is locked meanwhile.
 const CLASSIFIED_OWNERS_MAX: usize = 1_000;
@@ -76,9 +78,9 @@ pub struct DependentSearch {
 /// The result of a [`DependentSearch`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FoundDependents {
-    /// Objects that name the owner's UID in an owner reference, [`FoundDependents::MAX`] at most.
+    /// Objects with an owner reference to the owner's UID, at most [`FoundDependents::MAX`].
     pub dependents: Vec<Coordinate>,
-    /// An object that names the owner and is malformed (S9).
+    /// A dependent that is malformed (S9), if any was found.
     pub malformed: Option<Coordinate>,
     /// A resource that could not be listed, and the reason.
     pub failed: Option<(Arc<ApiResource>, String)>,
@@ -91,7 +93,7 @@ impl FoundDependents {
     /// The maximum number of dependents in one result.
     pub const MAX: usize = RELEASES_MAX;
 
-    /// Adds an object that names the owner.
+    /// Adds a dependent that the search has found.
     pub fn add(&mut self, dependent: Coordinate, is_malformed: bool) {
         // Skip unaddressable names and duplicates, so that an object that cannot be released does not fill the result.
         let is_skipped = !is_possible_name(&dependent.name) || self.dependents.last() == Some(&dependent);
@@ -123,7 +125,7 @@ pub struct OrphanAttempt {
     /// The reply to the read of the owner, saved during the search for dependents.
     owner_read: Option<Reply>,
     found: Option<FoundDependents>,
-    /// Evidence from the moment at which the request in flight was created.
+    /// The time and epoch at which the request in flight was created.
     request_evidence: Evidence,
 }
 
@@ -138,7 +140,7 @@ impl OrphanAttempt {
         &self.uid
     }
 
-    /// The approximate memory of this attempt while its dependents are searched.
+    /// The approximate memory that this attempt uses while it waits for the search for dependents.
     pub fn memory_bytes(&self) -> usize {
         let finalizers = match &self.owner_read {
             Some(Reply::Object(owner)) => owner.finalizers.as_slice(),
@@ -166,7 +168,7 @@ impl OrphanAttempt {
         }
     }
 
-    /// Takes the result of a search.
+    /// Stores the result of a search for the next step.
     pub fn searched(&mut self, found: FoundDependents) {
         self.found = Some(found);
     }
@@ -176,7 +178,7 @@ impl OrphanAttempt {
         self.found.as_ref()
     }
 
-    /// Step with `None` first and after each release or search, and with the reply after each call.
+    /// Returns the next step. Pass the reply after an `OrphanStep::Call`, and `None` in all other cases.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> OrphanStep {
         state.set_now(now);
         state.record_reply(reply.as_ref());
@@ -192,7 +194,8 @@ impl OrphanAttempt {
             return OrphanStep::Done(outcome);
         }
         let step = match self.removal.take() {
-            // The search for dependents may have taken minutes.
+            // The search for dependents can take minutes, so the server may have been restored since the owner was
+            // read.
             Some(_) if state.clock.is_void(self.request_evidence) => {
                 let reason = "the server was restored from a backup: earlier reads no longer count";
                 OrphanStep::Done(Outcome::Retry(reason.into()))
@@ -313,7 +316,8 @@ impl OrphanAttempt {
         wait.map(|wait| stays(owner, wait))
     }
 
-    /// Whether all dependents from the time of the deletion were released, and others keep appearing.
+    /// Whether the owner no longer waits for new dependents, because `LATE_ROUNDS_MAX` rounds have passed since the
+    /// first complete search.
     fn ignores_new_dependents(&self) -> bool {
         self.complete_round.is_some_and(|round| round + LATE_ROUNDS_MAX <= self.rounds)
     }
@@ -354,15 +358,16 @@ impl OrphanAttempt {
             .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))
             .flatten();
         if let (None, Some(patch)) = (&other_owners, &mut patch) {
-            // Only the graph says that no other owner needs a check, and it may be stale.
+            // The check of other owners was skipped based on the graph, which may be stale. So make the graph's
+            // resourceVersion a precondition of the patch.
             let node = state.graph().get(&dependent.uid).filter(|node| !has_many_owners(*node));
             patch.graph_version = node.map(Node::version).filter(|version| *version != 0);
         }
         ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
     }
 
-    /// The last check before the finalizer is removed. Returns an outcome if it must stay. The resourceVersion
-    /// precondition of the patch cannot detect new dependents.
+    /// The last check before the finalizer is removed. Returns an outcome if the finalizer must stay. The
+    /// resourceVersion precondition of the patch cannot detect new dependents.
     fn keeps_finalizer(&self, state: &mut State) -> Option<Outcome> {
         if !self.ignores_new_dependents() && self.unreleased_dependents(state).next().is_some() {
             return Some(Outcome::Retry("a new dependent appeared".into()));
@@ -371,8 +376,8 @@ impl OrphanAttempt {
         Some(Outcome::RetryAfter(delay, reason))
     }
 
-    /// Whether the owner still has a dependent of this kind, and the kind is not served. Otherwise no event would queue
-    /// the owner again.
+    /// Whether `kind` is not served and the owner still has a dependent of that kind. Only then may the owner wait for
+    /// the kind, because otherwise no event would requeue it.
     fn waits_for(&self, state: &State, api_version: &str, kind: &str) -> bool {
         let is_of_kind = |d: Node<'_>| d.api_version() == api_version && d.kind() == kind;
         state.kinds.resolve(api_version, kind).is_none() && self.unreleased_dependents(state).any(is_of_kind)
@@ -391,7 +396,7 @@ impl OrphanAttempt {
     }
 }
 
-/// Whether the dependent names this owner, according to the graph. `None` if the graph does not have both.
+/// Whether `dependent` has a reference to `owner` in the graph. `None` if either object is not in the graph.
 fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
     let (dependent, owner) = (state.graph().get(dependent)?, state.graph().get(owner)?);
     Some(dependent.owners().any(|it| it == owner))
@@ -433,7 +438,7 @@ fn check_orphaning(
     state.watches.check_orphaning(owner, state.clock.now(), state.options.orphan_wait_limit, failed)
 }
 
-/// The owner without its own owner references, of which there may be thousands. The patch of its finalizers does not
+/// Strips the owner references from a reply to save memory. There may be thousands, and the finalizer patch does not
 /// need them.
 fn without_references(mut owner: Reply) -> Reply {
     if let Reply::Object(owner) = &mut owner {
@@ -461,7 +466,8 @@ pub struct ReleaseAttempt {
     owner: Uid,
     /// Whether the graph had the owner reference when the attempt was created.
     was_owned: bool,
-    /// First removes dangling references to other owners. The DELETE requests of this attempt are never sent.
+    /// A nested attempt that runs first, to remove dangling references to other owners. Its DELETE requests are never
+    /// sent.
     other_owners: Option<Box<DeleteAttempt>>,
     /// `None` if the dependent's kind is not served.
     patch: Option<PatchAttempt>,
@@ -525,12 +531,13 @@ impl ReleaseAttempt {
 
     fn remove_reference(&mut self, state: &mut State, reply: Option<Reply>) -> Step {
         if self.patch.is_none() && state.is_impossible(&self.dependent) {
-            // A Role can have a name that is too long for a request. Skipping it is safe: it cannot be deleted either.
+            // Skip a dependent whose name cannot be used in a request, such as a Role with a very long name. This is
+            // safe, because the garbage collector cannot delete it either.
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
         }
         if state.graph().get(self.uid()).is_some_and(Node::is_malformed) {
-            // A malformed dependent is never written to (S9). If the owner were deleted first, the dependent would be
-            // deleted too.
+            // A malformed dependent is never patched (S9), so the owner must wait. If the owner were removed now, the
+            // dependent could later be garbage collected.
             return Step::Done(Outcome::RetryAfter(MALFORMED_RETRY, keeps_owner(&self.dependent)));
         }
         if reply.is_none() && self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
@@ -550,7 +557,7 @@ impl ReleaseAttempt {
             return Step::Done(outcome);
         }
         match patch.step(state, state.evidence(), |_| None, reply) {
-            // "Not found" is a success (O1). The graph learns it from the watch.
+            // A dependent that is gone counts as released (O1). Its watch will remove it from the graph.
             Step::Done(Outcome::Found(_)) => Step::Done(Outcome::Forget(Why::Gone)),
             step => step,
         }

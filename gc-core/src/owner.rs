@@ -97,7 +97,8 @@ pub fn new_owner_ref(owner: &Owner<'_>) -> OwnerReference {
 /// (controller-runtime#699).
 ///
 /// # Errors
-/// [`OwnerError`] if there is another controller or the namespaces cannot match. The list is then unchanged.
+/// [`OwnerError`] if there is another controller or a namespaced owner is not in `namespace`. The list is then
+/// unchanged.
 pub fn set_controller_reference(
     references: &mut Vec<OwnerReference>,
     owner: &Owner<'_>,
@@ -115,7 +116,7 @@ pub fn set_controller_reference(
 /// Adds a plain owner reference. An existing reference to the same owner is updated and keeps its flags.
 ///
 /// # Errors
-/// [`OwnerError`] if the namespaces cannot match. The list is then unchanged.
+/// [`OwnerError`] if a namespaced owner is not in `namespace`. The list is then unchanged.
 pub fn set_owner_reference(
     references: &mut Vec<OwnerReference>,
     owner: &Owner<'_>,
@@ -146,7 +147,7 @@ pub fn is_owned_by(references: &[OwnerReference], uid: &str) -> bool {
     references.iter().any(|reference| reference.uid == uid)
 }
 
-/// A problem of an owner reference.
+/// A problem with an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Problem {
     /// A required field is empty. The value is the field's name in YAML.

@@ -50,7 +50,7 @@ impl OwnerCache {
         }
     }
 
-    /// Records that this owner was absent at this time.
+    /// Records that `owner` was absent at `since`, unless a newer proof is cached.
     pub(crate) fn record_absent(&mut self, owner: Coordinate, since: Duration) {
         let since = self.absent_since(&owner).max(Some(since)).unwrap_or(since);
         self.absent.insert(owner, since);
@@ -98,7 +98,7 @@ impl OwnerCache {
         }
     }
 
-    /// When a read has last shown this owner in foreground deletion.
+    /// When a read last found `owner` in foreground deletion.
     pub(crate) fn waiting_since(&self, owner: &Coordinate) -> Option<Duration> {
         self.waiting.get(owner).copied()
     }
@@ -243,8 +243,8 @@ mod tests {
         assert!(!cache.confirms_absence(&owner("o"), Duration::from_secs(14)));
     }
 
-    /// Found by simulation: a watch that is behind shows a policy from before the orphaning, and a restore undoes a
-    /// change of the policy.
+    /// A stale event with an older policy must not override the Orphan policy. If a restore undoes a later policy
+    /// change, Orphan must apply again. The simulation found both cases.
     #[test]
     fn kubernetes_131307_only_a_newer_policy_replaces_orphaning() {
         let mut cache = OwnerCache::new(&Options::default());
@@ -264,7 +264,7 @@ mod tests {
         assert!(cache.is_orphaned(&owner("o")) && cache.is_uid_orphaned(&Uid::new("u")));
     }
 
-    /// If an object is served under two kinds, one of its watches may be behind.
+    /// If an owner is served under two kinds, a stale event from one of its watches must not clear its Orphan policy.
     #[test]
     fn kubernetes_131307_late_watch_of_second_kind_keeps_orphaning() {
         let mut cache = OwnerCache::new(&Options::default());

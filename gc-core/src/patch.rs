@@ -44,7 +44,7 @@ pub(crate) fn edit_references(
     let operations = if EDITS_MAX < edits.len() {
         let unblocked =
             |it: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..it.clone() };
-        // Serialize each reference at once, because `Value`s would take ten times as much memory.
+        // Serialize each reference immediately, because `Value`s would take ten times as much memory.
         let edited: Vec<String> = references
             .filter_map(|(i, reference)| match edit(i, reference) {
                 None => Some(json!(reference).to_string()),
@@ -105,9 +105,9 @@ fn edit_one(index: usize, edit: Edit) -> String {
     operation.to_string()
 }
 
-/// Removes the references to `owner` and to all other owners that are orphaning the dependent (F2). Without a `version`,
-/// only a JSON patch can conflict, if the references have moved. `None` if the object must be read first, because the
-/// graph does not have the references, or has too many.
+/// Removes the references to `owner` and to all other owners that are orphaning the dependent (F2). `version` is an
+/// optional resourceVersion precondition; a JSON patch also fails if the references' indexes have changed. `None` if
+/// the object must be read first, because the graph does not have the references, or has too many.
 pub(crate) fn remove_owners(
     state: &State,
     target: &Target,
@@ -161,7 +161,8 @@ fn at_version(target: &Target, live: &ObjectMeta, change: PatchedField, operatio
     )
 }
 
-/// If the resourceVersion is stale, the server answers 409, or 422 if the patch no longer applies.
+/// A JSON patch operation that acts as a resourceVersion precondition. If `version` is stale, the server answers 409,
+/// or 422 if the patch no longer applies.
 fn require_version(version: &str) -> String {
     json!({"op": "replace", "path": "/metadata/resourceVersion", "value": version}).to_string()
 }

@@ -52,9 +52,9 @@ impl PatchAttempt {
         Some(PatchAttempt { object, graph_version: None, target, change, conflicts: 0, sent: Sent::Nothing })
     }
 
-    /// The first step has no reply. `request_evidence` is the evidence from the moment at which the request in flight
-    /// was created. A finalizer is not removed if `keeps_finalizer`, which is called after the owner was read, returns
-    /// an outcome.
+    /// Processes `reply` (`None` at first) and returns the next step. `request_evidence` dates from the creation of the
+    /// request in flight. `keeps_finalizer` is called after the owner was read, and can veto the removal of the
+    /// finalizer by returning an outcome.
     pub(crate) fn step(
         &mut self,
         state: &mut State,
@@ -150,7 +150,7 @@ impl PatchAttempt {
     fn edit(&self, reference: &OwnerReference) -> Option<Edit> {
         match &self.change {
             Change::RemoveOwner(owner) if Uid::new(&reference.uid) == *owner => Some(Edit::Remove),
-            // An object may have 100,000 references, so this must not take linear time.
+            // Use a binary search, because an object may have 100,000 references.
             Change::Unblock(owners)
                 if reference.blocks() && owners.binary_search(&Uid::new(&reference.uid)).is_ok() =>
             {
@@ -176,7 +176,8 @@ impl PatchAttempt {
         }
     }
 
-    /// Whether dependents must be searched now, because this reply leads to the removal of the finalizer `orphan` (O3).
+    /// Whether the server must be searched for dependents now, because `reply` would lead to the removal of the
+    /// finalizer `orphan` (O3).
     pub(crate) fn needs_search(&self, reply: Option<&Reply>) -> bool {
         self.sent == Sent::Read
             && self.conflicts < SEARCHES_MAX

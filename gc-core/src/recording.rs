@@ -97,7 +97,7 @@ pub enum Entry {
 pub struct Start {
     /// The version of the program.
     pub version: String,
-    /// When the state's clock was zero.
+    /// The wall-clock time at which the state's clock was zero.
     started: String,
     /// Whether this file continues the previous file without a gap.
     pub continues: bool,
@@ -138,8 +138,8 @@ pub enum AttemptId {
 }
 
 impl Entry {
-    /// Makes the call that this entry stands for. The event loop and the replay both change the state in this way, so
-    /// they cannot differ. Attempts and other controllers have their own state, so their entries change nothing here.
+    /// Applies the recorded call to the state. Both the event loop and the replay use this method, so they cannot
+    /// diverge. Entries of attempts and other controllers are ignored here, because those have separate state.
     pub fn apply(&self, state: &mut State, builder: &mut GraphBuilder, out: &mut Output) {
         let now = state.now();
         match self {
@@ -197,7 +197,7 @@ impl Start {
         self.state.now()
     }
 
-    /// The entries for the graph, which follow this one in a recording.
+    /// The entries that describe the graph. In a recording, they follow the `Start` entry.
     pub fn graph(&self) -> impl Iterator<Item = Entry> {
         let graph = self.state.graph();
         let observed = graph.nodes().filter_map(|node| {
@@ -274,7 +274,7 @@ pub struct Replay {
 }
 
 impl Replay {
-    /// Creates a replay that reports the history of these objects.
+    /// Creates a replay that reports the history of the objects that `subject` selects.
     pub fn about(subject: Subject) -> Replay {
         let subjects = (!subject.uid.is_empty()).then(|| Uid::new(&subject.uid)).into_iter().collect();
         Replay { subject, subjects, ..Replay::default() }
@@ -305,7 +305,7 @@ impl Replay {
         std::mem::take(&mut self.story)
     }
 
-    /// The state after the last line, to continue from it.
+    /// Returns the state after the last replayed line, so that the caller can continue from there.
     pub fn into_state(self) -> Option<(State, GraphBuilder)> {
         Some((self.state?, self.builder))
     }

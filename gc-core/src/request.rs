@@ -42,7 +42,7 @@ pub enum PatchedField {
 }
 
 impl PatchedField {
-    /// The value of a metric's label.
+    /// The field's name as a metric label value.
     pub fn as_str(self) -> &'static str {
         match self {
             PatchedField::OwnerReferences => "owner_references",
@@ -64,7 +64,7 @@ pub enum Request {
         uid: Uid,
         /// The precondition on the version that the decision was based on.
         resource_version: String,
-        /// Always sent explicitly (kubernetes/kubernetes#44058).
+        /// The propagation policy, which is always sent explicitly (kubernetes/kubernetes#44058).
         policy: Propagation,
     },
     /// Patch the object's metadata. The body contains its own preconditions.
@@ -112,8 +112,7 @@ pub enum Reply {
     },
     /// 409: a precondition failed, or another client wrote at the same time.
     Conflict,
-    /// 422: a test in the patch has failed, for example of the object's UID, or the patched object would not pass the
-    /// current validation.
+    /// 422: a `test` operation of the patch failed, for example on the UID, or the patched object failed validation.
     Invalid(String),
     /// 415: the resource does not support this patch format.
     UnsupportedMediaType,
@@ -182,7 +181,7 @@ impl Reply {
         }
     }
 
-    /// Describes an unexpected reply, as the reason of a retry.
+    /// Describes an unexpected reply, as the reason for a retry.
     pub(crate) fn describe(reply: Option<Reply>) -> String {
         match reply {
             Some(

@@ -19,14 +19,15 @@ use crate::{ApiResource, CascadeLimit, Finding, Kinds, Outcome, Reply, Target, W
 /// Settings of the garbage collector.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Options {
-    /// Size of the cache of absent owners (G10). kube-controller-manager has 500 entries. An entry takes about 400
-    /// bytes, so ten times as many take 2 MB, and save a read for each dependent.
+    /// Size of the cache of absent owners (G10), which saves a read for each dependent. An entry takes about 400 bytes,
+    /// so 5,000 entries take 2 MB. kube-controller-manager caches 500.
     pub absent_owners_max: usize,
-    /// Whether an object may be deleted at the version that a watch has shown, without reading it first (D15). If the
+    /// Whether an object may be deleted at its last observed resourceVersion, without reading it first (D15). If the
     /// object has changed, the server refuses the delete, and the object is read.
     pub decides_from_graph: bool,
     /// How long an owner keeps the finalizer `orphan` while a kind that may hold dependents cannot be listed (O3).
-    /// There is no limit by default: a dependent that is unknown when its owner is released may be deleted later.
+    /// There is no limit by default: once the finalizer is removed, any dependent that was missed may be garbage
+    /// collected.
     pub orphan_wait_limit: Option<Duration>,
     /// A cascade that exceeds any of these limits is held (R5). Empty means no limit.
     pub cascade_limits: Vec<CascadeLimit>,
@@ -56,7 +57,7 @@ pub struct State {
     pub(crate) watches: WatchProgress,
     pub(crate) kind_queue: KindQueue,
     pub(crate) cascades: Cascades,
-    /// Resources without strategic merge patches, such as custom resources. They get JSON patches.
+    /// Resources that do not support strategic merge patches, such as custom resources. They get JSON patches.
     json_patch_only: HashSet<Arc<ApiResource>>,
     /// Not serialized, because no decision depends on it.
     #[serde(skip)]
@@ -107,7 +108,7 @@ impl State {
         self.clock.now()
     }
 
-    /// Evidence from this moment.
+    /// New evidence with the current time and epoch.
     pub fn evidence(&self) -> Evidence {
         self.clock.evidence()
     }
@@ -147,7 +148,7 @@ impl State {
         self.kind_queue.len()
     }
 
-    /// Up to `max` owners that were deleted with Orphan and wait for a kind.
+    /// Up to `max` owners that were deleted with the Orphan policy and wait until a kind can be listed.
     pub fn waiting_orphaning(&self, max: usize) -> Vec<Coordinate> {
         let owners = self.watches.orphaning().filter_map(|owner| self.graph.get(owner));
         owners.take(max).map(|owner| owner.coordinate()).collect()
@@ -178,7 +179,7 @@ impl State {
         format!("{owners}{items}JSON patch only {json_only:?}\n{:?}\n", self.clock.epoch())
     }
 
-    /// Whether a read has shown this owner in foreground deletion at any time. For tests.
+    /// Whether the cache has this owner as being in foreground deletion, however old the entry is. For tests.
     #[doc(hidden)]
     pub fn has_found_waiting(&self, uid: &Uid) -> bool {
         self.owners.is_waiting(uid)
@@ -204,7 +205,7 @@ impl State {
         for reference in seen.owner_references {
             let owner = Uid::new(reference.uid);
             match self.graph.get(&owner) {
-                // The graph may not know yet that the finalizer is gone.
+                // Requeue the owner: its attempt may have finished already, although the graph still has the finalizer.
                 Some(node) if node.is_orphaning() && ["", seen.namespace].contains(&node.namespace()) => {
                     effects.push(Effect::AttemptToOrphan(owner));
                 }
@@ -245,14 +246,15 @@ impl State {
         });
     }
 
-    /// The list is complete only for these namespaces (S11). The source does not count as caught up.
+    /// Completes a list that covers only the namespaces in `listed` (S11). The source does not count as caught up.
     pub fn end_list_by_namespace(
         &mut self,
         source: SourceId,
         listed: &BTreeSet<String>,
         effects: &mut Vec<Effect>,
     ) {
-        // Date the proofs from the start: the lists can take minutes, and the server can be restored meanwhile (S7).
+        // Timestamp the proofs of absence with the start of the list. Listing can take minutes, during which the server
+        // may be restored from a backup (S7).
         let Some(began_at) = self.watches.abandon_list(source) else { return };
         self.delete_unlisted(began_at, effects, |graph, effects| {
             graph.delete_unlisted(source, |it| listed.contains(it), effects);
@@ -285,7 +287,7 @@ impl State {
         self.watches.open(source, self.clock.now());
     }
 
-    /// The resource is no longer served. This does not prove that its objects are gone (S2).
+    /// Records that a resource is no longer served. This does not prove that its objects are gone (S2).
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.group_unserved_owners(source);
         self.watches.end(source);
@@ -383,7 +385,7 @@ impl State {
     }
 }
 
-/// Answers of the server.
+/// Handling of API responses.
 impl State {
     /// Whether a read that found no object at `coordinate` proves it absent (D16). If the graph contains the object,
     /// the server and the watch disagree, so a second read must confirm the absence after [`CONFIRM_DELAY`].
@@ -407,7 +409,7 @@ impl State {
             let reason = format!("a read did not find {target}, but no watch has shown its deletion");
             return Outcome::RetryAfter(CONFIRM_DELAY, reason);
         }
-        // No further attempt follows, so without this the owner would count as waiting for ever.
+        // Stop tracking the object as waiting for watches, because no later attempt would remove the entry.
         self.watches.forget(&coordinate.uid);
         Outcome::Found(Finding::Absent(coordinate.clone(), evidence))
     }
@@ -423,7 +425,7 @@ impl State {
         !self.json_patch_only.contains(resource)
     }
 
-    /// The server has refused the format of a patch, so this resource gets JSON patches from now on.
+    /// Switches `resource` to JSON patches, after the server has rejected a strategic merge patch.
     pub(crate) fn stop_strategic_merge(&mut self, resource: &Arc<ApiResource>) {
         self.json_patch_only.insert(Arc::clone(resource));
     }

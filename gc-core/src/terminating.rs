@@ -13,13 +13,14 @@ use crate::api::MetaRef;
 use crate::explain::{KnownFinalizer, NAMESPACE_FINALIZER};
 use crate::journal::shorten;
 
-/// The maximum number of objects. With finalizers of the usual length, they take 3 MB.
+/// The maximum number of tracked objects. With finalizers of the usual length, they take 3 MB.
 const OBJECTS_MAX: usize = 20_000;
 /// The maximum number of finalizers that are stored per object.
 const FINALIZERS_MAX: usize = 8;
-/// Younger deletions are not shown, because most deletions finish within this time, even for pods.
+/// Objects are shown only after they have been terminating for this long. Most deletions finish sooner, even for pods.
 const AGE_MIN: Duration = Duration::from_secs(60);
-/// The maximum number of holders that are shown. Only a hostile user creates more distinct finalizers.
+/// The maximum number of finalizer groups (`Holder`) that are shown. Only a hostile user creates more distinct
+/// finalizers.
 const HOLDERS_MAX: usize = 50;
 /// The maximum number of example objects per holder.
 const NAMED_MAX: usize = 10;
@@ -28,11 +29,11 @@ const NAMED_MAX: usize = 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Holder {
-    /// The finalizer that the controller has to remove; empty for the containers of pods.
+    /// The finalizer that the controller has to remove; empty for pods that only wait for their containers to stop.
     pub finalizer: String,
     /// The controller; empty if it is not known.
     pub controller: &'static str,
-    /// How to let the controller finish; empty if it is not known.
+    /// Advice on how to unblock the controller; empty if there is none.
     pub fix: &'static str,
     /// The number of objects that wait.
     pub count: usize,
@@ -77,7 +78,7 @@ impl Terminating {
         }
     }
 
-    /// The finalizers of an object. `None` if some may be missing.
+    /// The finalizers of a terminating object. `None` if it is not tracked, or if the list may have been truncated.
     pub fn finalizers(&self, uid: &Uid) -> Option<Vec<String>> {
         let finalizers = &self.objects.get(uid)?.finalizers;
         (finalizers.len() < FINALIZERS_MAX).then(|| finalizers.iter().map(ToString::to_string).collect())

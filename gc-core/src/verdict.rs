@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation};
 
-/// The state of the owner that an owner reference names (D5). The journal shows it as text.
+/// The state of the owner that an owner reference points to (D5). The serialized names appear in the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Class {
     /// The owner exists, and is not in foreground deletion.
@@ -16,8 +16,9 @@ pub enum Class {
     /// The owner is in foreground deletion and waits for its dependents.
     #[serde(rename = "inForegroundDeletion")]
     Waiting,
-    /// The owner is being deleted, or was deleted, with the policy Orphan. The item stays and loses the reference. This
-    /// covers dependents that were not known when the others were orphaned (kubernetes/kubernetes#131307).
+    /// The owner is being deleted, or was deleted, with the Orphan policy. The dependent is kept and its reference is
+    /// removed. This covers dependents that were observed only after the others had been orphaned
+    /// (kubernetes/kubernetes#131307).
     #[serde(rename = "orphaned")]
     Orphaned,
 }
@@ -29,7 +30,7 @@ pub struct Facts<'a> {
     pub classes: &'a [Class],
     /// Whether the item has dependents in the graph.
     pub has_dependents: bool,
-    /// Whether one of these dependents is in foreground deletion.
+    /// Whether any dependent of the item is in foreground deletion.
     pub has_dependent_in_foreground_deletion: bool,
     /// The propagation policy that the finalizers of the live object imply ([`policy_of_finalizers`]).
     pub finalizer_policy: Propagation,

@@ -1,5 +1,5 @@
 //! Virtual deletes (G9): applies workers' findings to the graph. Dependents may refer to one owner UID by several
-//! coordinates, which are checked in turn.
+//! coordinates (apiVersion, kind, namespace and name), which are checked in turn.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use crate::{Finding, State};
 const ABSENT_SKIPPED_MAX: usize = 64;
 
 impl State {
-    /// Applies a finding of an attempt to the graph (G9). A read from before a restore of the server proves nothing, so
-    /// its object is checked again (S7).
+    /// Applies an attempt's finding to the graph (G9). If the server was restored from a backup after the read, the
+    /// finding is stale and the object is requeued instead (S7).
     pub fn apply(&mut self, finding: &Finding, effects: &mut Vec<Effect>) {
         let coordinate = match finding {
             Finding::Absent(coordinate, evidence) if self.clock.is_void(*evidence) => {
@@ -35,8 +35,8 @@ impl State {
 
     /// Moves a virtual node to the next coordinate after `last` that needs a read, wrapping around (G9). Absent and
     /// invalid coordinates are skipped, or long-lived dependents would keep a worker busy (D17). If all coordinates are
-    /// absent, the node is deleted; if only invalid ones remain, it keeps one, so that later dependents mismatch and
-    /// are checked.
+    /// absent, the node is deleted. If only invalid coordinates remain, the node keeps one of them: a later dependent
+    /// with a valid reference then differs from the node, which triggers a check.
     fn choose_coordinate(&mut self, last: &Coordinate, effects: &mut Vec<Effect>) {
         let node = self.graph.get(&last.uid).into_iter();
         let mut coordinates: Vec<Coordinate> = node.flat_map(Node::coordinates).collect();
@@ -72,7 +72,7 @@ impl State {
         }
     }
 
-    /// Whether dependents name a virtual node by a coordinate that can be read and is not known to be absent.
+    /// Whether any reference to the virtual node `uid` has a readable coordinate that is not known to be absent.
     pub(crate) fn has_readable_coordinate(&self, uid: &Uid) -> bool {
         let mut coordinates = self.graph.get(uid).into_iter().flat_map(Node::coordinates);
         coordinates.any(|it| self.target(&it).is_some() && self.absent_since_anywhere(&it).is_none())

@@ -36,13 +36,13 @@ const REPLAYED_WITHIN: Duration = Duration::from_secs(1);
 /// [`CHECK_AGAIN_MAX`].
 const CHECK_AGAIN: Duration = Duration::from_secs(1);
 const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
-/// An owner in foreground deletion waits no longer than this. It covers the longest back-off of a watch, 30 seconds,
-/// and the time to open it.
+/// The timeout for an owner in foreground deletion that waits for watches. It covers a watch's maximum back-off (30
+/// seconds) plus the time to reconnect.
 const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
 /// An owner that has waited this long gets a warning.
 const LONG_WAIT: Duration = Duration::from_secs(10);
-/// The maximum number of waiting owners that are remembered. Others wait until all watches are caught up at the same
-/// time.
+/// The maximum number of waiting owners that are tracked. An untracked owner waits until all watches are caught up at
+/// the same time.
 const OWNERS_MAX: usize = 10_000;
 /// The maximum number of kinds that a warning names.
 const NAMED_KINDS_MAX: usize = 5;
@@ -51,7 +51,7 @@ const NAMED_KINDS_MAX: usize = 5;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct WatchProgress {
     watches: HashMap<SourceId, Watch>,
-    /// Expected kinds that are not served, so that there is nothing to watch (S8).
+    /// Kinds that should exist but are missing from discovery, and so cannot be watched (S8).
     missing_kinds: Vec<String>,
     /// The kind that could not be listed when an owner's dependents were last searched.
     failed_kind: Option<String>,
@@ -80,12 +80,12 @@ struct Open {
     continues: bool,
 }
 
-/// An owner that keeps its finalizer for now.
+/// A terminating owner whose finalizer cannot be removed yet.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Waiting {
     /// When the owner was first checked. It was deleted before this time.
     since: Duration,
-    /// How long it has waited. Time in which no owner was checked, because no server answered, does not count.
+    /// How long the owner has waited, excluding pauses while the API server was unreachable.
     waited: Duration,
     checked_at: Duration,
     check_again_at: Duration,
@@ -96,7 +96,7 @@ struct Waiting {
 /// Why an owner keeps its finalizer for now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Wait {
-    /// Check again after this time.
+    /// The delay until the owner is checked again.
     pub delay: Duration,
     pub reason: String,
 }
@@ -112,7 +112,7 @@ impl WatchProgress {
         watch.close(false, now);
     }
 
-    /// The resource that this source lists.
+    /// The resource that `source` lists.
     pub(crate) fn resource(&self, source: SourceId) -> Option<&Arc<ApiResource>> {
         self.watches.get(&source).map(|watch| &watch.resource)
     }
@@ -197,7 +197,7 @@ impl WatchProgress {
         }
     }
 
-    /// The resource is no longer watched, so no owner waits for it.
+    /// Removes the watch of `source`, so that owners stop waiting for it.
     pub(crate) fn end(&mut self, source: SourceId) {
         self.watches.remove(&source);
     }
@@ -209,8 +209,8 @@ impl WatchProgress {
         }
     }
 
-    /// Whether unserved kinds of this group are known to have no CRD or APIService. False while the watch of either is
-    /// not caught up.
+    /// Returns true if no CRD or APIService defines a kind in `group` that is missing from discovery. Returns false
+    /// while the CRD or APIService watch is behind, because the answer is then unknown.
     pub(crate) fn is_undefined(&self, group: &str, now: Duration) -> bool {
         let mut defining = self.watches.values().filter(|watch| Defines::of(&watch.resource).is_some());
         defining.all(|watch| watch.behind(now, now).is_none())
@@ -222,7 +222,7 @@ impl WatchProgress {
         self.missing_kinds.len()
     }
 
-    /// The server was restored from a backup, so no watch counts as caught up (S7).
+    /// Resets the progress of all watches and forgets the waiting owners, after a restore from a backup (S7).
     pub(crate) fn begin_epoch(&mut self) {
         self.owners.clear();
         self.watches.values_mut().for_each(|watch| watch.caught_up_to = None);
@@ -245,8 +245,8 @@ impl WatchProgress {
         self.orphaning().count()
     }
 
-    /// Whether an owner has to keep the finalizer `orphan` for now: because an expected kind is not served, or because
-    /// a search for its dependents has just failed (`failed` has the resource and the error). The wait times out after
+    /// Returns a `Wait` if `owner` must keep its `orphan` finalizer for now: an expected kind is not served, or a
+    /// search for dependents has just failed (`failed` has the resource and the error). The wait times out after
     /// `limit`.
     pub(crate) fn check_orphaning(
         &mut self,
@@ -269,9 +269,10 @@ impl WatchProgress {
         Some(wait)
     }
 
-    /// Whether an owner has to keep the finalizer `foregroundDeletion`: until the watches of all listed kinds have
-    /// caught up to the first check, for 45 seconds at most. Collection has waited for all other kinds before it began
-    /// (S4). The caller checks again after it has read the owner, and then calls [`WatchProgress::forget`].
+    /// Returns a `Wait` if `owner` must keep its `foregroundDeletion` finalizer, because a watch has not caught up to
+    /// the time of the owner's first check. The wait times out after 45 seconds, and ignores kinds that were never
+    /// listed: startup already waited for them (S4). The caller checks again after reading the owner, and then calls
+    /// [`WatchProgress::forget`].
     pub(crate) fn check_foreground(&mut self, owner: &Uid, now: Duration) -> Option<Wait> {
         let waiting = self.waiting(owner, now, false);
         let mut behind = Vec::new();
@@ -339,8 +340,7 @@ impl WatchProgress {
     }
 }
 
-/// Whether a missing kind may belong to this group. `missing_kind` has the form `widgets.example.com` or
-/// `all kinds of …`.
+/// Whether a missing kind may belong to `group`. `missing_kind` has the form `widgets.example.com` or `all kinds of …`.
 fn may_be_in_group(missing_kind: &str, group: &str) -> bool {
     match missing_kind.strip_prefix("all kinds of ") {
         Some(group_version) if group_version.contains('/') => group_of(group_version) == group,
@@ -386,7 +386,7 @@ impl Watch {
         let Some(open) = self.open.take() else { return };
         let is_replayed = open.since + REPLAYED_WITHIN <= now;
         if is_replayed {
-            // A failed connection may have been dead for a long time, so only its initial replay counts.
+            // A failed connection may have been dead for a long time, so it is caught up only to when it opened.
             self.catch_up(if is_normal { now.saturating_sub(REPLAYED_WITHIN) } else { open.since });
         }
         self.ended_at = (is_normal && (is_replayed || open.continues)).then_some(now);
@@ -422,7 +422,7 @@ mod tests {
         Duration::from_millis(milliseconds)
     }
 
-    /// Both watches have been open since 2 s.
+    /// Creates a tracker with a pod watch and a widget watch, both opened at t = 2 s.
     fn open() -> WatchProgress {
         let mut progress = WatchProgress::default();
         for (source, kind) in [(PODS, "pods"), (WIDGETS, "widgets.example.com")] {

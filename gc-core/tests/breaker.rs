@@ -7,7 +7,7 @@ use gc_core::{Admission, CircuitBreaker, RequestEnd, Target};
 
 const WORKERS: usize = 20;
 
-/// An object of this resource.
+/// A request target in the resource `name`.
 fn resource(name: &str) -> Target {
     let resource = Arc::new(crate::resource("example.com", name, name));
     Target { resource, namespace: "ns".into(), name: "object".into() }
@@ -79,7 +79,8 @@ fn f1_sudden_hang_is_noticed_before_the_timeout() {
     assert_eq!((breaker.broken_len(ms(700)), send_all(&mut breaker, &resource("secrets"), ms(700))), (1, 1));
 }
 
-/// Many resources can stop answering at the same moment, and each request then occupies a worker until it times out.
+/// Timeouts must start short and grow only for a slow resource. Many resources can hang at once, and each request then
+/// occupies a worker until it times out.
 #[test]
 fn f1_only_slow_resources_have_long_timeouts() {
     let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
@@ -153,8 +154,8 @@ fn f1_only_many_consecutive_errors_stop_a_resource() {
     assert!(delay(breaker.admit(&pods, ms(1_052))) > ms(900), "the probe has failed");
 }
 
-/// API servers answer 500 if they cannot store a deletion, because the object has the maximum size. A tenant can create such
-/// objects.
+/// API servers answer 500 if an object is too large to be marked as deleted. A tenant can create such objects, so these
+/// errors must not block other namespaces.
 #[test]
 fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
     let (mut breaker, hostile) = (CircuitBreaker::new(WORKERS), resource("pods"));
@@ -207,7 +208,7 @@ fn f1_a_slow_resource_may_use_all_workers() {
     assert_eq!(send_all(&mut breaker, &pods, ms(800)), WORKERS);
 }
 
-/// The API server needs seconds to change some objects. A tenant can create many of them.
+/// A tenant can create many objects that take the API server seconds to change. They must not occupy all workers.
 #[test]
 fn f2_slow_objects_leave_workers_to_other_namespaces() {
     let mut breaker = CircuitBreaker::new(WORKERS);
@@ -245,7 +246,8 @@ fn f2_slow_namespaces_share_their_workers() {
     assert_eq!(in_flight, [5, 5]);
 }
 
-/// An overloaded API server is slow for everybody.
+/// A latency of 300 ms must not throttle a namespace, because the cause may be an API server that is slow for
+/// everybody.
 #[test]
 fn f2_moderately_slow_namespace_may_use_all_workers() {
     let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));

@@ -39,7 +39,7 @@ impl Server {
     }
 }
 
-/// Instances that step in turn, with a server that answers at once.
+/// Leader electors that are run in turn against a server without latency.
 struct Cluster {
     server: Server,
     instances: Vec<LeaderElector>,
@@ -52,7 +52,7 @@ impl Cluster {
         Cluster { server: Server::default(), instances, now: Duration::ZERO }
     }
 
-    /// Lets the instances run for a while, except the paused ones. Returns who led when, for example `a 0-15`.
+    /// Lets the instances run for `duration`, except those in `paused`. Returns who led when, for example `a 0-15`.
     fn run(&mut self, duration: Duration, paused: &[usize]) -> String {
         let end = self.now + duration;
         let mut terms: Vec<(usize, Duration, Duration)> = Vec::new();
@@ -100,7 +100,7 @@ fn r3_paused_leader_stops_before_another_starts() {
     let mut cluster = Cluster::new(&["a", "b"]);
     cluster.run(SECOND, &[]);
     assert_eq!(cluster.run(29 * SECOND, &[0]), "a 1.0-10.0, b 15.7-30.0");
-    // The paused process resumes. It does not lead, not even before its first request.
+    // The paused process resumes. It must not consider itself the leader, even before its first request.
     assert!(!cluster.instances[0].is_leader(cluster.now));
     assert_eq!(cluster.run(10 * SECOND, &[]), "b 30.0-40.0");
     assert_eq!(cluster.server.lease.unwrap().transitions, 1);
@@ -130,7 +130,7 @@ fn r3_one_instance_leads_again_after_an_outage() {
     assert!(after.ends_with("-70.0") && !after.contains(','), "one leads soon: {after}");
 }
 
-/// `/readyz` fails if nobody leads.
+/// `/readyz` fails if no leader is known, so each instance must remember the leader until the Lease expires.
 #[test]
 fn r3_the_leader_is_known_until_its_lease_expires() {
     let mut cluster = Cluster::new(&["a", "b"]);

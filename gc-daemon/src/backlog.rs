@@ -32,7 +32,7 @@ pub struct Backlog {
 #[derive(Debug)]
 enum Entry {
     Line(Vec<u8>),
-    /// Answered when all earlier lines are written.
+    /// The writer thread signals this channel when all earlier lines are written.
     Flush(Sender<()>),
 }
 
@@ -134,7 +134,7 @@ mod tests {
     fn r6_blocked_log_reader_does_not_block_writers() {
         let (allow, allowed) = bounded::<()>(0);
         let (written, lines) = unbounded();
-        // When the channel is disconnected, all writes are accepted.
+        // Each write blocks until the test allows it. Once `allowed` is disconnected, writes no longer block.
         let write = move |lines: &[u8]| {
             let _ = allowed.recv();
             written.send(String::from_utf8_lossy(lines).into_owned()).unwrap();

@@ -1,4 +1,4 @@
-//! The message about a cascade that is too large (R5).
+//! Messages and Lease annotations for cascading deletions that are held because they exceed `--cascade-limit` (R5).
 
 use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, HeldCascade};
 
@@ -12,10 +12,10 @@ pub const HELD_ANNOTATION: &str = "gc-daemon/held-cascades";
 /// Size thresholds for large cascades, which `/metrics` counts and `/status` lists (R5h).
 pub const LARGE: [usize; 3] = [100, 1_000, 10_000];
 
-/// The maximum number of resources that a message names. Those with the most objects come first.
+/// The maximum number of resources listed in a message, in descending order of object count.
 const NAMED_RESOURCES_MAX: usize = 10;
 
-/// What is held: an owner, several owners of a kind, or all restored objects of a namespace.
+/// The display name of a held cascade: an owner, several owners of a kind, or all restored objects of a namespace.
 pub fn name(cascade: &HeldCascade) -> String {
     match (&cascade.cause, cascade.namespace.as_str()) {
         (CascadeCause::Owner(owner), _) => owner.to_string(),
@@ -47,8 +47,8 @@ pub fn from_annotation(text: &str) -> Vec<HeldCascade> {
     })
 }
 
-/// Says what is held, and how to release it. `lease` is the namespace and the name of the Lease that a release is written
-/// to, if there is one.
+/// Returns a message that describes a held cascade and how to release it. `lease` is the namespace and name of the
+/// leader election Lease, if there is one.
 pub fn describe(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> String {
     let (what, size) = (name(cascade), &cascade.size);
     let count = match size.objects {

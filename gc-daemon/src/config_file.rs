@@ -49,14 +49,14 @@ fn parse(text: &str) -> Result<Contents, String> {
     Ok(set)
 }
 
-/// The keys and values of a file that sets these flags.
+/// Converts flag values to the keys and values of an equivalent configuration file.
 pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> BTreeMap<String, String> {
     values.retain(|name, value| name != "config" && !value.is_empty());
     values.insert("apiVersion".into(), API_VERSION.into());
     values
 }
 
-/// The message of the YAML parser, with the key, the line and the column.
+/// Formats a YAML parser error as one line, with the key and its position.
 pub(crate) fn one_line(error: &serde_saphyr::Error) -> String {
     let words = error.without_snippet().to_string();
     let words = words.lines().next().unwrap_or_default();

@@ -28,7 +28,7 @@ use crate::threads;
 /// How long workers may take to finish their current request before connections are closed. R6 allows 5 s for the whole
 /// shutdown.
 const WORKERS_STOP_WITHIN: Duration = Duration::from_secs(3);
-/// All other threads must end within this time. The rest of the 5 s is for the exit of the process.
+/// The deadline for all threads to end, from the start of the shutdown. The rest of the 5 s is for process exit.
 const STOP_WITHIN: Duration = Duration::from_millis(4_500);
 
 /// The services that the controllers of one daemon share.

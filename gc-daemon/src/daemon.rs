@@ -96,7 +96,7 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     let ttl = Controllers::start(controllers, &context, &sources.namespaces)?;
     let outcome = run(sources, context.clone(), watches_max, &reloads, ttl, election.as_ref(), stop);
     if let Some(election) = election {
-        // Nothing is written any more, so another instance can take over.
+        // This instance has stopped writing, so release the Lease for another instance.
         threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
     }
     metrics.deletion_log.flush(&journal);
@@ -106,7 +106,7 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     outcome
 }
 
-/// The TTL controllers that the flags enable. A profile in the file replaces the built-in profile for the same
+/// The TTL controllers that the flags enable. A profile in `--ttl-config` replaces the built-in profile for the same
 /// resource.
 fn ttl_controllers(flags: &Flags) -> Result<Vec<ttl::Settings>, String> {
     let allowed = ttl::config::Allowed::These(&flags.ttl_allowed_resources);
@@ -144,8 +144,8 @@ fn ttl_controllers(flags: &Flags) -> Result<Vec<ttl::Settings>, String> {
     Ok(controllers)
 }
 
-/// The policies Foreground and Orphan need a garbage collector that watches the resource. Without it, the objects would
-/// stay terminating for ever.
+/// Rejects a TTL profile that deletes an ignored resource with Foreground or Orphan. These policies need a garbage
+/// collector that watches the resource, or the objects would stay terminating for ever.
 fn check_ignored(flags: &Flags, controllers: &[ttl::Settings]) -> Result<(), String> {
     let is_ignored =
         |it: &&ttl::Settings| flags.gc_ignored_resources.iter().any(|name| name == it.profile.name());
@@ -242,7 +242,7 @@ fn serve(flags: &Flags, pages: Pages) -> Result<Option<Server>, String> {
         .map_err(|error| cannot_serve(&format!("--metrics-bind-address {address}"), &error))?;
     info!("health, metrics and the debug graph are at http://{}", server.local_addr());
     if address.port() == 0 {
-        // Fails if nobody reads standard output. The log has the address, too.
+        // Ignore the error if standard output is closed: the address is also logged.
         let _ = writeln!(io::stdout(), "{}", json!({ "metricsBindAddress": server.local_addr() }));
     }
     Ok(Some(server))

@@ -20,9 +20,9 @@ const BURST: u32 = 200;
 const LINE_EVERY: Duration = Duration::from_millis(200);
 /// The interval between summaries of the deletions that were not logged individually.
 const SUMMARY_EVERY: Duration = Duration::from_secs(10);
-/// The maximum number of resources in a summary. Those with the most deletions come first.
+/// The maximum number of resources listed in a summary, in descending order of deletion count.
 const NAMED_RESOURCES_MAX: usize = 10;
-/// The maximum number of root causes that follow a summary.
+/// The maximum number of root causes that are logged after a summary.
 const NAMED_CAUSES_MAX: usize = 5;
 /// The maximum number of owners that the log names for a deleted object.
 const NAMED_OWNERS_MAX: usize = 5;
@@ -113,7 +113,7 @@ impl Limiter {
         false
     }
 
-    /// Returns the summary if its first deletion is at least this old.
+    /// Returns the summary and resets the counts, if the first omitted deletion is at least `age_min` old.
     fn summary(&mut self, now: Instant, age_min: Duration) -> Option<String> {
         let age = now.saturating_duration_since(self.omitted_since?);
         if age < age_min {

@@ -98,7 +98,7 @@ impl Recorder {
         self.warning(COMPONENT, object.clone(), "OwnerRefInvalidNamespace", &message);
     }
 
-    /// Records the warning `OrphaningWaits` on an owner that keeps the finalizer `orphan`, because these kinds cannot be
+    /// Records the warning `OrphaningWaits` on an owner that keeps the finalizer `orphan`, because `kinds` cannot be
     /// listed and may contain its dependents (O3).
     pub fn orphaning_waits(&self, owner: Coordinate, kinds: &[String]) {
         let message = format!(
@@ -126,7 +126,7 @@ impl Recorder {
     pub fn warning(&self, component: &'static str, object: Coordinate, reason: &'static str, message: &str) {
         // A message may contain a megabyte of metadata, so it is truncated before it is queued.
         let message = shorten(message, MESSAGE_BYTES_MAX);
-        // The channel is full, or it is disconnected because the daemon stops.
+        // Drop the event if the channel is full, or disconnected during shutdown.
         if self.queue.try_send(Note { component, object, reason, message }).is_err() {
             self.metrics.events_dropped.inc();
         }
@@ -220,12 +220,12 @@ fn is_temporary(error: &Error) -> bool {
         // After a 401, the client has renewed its credentials.
         Error::Status(status) => matches!(status.code, 401 | 429) || status.code >= 500,
         Error::Transport { .. } | Error::Credentials { .. } => true,
-        // The event was posted, can never be posted, or the daemon stops.
+        // A retry is pointless: the event was already posted, is invalid, or the daemon is stopping.
         Error::Decode { .. } | Error::Invalid { .. } | Error::ShutDown => false,
     }
 }
 
-/// The events of each object within the window.
+/// The events that were posted for each object within `WINDOW`, for deduplication and rate limiting.
 #[derive(Default)]
 struct Recent {
     objects: HashMap<Uid, Posted>,
@@ -302,8 +302,8 @@ fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
     })
 }
 
-/// Returns `<object>.<hex timestamp>`. If that is not a valid name, the component replaces the object, for example for
-/// cluster roles with colons (kubernetes/kubernetes#127594).
+/// Returns `<object>.<hex timestamp>`. If that is not a valid name, `component` is used instead of `object`, for
+/// example for cluster roles with colons (kubernetes/kubernetes#127594).
 fn event_name(component: &str, object: &str, nanoseconds: i128) -> String {
     let name = format!("{object}.{nanoseconds:x}");
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);

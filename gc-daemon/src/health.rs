@@ -1,5 +1,5 @@
-//! The health checks: whether the event loop makes progress, whether the daemon collects, and which kinds are not
-//! listed.
+//! The health checks. They report whether the event loop makes progress, whether garbage collection is running, and
+//! which kinds have not been listed yet.
 //!
 //! The event loop calls [`Health::beat`], and the HTTP server calls [`Health::livez`] and [`Health::readyz`]. Locks are
 //! held for microseconds only, so neither delays the other.
@@ -19,11 +19,11 @@ use crate::threads::lock;
 /// nothing (S6). The loop normally sends a heartbeat at least once a second, even when it is idle.
 pub const BEAT_LIMIT: Duration = Duration::from_secs(60);
 
-/// The maximum number of kinds that a response names, because the message of a failed probe should be short. A cluster
-/// whose aggregated APIs are all down can have hundreds of kinds that are not listed.
+/// The maximum number of kind names in a response, to keep probe messages short. If all aggregated APIs are down,
+/// hundreds of kinds can fail to list.
 const NAMED_KINDS_MAX: usize = 20;
 
-/// The health of one daemon. Its threads share it.
+/// The health state of one daemon, shared between its threads.
 ///
 /// ```
 /// use std::time::{Duration, Instant};
@@ -54,9 +54,9 @@ struct State {
     shortage: Option<String>,
     /// The watched kinds by `resource.group`.
     kinds: BTreeMap<String, Kind>,
-    /// Kinds that are defined but not served, and since when.
+    /// Kinds that are defined (for example by a CRD) but not served, each with the time when this was first noticed.
     missing: Vec<(String, String)>,
-    /// How many owners wait in an Orphan deletion, and for which kinds.
+    /// The number of owners whose Orphan deletion is blocked, and the kinds that must be listed to unblock them.
     waiting_owners: (usize, Vec<String>),
     malformed: Malformed,
     /// A message that says who the leader is, or `Err` if there is no leader. `None` without leader election.
@@ -114,8 +114,8 @@ impl Health {
         std::mem::replace(&mut lock(&self.state).shortage, reason)
     }
 
-    /// Records whether the objects of a watched kind have been listed. If not, the daemon is degraded: it collects, but
-    /// without that kind (S3).
+    /// Records whether the objects of a watched kind have been listed. Until they are, the daemon is degraded: it
+    /// collects garbage only among the other kinds (S3).
     pub fn set_kind_listed(&self, resource: &ApiResource, is_listed: bool) {
         let kind =
             Kind { resource: resource.clone(), is_listed, since: current_time(), error: String::new() };
@@ -150,7 +150,8 @@ impl Health {
         lock(&self.state).kinds.remove(kind);
     }
 
-    /// Replaces the kinds, given as `resource.group`, that are defined but not served. They count as not listed (S8).
+    /// Sets the kinds, given as `resource.group`, that are defined but not served. `/readyz` reports them as not listed
+    /// (S8).
     pub fn set_missing_kinds(&self, kinds: &[String]) {
         let mut state = lock(&self.state);
         if state.missing.iter().map(|(kind, _)| kind).ne(kinds) {
@@ -161,8 +162,8 @@ impl Health {
         }
     }
 
-    /// Replaces the errors of the watches of all listed kinds, given as `resource.group`. `/readyz` ignores them,
-    /// because after a restart of the API server all watches fail for a moment.
+    /// Updates the watch error of each listed kind from `errors`, which is keyed by `resource.group`. `/readyz` ignores
+    /// watch errors, because all watches fail briefly when the API server restarts.
     pub fn set_watch_errors(&self, errors: &BTreeMap<String, String>) {
         for (name, kind) in lock(&self.state).kinds.iter_mut().filter(|(_, kind)| kind.is_listed) {
             let error = errors.get(name).cloned().unwrap_or_default();
@@ -173,7 +174,7 @@ impl Health {
         }
     }
 
-    /// Records how many owners in an Orphan deletion wait until these kinds have been listed (O3).
+    /// Records that the Orphan deletion of `count` owners is blocked until `kinds` have been listed (O3).
     pub fn set_waiting_owners(&self, count: usize, kinds: Vec<String>) {
         lock(&self.state).waiting_owners = (count, kinds);
     }
@@ -256,7 +257,8 @@ fn ping() -> Check {
     Check { name: "ping", result: Ok(String::new()) }
 }
 
-/// Names the kinds that are not listed, and the owners that wait for them. Fails if most kinds are not listed.
+/// Reports the kinds that have not been listed, and the owners that wait for these lists. Fails if more than half of
+/// all kinds are unlisted.
 fn check_kinds(state: &State) -> Result<String, String> {
     let mut kinds: BTreeMap<&str, bool> =
         state.kinds.iter().map(|(name, kind)| (name.as_str(), kind.is_listed)).collect();
@@ -479,7 +481,7 @@ mod tests {
         health.beat(start + Duration::from_secs(3_600));
         assert_eq!(health.livez(start + Duration::from_secs(3_659)).code(), 200);
         assert_eq!(health.livez(start + Duration::from_secs(3_660)).code(), 500);
-        // Another thread may have read the clock before the last beat.
+        // A time before the last heartbeat must pass too, because a probe can race with the heartbeat.
         assert_eq!(health.livez(start).code(), 200);
     }
 }

@@ -1,4 +1,5 @@
-//! The journal of this process (R5b): all threads add their changes to it, and `/debug/journal` shows it.
+//! The journal (R5b), a log of why objects were deleted or patched. All threads append to it, and `/debug/journal`
+//! serves it.
 
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
@@ -20,7 +21,7 @@ use crate::threads::{self, lock};
 /// The journal's memory limit, enough for about 13,000 entries. Memory is allocated as entries are added.
 const BYTES_MAX: usize = 4 << 20;
 
-/// The journal, and the clock of its entries.
+/// A thread-safe journal, with the clock that timestamps its entries.
 #[derive(Debug)]
 pub struct SharedJournal {
     start: Instant,
@@ -31,7 +32,7 @@ pub struct SharedJournal {
 
 impl Default for SharedJournal {
     fn default() -> SharedJournal {
-        // The first part of the audit IDs, which must differ between processes.
+        // `instance` is the prefix of all audit IDs. It is random, so that different processes use different IDs.
         let random = RandomState::new().hash_one(0) as u32;
         let instance = format!("gc-daemon-{random:08x}");
         let journal = Mutex::new(Journal::new(instance, Timestamp::now(), BYTES_MAX));
@@ -52,7 +53,7 @@ impl SharedJournal {
     /// The thread that writes the file could not be started.
     pub fn write_to(&self, path: PathBuf) -> Result<(), String> {
         let file = JournalFile::start(path).map_err(|error| threads::cannot_start("journal", &error))?;
-        // This function is called only once.
+        // `set` cannot fail, because this function is called only once.
         let _ = self.file.set(file);
         Ok(())
     }
@@ -128,25 +129,27 @@ impl SharedJournal {
         }
     }
 
-    /// What was deleted within the last hour.
+    /// Summarizes the deletions of the last hour.
     pub fn summary(&self) -> Summary {
         // Work on a copy. The event loop locks the journal while it holds the state lock, so it must not be blocked.
         let journal = lock(&self.journal).clone();
         journal.summary(self.now())
     }
 
-    /// The seconds since the terminating `target` last made progress: one of its dependents or contents was removed.
+    /// The seconds since the deletion of `target` last made progress, that is, since a dependent or an object contained
+    /// in `target` was removed.
     pub fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
         let journal = lock(&self.journal).clone();
         journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
     }
 
-    /// The cascades that have deleted an object within this time, the largest first.
+    /// The cascading deletions that deleted an object no longer than `within` ago, largest first.
     pub fn cascades(&self, within: Duration) -> Vec<PastCascade> {
         lock(&self.journal).cascades(self.now(), within)
     }
 
-    /// The cascades of the last week to which `--cascade-limit` applies, the largest first (R5h).
+    /// Last week's cascading deletions, largest first (R5h). Namespace deletions are excluded, because
+    /// `--cascade-limit` does not apply to them.
     pub fn cascades_of_owners(&self) -> Vec<PastCascade> {
         let mut cascades = self.cascades(SIZES_KEPT);
         cascades.retain(|it| (it.owner.api_version.as_str(), it.owner.kind.as_str()) != ("v1", "Namespace"));
@@ -184,7 +187,8 @@ impl SharedJournal {
         let mut found = lock(&self.journal).find(&query);
         let is_own_deletion =
             |record: &Record| matches!(record.action, ActionName::Delete | ActionName::WouldDelete);
-        // If gc-daemon restarts while an object is terminating, only the file says who has deleted it.
+        // If memory has no deletion by gc-daemon, search the file too: gc-daemon may have sent the DELETE before it
+        // restarted.
         if let Some(file) = self.file.get()
             && !found.iter().any(is_own_deletion)
         {

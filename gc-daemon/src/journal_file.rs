@@ -33,7 +33,7 @@ pub(crate) struct JournalFile {
 }
 
 impl JournalFile {
-    /// Creates the file and starts the thread `journal`. If the file cannot be written, the log says so.
+    /// Creates the file and starts the `journal` thread. File errors are logged, not returned.
     pub fn start(path: PathBuf) -> io::Result<JournalFile> {
         let lost = Arc::<AtomicU64>::default();
         let mut file = Rotating::new(path.clone(), FILE_BYTES_MAX, lost.clone());
@@ -91,7 +91,7 @@ fn find_in(path: &Path, query: &Query, count_max: usize) -> io::Result<Vec<Recor
     }
     let mut found = VecDeque::new();
     for line in BufReader::new(File::open(path)?).split(b'\n') {
-        // After a crash of the machine, a line can be incomplete.
+        // Skip invalid lines: a machine crash can leave a partial line.
         let Ok(record) = serde_json::from_slice::<Record>(&line?) else { continue };
         if query.selects(&record) {
             found.push_front(record);
@@ -101,7 +101,7 @@ fn find_in(path: &Path, query: &Query, count_max: usize) -> io::Result<Vec<Recor
     Ok(found.into())
 }
 
-/// `FILE`, or `FILE.1` and so on.
+/// Returns `path` if `number` is 0, and otherwise the path of a rotated file, such as `FILE.1`.
 fn numbered(path: &Path, number: usize) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     if 0 < number {
@@ -110,7 +110,7 @@ fn numbered(path: &Path, number: usize) -> PathBuf {
     name.into()
 }
 
-/// Pipes and devices such as /dev/stdout can be written, but neither renamed nor read again.
+/// Whether `path` is a regular file. Pipes and devices such as /dev/stdout cannot be rotated or searched.
 fn is_regular(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|metadata| metadata.is_file())
 }
@@ -140,7 +140,8 @@ impl Rotating {
             file = self.open()?;
         }
         let size = file.metadata()?.len();
-        // After a failed write, truncate the file to remove a partial line. Readers of a pipe have to skip that line.
+        // After a failed write, truncate the file to remove the partial line. A pipe cannot be truncated, so its reader
+        // has to skip that line.
         (&file).write_all(lines).inspect_err(|_| _ = file.set_len(size))
     }
 

@@ -73,8 +73,8 @@ impl WatchLag {
         let Some(delete) = followed.get_mut(uid) else { return };
         match delete.stage {
             Stage::Asked if is_accepted => delete.stage = Stage::Answered(now),
-            // The table was full when this DELETE was sent. The entry belongs to an earlier DELETE of the same object
-            // and keeps its time.
+            // The entry belongs to an earlier DELETE of the same object, because the table was full when this DELETE
+            // was sent. Keep measuring the earlier DELETE.
             Stage::Answered(_) if is_accepted => {}
             Stage::Shown if is_accepted => {
                 self.seconds.observe(0.0);
@@ -175,7 +175,8 @@ mod tests {
             lag.delete_answered(uid, true, now);
         }
         assert_eq!(lock(&lag.followed).len(), PENDING_DELETES_MAX);
-        // The table is full, so a second DELETE of this object keeps the time of the first one.
+        // The table is full, so a second DELETE of this object is not tracked. The lag must be measured from the first
+        // DELETE.
         lag.delete_sent(&uids[0], now);
         lag.delete_answered(&uids[0], true, now + Duration::from_secs(1));
         lag.deletion_observed("0", now + Duration::from_secs(2));

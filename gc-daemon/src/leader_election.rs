@@ -38,11 +38,11 @@ struct State {
     leader_until: Option<Duration>,
     /// See [`LeaderElector::known_until`].
     known_until: Option<Duration>,
-    /// The identity of the leader, or empty if nobody is known to lead.
+    /// The identity of the leader, or empty if no leader is known.
     holder: String,
-    /// The cascades that somebody has released, from an annotation of the Lease (R5).
+    /// The Lease annotation in which users approve held cascading deletions (R5).
     releases: String,
-    /// The held cascades, from an annotation of the Lease (R5g).
+    /// The Lease annotation that lists the cascading deletions held by `--cascade-limit` (R5g).
     held: String,
     /// The value that the next renewal writes to the held-cascades annotation. `None` leaves it unchanged.
     held_to_save: Option<String>,
@@ -64,7 +64,8 @@ impl Leadership {
         lock(&self.state).leads(current_time())
     }
 
-    /// Who leads, for the health checks. `None` without election.
+    /// A message for the health checks that identifies the leader, or `Err` if there is no leader. `None` if leader
+    /// election is disabled.
     pub fn describe(&self) -> Option<Result<String, String>> {
         let (state, now) = (lock(&self.state), current_time());
         let is_known = state.known_until.is_some_and(|until| now < until);
@@ -76,7 +77,8 @@ impl Leadership {
         }
     }
 
-    /// The cascades that somebody has released, for [`gc_core::State::recheck_cascades`].
+    /// The Lease annotation in which users approve held cascading deletions. It is the input of
+    /// [`gc_core::State::recheck_cascades`].
     pub fn releases(&self) -> String {
         lock(&self.state).releases.clone()
     }
@@ -132,7 +134,7 @@ impl Leadership {
         lease.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
         lease.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
         if state.leader_until.is_none() {
-            // The value becomes stale, because another leader may change the held cascades.
+            // Discard the value on losing leadership, because the next leader may change the held cascades.
             state.held_to_save = None;
         }
         self.is_elected.notify_all();
@@ -169,18 +171,19 @@ pub struct Election {
 }
 
 impl Election {
-    /// Starts the thread `election`. It has a client of its own, so that it never waits for other requests.
+    /// Starts the `election` thread. It uses a separate API client, so that Lease renewals never wait behind other
+    /// requests.
     ///
     /// # Errors
     ///
-    /// One line: the configuration is invalid, or the thread cannot be started.
+    /// Returns a one-line message if the configuration is invalid or the thread cannot be started.
     pub fn start(
         config: &Config,
         options: &Options,
         (namespace, name): (&str, &str),
         timing: Timing,
     ) -> Result<Election, String> {
-        // Leaves time to retry a renewal that has timed out.
+        // Use half of the renew deadline, so that a renewal that times out can still be retried.
         let response_timeout = timing.renew_deadline / 2;
         let options = Options { max_in_flight: 1, qps: 0.0, response_timeout, ..options.clone() };
         let client = Client::new(config, &options).map_err(|error| error.to_string())?;
@@ -212,7 +215,7 @@ impl Election {
         let (WatchEvent::Applied(leases) | WatchEvent::Deleted(leases)) = event else { return };
         leases.for_each(|lease| {
             if lease.name == self.name && lease.namespace == self.namespace {
-                // If the channel is full, an earlier message is about to wake the thread.
+                // If the channel is full, a wakeup is already pending.
                 _ = self.lease_changed.try_send(());
             }
         });
@@ -255,7 +258,7 @@ impl Candidate {
             let is_leader = self.leadership.is_leader();
             if is_leader != was_leader {
                 was_leader = is_leader;
-                // If the channel is full, an earlier message is about to wake the receiver.
+                // If the channel is full, a wakeup is already pending.
                 _ = self.changes.try_send(());
             }
             let Next::Wait(until) = next else { continue };
@@ -317,7 +320,7 @@ impl LeaseClient {
                 parse(&self.last).map_or(LeaseReply::Failed, LeaseReply::Lease)
             }
             Err(Error::Status(status)) if status.code == 409 => LeaseReply::Conflict,
-            // The Lease itself is missing, not its namespace or its kind.
+            // Check the name, because a 404 can also mean that the namespace or the Lease API is missing.
             Err(Error::Status(status)) if status.code == 404 && status.name == self.name => {
                 LeaseReply::NotFound
             }
@@ -342,7 +345,7 @@ impl LeaseClient {
 
     fn body(&self, lease: &Lease, held: Option<&str>) -> String {
         let mut object = with_spec(&self.last, lease, &self.namespace, &self.name);
-        // A recreated Lease keeps the annotation of the deleted Lease.
+        // Default to the last value seen, so that the annotation survives if the Lease is deleted and recreated.
         let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
         let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
         match held {

@@ -39,11 +39,12 @@ use crate::threads::lock;
 static VERBOSITY: AtomicU8 = AtomicU8::new(0);
 /// Repeats of a warning or error within this window are counted instead of printed.
 const REPEAT_WINDOW: Duration = Duration::from_secs(60);
-/// The window for info lines. It is shorter, because they report events that can happen twice in a minute.
+/// The repeat window for info lines. It is shorter, because the same event can legitimately happen twice in a minute.
 const INFO_REPEAT_WINDOW: Duration = Duration::from_secs(1);
 /// The maximum number of distinct lines that are tracked for repeats. Beyond that, the oldest line is evicted.
 const REPEATS_MAX: usize = 256;
-/// A longer message is truncated. An object with a thousand owner references could fill hundreds of kilobytes.
+/// Messages are truncated to this size. A message about an object with a thousand owner references could otherwise take
+/// hundreds of kilobytes.
 const MESSAGE_BYTES_MAX: usize = 8 << 10;
 /// The timeout for writing queued lines at shutdown. The whole shutdown may take 5 s (R6).
 const FLUSH_WITHIN: Duration = Duration::from_millis(300);

@@ -16,9 +16,9 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::raise;
 
-/// After a signal, the process must end within 5 s (R6), even if a thread hangs, for example while it reads a
-/// kubeconfig from a file system that does not respond. A normal shutdown takes up to 4.5 s. The rest is for writing
-/// the log.
+/// How long the main thread waits for the daemon after a signal. The process must exit within 5 s (R6) even if a thread
+/// hangs, for example on an unresponsive file system. A normal shutdown takes up to 4.5 s, and flushing the log needs
+/// some time too.
 const STOP_WITHIN: Duration = Duration::from_millis(4_600);
 
 /// The only place that sets the exit code (R8): 0 after a signal, 1 if the program cannot continue, 2 for an invalid
@@ -56,7 +56,7 @@ fn exit_code(ended: Result<(), String>) -> ExitCode {
 
 /// `gc-daemon replay` (R5d).
 fn replay() -> ExitCode {
-    // Clap prints the help, or what is wrong, and exits with 0 or 2.
+    // For `--help` or a usage error, clap prints a message and exits with 0 or 2.
     let args = replay::Args::parse_from(std::env::args_os().skip(2));
     exit_code(replay::replay(args, &mut io::stdout().lock()))
 }
@@ -99,7 +99,7 @@ fn signals(stop: Sender<()>) -> Result<Receiver<()>, String> {
     let mut signals = Signals::new([SIGTERM, SIGINT]).map_err(|e| format!("cannot wait for signals: {e}"))?;
     let wait = move || {
         for _ in signals.forever() {
-            // The channels are full if this is a second signal. It has no effect.
+            // Ignore full channels: an earlier signal has already requested the shutdown.
             let _ = stop.try_send(());
             let _ = signalled_in.try_send(());
         }

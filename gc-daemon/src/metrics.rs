@@ -51,7 +51,7 @@ pub struct Sources {
     pub to_delete: Queue<Uid>,
     /// The attempt-to-orphan queue.
     pub to_orphan: Queue<Uid>,
-    /// Owners that wait for a search for their dependents.
+    /// Owners that are deleted with the Orphan policy and wait until their dependents have been listed.
     pub waiting_owners: WaitingOwners,
     /// The namespaces that are being deleted.
     pub namespaces: Queue<Uid>,
@@ -119,9 +119,9 @@ pub struct Metrics {
     pub watch_failures: Counter,
     /// Events that were not posted.
     pub events_dropped: Counter,
-    /// Deletions and patches that a dry run has not sent.
+    /// Deletions and patches that were skipped in dry-run mode.
     pub dry_run_writes: Counter,
-    /// 1 while the file of `--config` is invalid, or has changes that need a restart.
+    /// Set to 1 while the `--config` file is invalid, or has changes that need a restart.
     pub config_outdated: Gauge,
 }
 
@@ -214,12 +214,12 @@ impl Metrics {
         answer
     }
 
-    /// Counts a deletion with this propagation policy.
+    /// Counts a deletion, labeled with its propagation policy.
     pub fn deleted(&self, policy: Propagation) {
         self.deletes.get_or_create(&[("policy", policy.to_string())]).inc();
     }
 
-    /// Counts a patch of `owner_references` or `finalizers`.
+    /// Counts a patch. `op` is `owner_references` or `finalizers`.
     pub fn patched(&self, op: &'static str) {
         self.patches.get_or_create(&[("op", op.into())]).inc();
     }
@@ -229,7 +229,7 @@ impl Metrics {
         self.patch_conflicts.get_or_create(&[("op", op.into())]).inc();
     }
 
-    /// Records whether this instance holds the Lease with this name.
+    /// Records whether this instance holds the Lease named `lease`.
     pub fn set_leader(&self, lease: &str, is_leader: bool) {
         self.leaders.get_or_create(&[("name", lease.to_owned())]).set(is_leader.into());
     }
@@ -249,7 +249,8 @@ impl Metrics {
     }
 }
 
-/// The buckets of client-go, in seconds. The label `host` is omitted, because there is only one server.
+/// A request duration histogram with client-go's buckets, in seconds. client-go's `host` label is omitted, because
+/// there is only one server.
 fn request_duration() -> Histogram {
     Histogram::new([0.005, 0.025, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 15.0, 30.0, 60.0])
 }

@@ -10,17 +10,17 @@ use log::{debug, warn};
 #[cfg(unix)]
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Enough for the maximum number of watches (65,536) and everything else.
+/// The soft limit to request: enough for the maximum of 65,536 watches, plus all other file descriptors.
 #[cfg(unix)]
 const WANTED: u64 = 1 << 17;
-/// macOS rejects a higher soft limit, even if the hard limit is higher.
+/// The highest soft limit that macOS accepts, regardless of the hard limit.
 #[cfg(unix)]
 const WANTED_ON_MACOS: u64 = 10_240;
 /// File descriptors for everything except watches and the workers' requests. Up to about 40 are needed: standard
 /// streams, the HTTP server and its connections, lists in progress, discovery, and the pipes of a credential plugin.
 const OTHERS: u64 = 48;
 
-/// Raises the soft limit of this process, as far as this is useful and allowed.
+/// Raises the soft limit on open files to what the daemon may need, up to the hard limit.
 #[cfg(unix)]
 pub fn raise_limit() {
     let limit = getrlimit(Resource::Nofile);
@@ -51,8 +51,8 @@ pub fn too_few(limit: u64) -> String {
     )
 }
 
-/// The number of file descriptors for searches for dependents. There are at most 32 searches with four lists each, and
-/// fewer if the limit is low.
+/// The number of file descriptors reserved for listing the dependents of owners during Orphan deletions. It covers 32
+/// searches with four lists each, but is at most an eighth of `limit`.
 pub fn for_searches(limit: u64) -> u64 {
     (limit / 8).min(128)
 }
@@ -62,7 +62,7 @@ pub fn for_searches(limit: u64) -> u64 {
 ///
 /// # Errors
 ///
-/// A one-line message if no watch is possible.
+/// Returns a one-line message if no file descriptors are left for watches.
 pub fn watches_max(limit: u64, requests_in_flight: usize) -> Result<usize, String> {
     let reserved = OTHERS.saturating_add(requests_in_flight as u64).saturating_add(for_searches(limit));
     match limit.saturating_sub(reserved) {

@@ -1,4 +1,5 @@
-//! Platform-specific code. On Windows, this crate only runs the dry run of `kubectl gc ui`.
+//! Platform-specific code. On Windows, this crate is used only by `kubectl gc ui`, which runs the daemon in dry-run
+//! mode.
 
 use std::fs::{File, OpenOptions};
 use std::io;

@@ -8,7 +8,8 @@ use log::warn;
 
 use crate::threads::lock;
 
-/// How long a worker waits for a permit before it asks again. Usually another request ends first and wakes it.
+/// How long a worker sleeps before it asks the circuit breaker for a permit again. Usually, a finished request wakes
+/// the worker earlier.
 const WAIT_MAX: Duration = Duration::from_millis(50);
 
 /// A [`CircuitBreaker`] that threads share.
@@ -44,7 +45,7 @@ impl Permits {
     ///
     /// # Errors
     ///
-    /// A synthetic reply to pass to the attempt, if the resource is unresponsive or the wait has timed out.
+    /// If the resource is unresponsive or the wait times out, returns a synthetic reply to pass to the attempt.
     #[expect(clippy::result_large_err, reason = "it is rare, and a network request is slower than any copy")]
     pub fn acquire(&self, target: &Target, wait_max: Duration) -> Result<Permit<'_>, Reply> {
         let resource = &target.resource;
@@ -56,7 +57,7 @@ impl Permits {
                 Admission::Send => {
                     let response_timeout = breaker.response_timeout(resource, sent_at);
                     drop(breaker);
-                    // Another waiting request may be allowed, too.
+                    // Wake the next waiting worker, because another permit may be free.
                     self.request_ended.notify_one();
                     let (target, end) = (target.clone(), RequestEnd::Failed);
                     return Ok(Permit { permits: self, target, sent_at, end, response_timeout });
@@ -123,7 +124,7 @@ impl Drop for Permit<'_> {
 mod tests {
     use super::*;
 
-    /// Without a timeout, the evidence for a write could expire while the write waits.
+    /// The wait must time out. Otherwise, the data that justified a write could become stale before the write is sent.
     #[test]
     fn s7_waiting_for_a_permit_has_a_timeout() {
         let (group, version) = (String::new(), "v1".to_owned());

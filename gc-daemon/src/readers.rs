@@ -1,4 +1,4 @@
-//! The threads of the watches. Each of them lists and watches one resource, and sends the events to the event loop.
+//! The reader threads. Each reader lists and watches one resource, and sends the events to the event loop.
 
 use std::hash::{BuildHasher, RandomState};
 use std::ops::ControlFlow;
@@ -22,7 +22,7 @@ use crate::threads::{self, lock};
 /// The maximum number of listed objects in a batch. Waking the event loop for each object would cost more than decoding
 /// the object. Larger batches need more memory and are not faster.
 const BATCH_OBJECTS_MAX: usize = 128;
-/// A batch is sent when it is this large. An object may have megabytes of owner references.
+/// A batch is also sent once it reaches this size, because a single object can have megabytes of owner references.
 const BATCH_BYTES: usize = 64 << 10;
 /// A batch above this size counts as large. Only a batch with an unusually large object can reach it.
 const LARGE_BYTES: usize = 2 * BATCH_BYTES;
@@ -30,14 +30,15 @@ const LARGE_BYTES: usize = 2 * BATCH_BYTES;
 /// in use. Allocating their memory each time costs more than filling it.
 const SPARE_BATCHES_MAX: usize = 4;
 
-/// A watch that fails for longer makes the program unready. A restart of the API server takes less time.
+/// The daemon becomes unready if a watch keeps failing for this long. This is long enough to tolerate an API server
+/// restart.
 const FAILING_MAX: Duration = Duration::from_secs(60);
 
 /// An event on its way from a watch to the event loop.
 #[derive(Debug)]
 pub struct Received {
-    /// When the first object of the event was decoded. Later objects in the batch get the same time, which is safe:
-    /// their evidence only expires sooner (S7).
+    /// When the first object of the event was decoded. Later objects in the batch share this timestamp, which is safe
+    /// because it only makes them count as stale sooner (S7).
     pub at: Instant,
     /// The watch that produced the event.
     pub monitor: MonitorId,
@@ -94,7 +95,8 @@ impl Readers {
     pub fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
         self.threads.retain(|thread| !thread.is_finished());
         self.stops.remove(&id.source.0);
-        // Readers that are ending count as well, because each keeps its connection until its next event.
+        // Stopped readers count towards the limit until they exit, because each keeps its connection open until its
+        // next event.
         let watch = if self.threads.len() < self.max {
             self.watch(resource, id)
         } else {
@@ -122,7 +124,7 @@ impl Readers {
         (0 < count).then_some((count, self.shortage.as_str()))
     }
 
-    /// Ends a reader.
+    /// Tells the reader for `id` to stop.
     pub fn end(&mut self, id: MonitorId) {
         self.stops.remove(&id.source.0);
         self.unwatched.remove(&id.source.0);
@@ -137,7 +139,7 @@ impl Readers {
         }
     }
 
-    /// Ends all readers, and returns their threads. They end when the client is shut down.
+    /// Tells all readers to stop, and returns their threads. The threads exit when the client is shut down.
     pub fn stop(self) -> Vec<JoinHandle<()>> {
         self.threads
     }
@@ -206,7 +208,7 @@ impl Watch {
 /// Sends events to the event loop.
 #[derive(Clone, Debug)]
 pub struct EventSender {
-    /// This channel is full if the graph is slower than the watches.
+    /// The bounded channel to the event loop. It fills up if events arrive faster than they are applied to the graph.
     pub sender: Sender<Received>,
     /// A semaphore that holds one message for each queued large event. An object may have megabytes of metadata, so a
     /// limit on the total number of events would not be enough (F3).
@@ -291,7 +293,7 @@ mod tests {
             .unwrap()
     }
 
-    /// The graph may be busy, or this process may be paused, while a reader waits to send its batch.
+    /// An event must be timestamped when it arrives, even if the reader then blocks because the event loop is busy.
     #[test]
     fn s7_events_have_their_arrival_time() {
         let (sender, receiver) = bounded(0);
@@ -306,7 +308,7 @@ mod tests {
         let listed = std::thread::Builder::new().name("reader".into()).spawn(move || {
             assert!(batcher.handle(WatchEvent::ListDone("7".into())).is_continue());
         });
-        // The batch is counted right before the reader waits for the graph.
+        // Wait until the reader is about to block: it increments `sent` just before it sends the batch.
         let deadline = Instant::now() + Duration::from_secs(30);
         while changes.sent.load(Ordering::Relaxed) == 0 {
             assert!(Instant::now() < deadline, "the batch is sent first");
@@ -322,7 +324,8 @@ mod tests {
         listed.unwrap().join().unwrap();
     }
 
-    /// Tenants can create objects with a megabyte of finalizers each, which queue up while the event loop is busy.
+    /// Readers must block once a few large events are queued. Otherwise, objects with a megabyte of finalizers each
+    /// could exhaust the memory while the event loop is busy.
     #[test]
     fn f3_number_of_queued_large_objects_is_limited() {
         const LARGE_MAX: usize = 3;

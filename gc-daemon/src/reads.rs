@@ -8,7 +8,7 @@ use gc_core::{LATE_AFTER, Postponed, Target};
 
 use crate::threads::lock;
 
-/// The minimum delay of a long attempt that has to wait for other long attempts.
+/// The minimum retry delay for an attempt that gets no slot in `LongAttempts`.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
 /// The spacing between retries of postponed long attempts. Each retry scans all owner references of its object, of
 /// which there may be tens of thousands.
@@ -21,7 +21,7 @@ pub struct Reads {
     one_ended: Condvar,
 }
 
-/// Which worker reads an owner.
+/// Tells a worker whether to read an owner itself, or what happened to another worker's read.
 #[derive(Debug)]
 pub enum Turn<'r> {
     /// The caller must read the owner.
@@ -40,7 +40,8 @@ pub struct Reading<'r> {
 }
 
 impl Reads {
-    /// Begins to read this owner. If another worker is reading it, waits for that read, for [`LATE_AFTER`] at most.
+    /// Registers a read of the owner `target`. If another worker is already reading it, blocks until that read ends,
+    /// for at most [`LATE_AFTER`].
     pub fn begin(&self, target: &Target) -> Turn<'_> {
         let mut in_flight = lock(&self.in_flight);
         let mut has_waited = false;
@@ -68,8 +69,8 @@ impl Drop for Reading<'_> {
     }
 }
 
-/// Attempts that have to read many owners, which may take a minute. Each namespace runs one at a time, so that one
-/// tenant cannot occupy all workers (F2).
+/// Limits the concurrency of long attempts, such as those that read many owners and can take a minute. Only one runs
+/// per namespace, so that a tenant cannot occupy all workers (F2).
 #[derive(Debug)]
 pub struct LongAttempts {
     running: Mutex<Running>,
@@ -90,7 +91,7 @@ pub struct LongAttempt<'l> {
 }
 
 impl LongAttempts {
-    /// Long attempts may occupy a quarter of the workers.
+    /// Allows long attempts on a quarter of `workers`, but on at least one worker.
     pub fn new(workers: usize) -> LongAttempts {
         LongAttempts { running: Mutex::default(), max: (workers / 4).max(1) }
     }
@@ -99,7 +100,7 @@ impl LongAttempts {
     ///
     /// # Errors
     ///
-    /// The delay before a retry, if the flow already has a long attempt or the limit is reached.
+    /// Returns the retry delay if `flow` already has a long attempt, or if all slots are taken.
     pub fn begin(&self, flow: u64, now: Duration) -> Result<LongAttempt<'_>, Duration> {
         let mut running = lock(&self.running);
         if self.max <= running.flows.len() || running.flows.contains(&flow) {
@@ -154,7 +155,7 @@ mod tests {
             assert!(receiver.try_recv().is_err(), "while it is being read nobody goes on");
             drop(reading);
             let all: Vec<_> = (0..3).map(|_| receiver.recv()).collect();
-            // A thread that begins after the read has ended reads the owner itself.
+            // All threads must now return. `Turn::Read` is valid too, for a thread that started after the read ended.
             assert!(all.iter().all(Result::is_ok), "{all:?}");
         });
         assert!(lock(&reads.in_flight).is_empty());

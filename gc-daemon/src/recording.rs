@@ -26,11 +26,12 @@ const QUEUE_BYTES_MAX: usize = 64 << 20;
 /// snapshot never takes more than half of a full file.
 const FILE_BYTES_MAX: usize = 64 << 20;
 /// The number of newest files that are always kept. Older files are deleted once the total size exceeds
-/// `2 * FILES_MIN * FILE_BYTES_MAX`. The limit is by size, because each restart begins a file, which may stay small.
+/// `2 * FILES_MIN * FILE_BYTES_MAX`. Retention depends on size, so that a few restarts, which each create a small file,
+/// do not evict the history.
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
-/// The approximate size of a step of an attempt, excluding its strings.
+/// The estimated size of one recorded attempt step, excluding its strings.
 const STEP_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
@@ -51,20 +52,20 @@ enum Message {
     Start(Box<Start>, Duration),
     /// A line and its approximate size.
     Line(Box<Line>, usize),
-    /// Answered when all earlier lines are written.
+    /// Asks the writer thread to reply once all earlier lines are written.
     Flush(Sender<()>),
 }
 
 #[derive(Debug, Default)]
 struct Progress {
     queued_bytes: AtomicUsize,
-    /// Whether lines are recorded. If not, a new file must begin first.
+    /// Whether lines are being recorded. If false, they are dropped until a new file begins.
     is_recording: AtomicBool,
     /// Whether the file has reached its size limit.
     is_full: AtomicBool,
     /// Whether a snapshot for a new file is queued or being written.
     is_beginning: AtomicBool,
-    /// A file could not be written. The thread has ended.
+    /// Whether the writer thread has exited, for example after a write error.
     has_failed: AtomicBool,
 }
 
@@ -91,7 +92,7 @@ impl Recording {
         let Progress { is_recording, is_full, is_beginning, has_failed, .. } = &*self.progress;
         let [is_beginning, is_recording, is_full, has_failed] =
             [is_beginning, is_recording, is_full, has_failed].map(|flag| flag.load(Ordering::Acquire));
-        // After a gap, wait until the queue has mostly drained. Otherwise lines would soon be dropped again.
+        // After lines were dropped, wait until the queue has mostly drained. Otherwise it would soon overflow again.
         let has_room = self.progress.queued_bytes.load(Ordering::Relaxed) < QUEUE_BYTES_MAX / 8;
         !has_failed && !is_beginning && ((!is_recording && has_room) || is_full)
     }
@@ -109,7 +110,8 @@ impl Recording {
         }
     }
 
-    /// Adds a line. If it is about a change of the state, the state must still be locked.
+    /// Queues an entry for writing. For a state change, the caller must still hold the state lock, so that entries stay
+    /// in order.
     pub fn record(&self, at: Duration, what: Entry) {
         if !self.progress.is_recording.load(Ordering::Relaxed) {
             return;
@@ -137,7 +139,7 @@ fn size_of(entry: &Entry) -> usize {
     match entry {
         Entry::Watch { event, .. } => STEP_BYTES + event.objects().map_or(0, |objects| objects.bytes()),
         Entry::Step(step) => {
-            // An object can have 100,000 owner references and finalizers.
+            // Include the object in the estimate, because it can have 100,000 owner references and finalizers.
             let live = match &step.reply {
                 Some(Reply::Object(live) | Reply::Malformed(live)) => Some(live),
                 _ => None,

@@ -1,4 +1,4 @@
-//! Applies changes of the file of `--config` without a restart (R1b).
+//! Reloads the `--config` file when it changes, without a restart (R1b).
 //!
 //! A separate thread polls the file, because a file system can hang. It compares the contents and not the modification
 //! time: the kubelet replaces a mounted ConfigMap by changing a symbolic link.
@@ -21,7 +21,7 @@ const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
 /// writing the file.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The value of each flag that is in effect.
+/// The effective value of each flag, by name.
 pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
 
 /// Starts the thread `config` if there is a configuration file. Returns a channel with the flags after each change, and

@@ -51,7 +51,8 @@ pub fn replay(args: Args, out: &mut impl Write) -> Result<(), String> {
         let mut lines = lines.enumerate().peekable();
         while let Some((number, line)) = lines.next() {
             let line = serde_json::from_slice(&line.map_err(cannot_read)?);
-            // gc-daemon may have been killed while it wrote the last line. The next file has a copy of the state.
+            // Tolerate a truncated last line: gc-daemon may have been killed while writing it. Replay can continue,
+            // because the next file starts with a snapshot.
             let is_last = lines.peek().is_none();
             let line = match line {
                 Ok(line) => line,

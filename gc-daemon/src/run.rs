@@ -42,10 +42,10 @@ use crate::{cascades, discovery, similar};
 const EVENTS_MAX: usize = 128;
 /// The maximum number of large events in the channel. Each can have several megabytes.
 const LARGE_EVENTS_MAX: usize = 4;
-/// The maximum number of questions queued for the discovery thread. Further questions are dropped, and asked again
-/// after the next discovery.
+/// The capacity of the discovery thread's request queue. When it is full, requests are dropped and sent again after the
+/// next discovery.
 const QUESTIONS_MAX: usize = 16;
-/// The maximum number of findings that wait for the event loop.
+/// The capacity of the channel in which workers report absent objects to the event loop.
 const FINDINGS_MAX: usize = 1_024;
 /// After this many objects, the event loop releases the state lock, so that workers are not starved.
 const OBJECTS_AT_ONCE: usize = 128;
@@ -56,16 +56,17 @@ const EFFECTS_AT_ONCE: usize = 4_096;
 const TICK: Duration = Duration::from_secs(1);
 /// How long a watch must fail before a warning is logged. After a restart of the API server, all watches fail briefly.
 const UNWATCHED_WARNING_AFTER: Duration = Duration::from_secs(60);
-/// The maximum number of waiting owners, and of held cascades, that are reported per second.
+/// The maximum number of blocked Orphan deletions that are reported per second. The same limit applies to held
+/// cascades.
 const REPORTED_WAITS_MAX: usize = 20;
 /// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
 /// resource stops responding, the spare workers still serve the other resources (F1).
 const SPARE_WORKERS: usize = 2;
-/// The maximum number of malformed objects that `/readyz` and `/status` name. `/metrics` has their number.
+/// The maximum number of malformed objects that `/readyz` and `/status` list by name. `/metrics` reports the total.
 const NAMED_OBJECTS_MAX: usize = 20;
 /// The reason why an object is malformed is truncated to this size, because it can quote a megabyte of metadata.
 const MALFORMED_REASON_BYTES_MAX: usize = 500;
-/// The maximum number of kinds that a log line names. `/metrics` has all of them.
+/// The maximum number of kind names in a log line. `/metrics` reports all kinds.
 const NAMED_KINDS_MAX: usize = 20;
 
 /// Everything that can wake the event loop.
@@ -214,7 +215,7 @@ struct Loop<'a> {
     large_events: Receiver<()>,
     ttl: Controllers,
     election: Option<&'a Election>,
-    /// Whether the other controllers watch their resources. Only set if the garbage collector does not run.
+    /// Whether the watches of the TTL and namespace controllers work. Used only if the garbage collector is disabled.
     is_ready: bool,
     /// The watch of all Leases.
     lease_monitor: Option<MonitorId>,
@@ -232,7 +233,7 @@ impl Loop<'_> {
     /// Applies a watch event and a limited number of further queued events, with one acquisition of the state lock.
     fn handle_events(&mut self, first: Received, events: &Receiver<Received>) {
         let mut state = self.shared.state();
-        // A scrape of the metrics waits until these events are applied.
+        // Holding this lock blocks metrics scrapes until the events are applied.
         let mut received_metrics = lock(&self.shared.sources.changes.received);
         let mut last = Instant::now();
         let (mut next, mut objects) = (Some(first), 0);
@@ -319,7 +320,7 @@ impl Loop<'_> {
             }
             return;
         }
-        // Retry the workers that failed to start. If there are no workers at all, collection has not begun.
+        // Retry the workers that failed to start, unless garbage collection has not begun yet (no workers exist).
         if !self.workers.is_empty()
             && let Err(why) = self.start_missing_workers()
         {
@@ -339,7 +340,8 @@ impl Loop<'_> {
         self.shared.context.metrics.set_leader(lease, self.is_leader);
     }
 
-    /// A new leader queues all unfinished work in the graph, as after a restart (S6).
+    /// Handles gaining or losing leadership. A new leader queues all unfinished work from the graph, as after a restart
+    /// (S6).
     fn leadership_changed(&mut self) {
         self.is_leader = self.shared.context.leadership.is_leader();
         self.report_leader();
@@ -348,7 +350,8 @@ impl Loop<'_> {
             self.shared.state().unfinished(&mut self.output.effects);
             info!("this instance leads and has {} objects to check", self.output.effects.len());
             self.apply_output();
-            // Malformed objects are reported only once, and a standby cannot post events. So post them now.
+            // Post the Events for malformed objects now. A standby cannot post Events, and these objects are not
+            // reported a second time.
             for (object, why) in &self.malformed {
                 self.shared.context.recorder.malformed(object.clone(), why);
             }
@@ -415,7 +418,8 @@ impl Loop<'_> {
         }
     }
 
-    /// If the channel is full, the question is asked again after the next discovery response.
+    /// Sends a request to the discovery thread. If the channel is full, the request is dropped and sent again after the
+    /// next discovery.
     fn send_question(&self, question: Question) {
         _ = self.questions.try_send(question);
     }
@@ -440,7 +444,7 @@ impl Loop<'_> {
         self.reported_kinds.remove(&name);
     }
 
-    /// Counts and logs a failed list or watch. `is_other` is whether the error differs from the last one.
+    /// Counts and logs a failed list or watch. `is_other` is true if `error` differs from the previous error.
     fn watch_failed(&mut self, id: MonitorId, error: &Error, is_other: bool) {
         let Some(monitor) = self.builder.monitors().get(id) else { return };
         self.shared.context.metrics.watch_failures.inc();
@@ -508,7 +512,8 @@ impl Loop<'_> {
     fn start_workers(&mut self, why: &str) {
         self.report_missing_kinds();
         self.inherit_cascades();
-        // These warnings wait until now, because a server that has just started does not serve custom resources yet.
+        // Warn about unserved resources in flags only now, because an API server that has just started does not serve
+        // custom resources yet.
         self.report_unserved_names();
         // If only some of the workers can be started, the next discovery tries again.
         if let Err(error) = self.start_missing_workers()
@@ -532,7 +537,7 @@ impl Loop<'_> {
         self.unserved.drain(..).for_each(|message| warn!("{message}"));
     }
 
-    /// Logs one line with all kinds that are not listed. The reason for each failure was already logged.
+    /// Logs one line with all kinds that have not been listed. The individual errors were logged earlier.
     fn report_missing_kinds(&mut self) {
         let monitors = self.builder.monitors();
         let unlisted = monitors.iter().filter(|monitor| !monitor.is_synced());
@@ -548,7 +553,7 @@ impl Loop<'_> {
 
     /// Reports kinds that were listed, but cannot be watched any more. One cause is a conversion webhook that fails.
     fn report_unwatched_kinds(&mut self) {
-        // Skip watches that have lost the server: an outage has its own warning.
+        // Skip watches that cannot reach the API server, because an outage is reported separately.
         let monitors =
             self.builder.monitors().iter().filter(|monitor| monitor.is_synced() && !monitor.is_lost());
         let failing: BTreeMap<String, String> = monitors
@@ -588,7 +593,7 @@ impl Loop<'_> {
         threads::first_ended(&self.workers).or_else(|| self.ttl.ended_thread())
     }
 
-    /// Logs when this process has too few threads or file descriptors to watch all kinds, and when it has enough (F4).
+    /// Logs the start and the end of a shortage of threads or file descriptors that leaves some kinds unwatched (F4).
     fn report_shortage(&mut self) {
         let served = self.builder.monitors().iter().count();
         let shortage = self.readers.shortage();
@@ -601,7 +606,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Reports owners in an Orphan deletion that wait for kinds that cannot be listed (O3).
+    /// Reports owners whose Orphan deletion is blocked because some kinds cannot be listed (O3).
     fn report_long_waits(&mut self) {
         let mut state = self.shared.state();
         let waits = state.take_long_waits(REPORTED_WAITS_MAX);
@@ -631,13 +636,15 @@ impl Loop<'_> {
         }
     }
 
-    /// Reports cascades that are held because of their size, and resumes released cascades (R5).
+    /// Reports cascading deletions that are held by `--cascade-limit`, and resumes the cascades that a user has
+    /// approved (R5).
     fn recheck_cascades(&mut self) {
         if !self.builder.is_collecting() {
             return;
         }
         self.inherit_cascades();
-        // A former leader applies no releases. It rechecks only to drop the cascades that the new leader has deleted.
+        // Only the leader acts on approvals. A former leader still rechecks its held cascades, to drop any that the new
+        // leader has completed.
         let releases = if self.is_leader { self.shared.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
         if state.has_cascades_to_recheck() || !releases.is_empty() {
@@ -734,7 +741,7 @@ impl Loop<'_> {
         others.extend(self.readers.stop());
         self.shared.context.end_stop(workers, others);
         let leadership = &self.shared.context.leadership;
-        // Cascades that were not inherited yet must stay in the Lease.
+        // Do not overwrite the previous leader's held cascades in the Lease if this instance has not loaded them yet.
         if leadership.inherited_cascades().is_empty() {
             leadership.save_cascades(cascades::to_annotation(&self.shared.state().cascades_to_save()));
         }

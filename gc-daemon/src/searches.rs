@@ -36,24 +36,25 @@ const COUNTS_FOR: Duration = Duration::from_secs(1);
 const SEARCHES_MAX: usize = 32;
 /// A search counts as repeated if its namespace was searched within this time.
 const REPEATED_WITHIN: Duration = Duration::from_secs(30);
-/// The maximum number of repeated searches that have started within [`REPEATED_COUNTS_FOR`]. Each search costs the API
-/// server a list of every kind, and a tenant can cause them in many namespaces all the time.
+/// The maximum number of running repeated searches younger than [`REPEATED_COUNTS_FOR`]. Each search lists every kind,
+/// so a tenant that keeps triggering searches in many namespaces could otherwise overload the API server.
 const REPEATED_MAX: usize = 2;
 const REPEATED_COUNTS_FOR: Duration = Duration::from_secs(5);
 /// The maximum number of owners in a search.
 const OWNERS_MAX: usize = 1_000;
-/// The maximum memory of the attempts in a search. An owner can have many long finalizers.
+/// The memory limit for the attempts that wait for one search. A limit on their number is not enough, because an owner
+/// can have many long finalizers.
 const ATTEMPT_BYTES_MAX: usize = 1 << 20;
 /// An attempt that takes more memory than this is large. Together, large attempts may take [`LARGE_BYTES_MAX`], so that
 /// a tenant with many namespaces cannot fill the memory (F3). Usual attempts take less than a kilobyte.
 const LARGE_ATTEMPT_BYTES: usize = 1 << 16;
 const LARGE_BYTES_MAX: usize = 16 << 20;
-/// The maximum number of dependents that a search returns, except that every owner may get at least one. The next
-/// search finds the rest.
+/// The maximum number of dependents that a search returns; the next search finds the rest. Each owner's first dependent
+/// is returned even beyond this limit.
 const DEPENDENTS_MAX: usize = 10_000;
 
-/// How long the result of a search stays valid. After that, for example after a change of leader, the search is
-/// repeated, because the graph may lack dependents that were created since.
+/// How long a search result stays valid. An older result may lack new dependents, so the search is repeated. This can
+/// happen after a leader change, for example.
 const RESULT_VALID_FOR: Duration = Duration::from_secs(5);
 
 /// The retry delay for the owners of a search whose thread could not be started or panicked.
@@ -81,8 +82,8 @@ struct Schedule {
     /// The pending search of each namespace, oldest first.
     next: VecDeque<Search>,
     running: Vec<RunningSearch>,
-    /// The recently searched namespaces, with the start of their last search. Other namespaces have priority, so that a
-    /// tenant with many namespaces cannot delay them (F2).
+    /// When each recently searched namespace was last searched. Namespaces that are not in this map have priority, so
+    /// that one tenant's repeated searches cannot starve them (F2).
     recent: HashMap<String, Instant>,
 }
 
@@ -98,7 +99,7 @@ struct RunningSearch {
 #[derive(Debug)]
 struct WaitingOwner {
     attempt: OrphanAttempt,
-    /// When its search ended.
+    /// When the owner's search ended. `None` while it is pending or running.
     searched_at: Option<Instant>,
 }
 
@@ -114,11 +115,11 @@ struct Search {
 /// The search status of an owner that a worker takes from the queue.
 #[derive(Debug)]
 pub enum Owner {
-    /// It does not wait for a search.
+    /// The owner is not waiting for a search.
     New,
-    /// Its search has not ended.
+    /// The owner's search is pending or running.
     Waits,
-    /// Its search has ended, and its attempt can continue.
+    /// The owner's search has ended, so its attempt can resume.
     Searched(Box<OrphanAttempt>),
 }
 
@@ -144,7 +145,7 @@ impl Schedule {
             }
             next.owners.push(search.owner);
             next.attempt_bytes += bytes;
-            // If a new kind was discovered in the meantime, the owners have different lists of resources.
+            // Search the union of the owners' resources. They differ if a new kind was discovered in the meantime.
             if next.resources != search.resources {
                 let new = search.resources.into_iter().filter(|resource| !next.resources.contains(resource));
                 let new: Vec<_> = new.collect();
@@ -221,7 +222,7 @@ impl Schedule {
 }
 
 impl Searches {
-    /// The owners return to [`Sources::to_orphan`] when their search has ended.
+    /// Creates the search runner. When a search ends, its owners are requeued in [`Sources::to_orphan`].
     pub fn new(context: Arc<Context>, sources: &Sources) -> Searches {
         Searches { context, to_orphan: sources.to_orphan.clone(), waiting: sources.waiting_owners.clone() }
     }
@@ -311,8 +312,8 @@ fn list_all(searches: &Searches, search: &Search) -> Found {
     found
 }
 
-/// Lists one resource and adds the dependents of the owners in `found`. The number in `found` is how many more
-/// dependents may be kept.
+/// Lists `resource`, and adds each dependent to its owner's entry in `found`. The `usize` in `found` is the remaining
+/// budget of dependents.
 fn list_one(
     searches: &Searches,
     namespace: &str,
@@ -399,7 +400,8 @@ mod tests {
         attempt
     }
 
-    /// A tenant deletes large owners in many namespaces.
+    /// If a tenant deletes huge owners in many namespaces, only some may wait for a search. Small owners must still be
+    /// accepted.
     #[test]
     fn f3_waiting_owners_take_limited_memory() {
         let mut schedule = Schedule::default();

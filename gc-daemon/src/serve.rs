@@ -47,7 +47,7 @@ const REQUEST_WITHIN: Duration = Duration::from_millis(250);
 const PAGES_MAX: usize = 4;
 /// The maximum size of a request's head, from the first byte to the blank line. Browsers send less than 2 KiB.
 const HEAD_BYTES_MAX: usize = 8 * 1024;
-/// httparse needs a buffer for the headers. A browser sends about 20.
+/// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
 const HEADERS_MAX: usize = 64;
 /// The time limit from accepting a connection to the end of the request's head.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
@@ -62,7 +62,8 @@ const IGNORED_BYTES_MAX: usize = 64 * 1024;
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The time between two server-sent events.
 const EVENT_INTERVAL: Duration = Duration::from_secs(2);
-/// A stream of events ends after this time, before [`ANSWER_TIMEOUT`]. The page then opens a new one.
+/// A server-sent event stream is closed after this time, before [`ANSWER_TIMEOUT`] expires. The live page then
+/// reconnects.
 const STREAM_TIME_MAX: Duration = Duration::from_secs(45);
 /// The maximum number of UIDs in a request for a part of the graph. For more objects, the whole graph is more useful.
 const UIDS_MAX: usize = 100;
@@ -100,7 +101,7 @@ gc-daemon, the Kubernetes garbage collector
 /// A PUT to this path changes how much is logged. Kubernetes' own components have the same path.
 const VERBOSITY: &str = "/debug/flags/v";
 
-/// These pages are open to everybody, so that a kubelet can read them.
+/// These endpoints need no authentication, so that the kubelet can probe them.
 const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
 
 /// The data for the pages.
@@ -116,8 +117,8 @@ pub struct Pages {
     pub lease: Lease,
     /// For `/flagz` and `/configz`.
     pub flags: FlagValues,
-    /// Whether the health checks say why they fail. They must not do so on the secure port, where everybody can read
-    /// them.
+    /// Whether health check responses include failure reasons. False on the secure port, where unauthenticated clients
+    /// can read them.
     pub has_reasons: bool,
 }
 
@@ -129,8 +130,8 @@ pub struct Security {
     pub access: Access,
 }
 
-/// Draws the graph in DOT format: the part around these UIDs, or the whole graph if there are none. The function may
-/// take long, because it runs in the thread of the connection.
+/// Renders the graph in DOT format: the connected components of the given UIDs, or the whole graph if the slice is
+/// empty. It runs on the connection's thread, so it is allowed to be slow.
 pub type GraphDot = Arc<dyn Fn(&[String]) -> String + Send + Sync>;
 
 /// A running server. Dropping it stops the server.
@@ -148,7 +149,7 @@ struct Shared {
     stopping: AtomicBool,
     /// The open connections by ID, which is the order in which they were accepted.
     connections: Mutex<BTreeMap<u64, Connection>>,
-    /// Notified when a connection has left the map, or its turn has ended.
+    /// Notified when a connection is removed or releases its page-serving slot.
     changed: Condvar,
 }
 
@@ -200,7 +201,8 @@ impl Drop for Server {
         let connections = std::mem::take(&mut *lock(&self.shared.connections));
         connections.values().for_each(Connection::close);
         self.shared.changed.notify_all();
-        // Wakes the thread that waits in `accept`. If connecting fails, the listen queue is full, so it is awake.
+        // Connect to the listener to unblock `accept`. If that fails, the listen queue is full, so `accept` is not
+        // blocked anyway.
         let loopback = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
         let connects = |it: &SocketAddr| TcpStream::connect_timeout(it, Duration::from_secs(1)).is_ok();
         let _ = specify(self.local_addr, loopback).iter().any(connects);
@@ -211,13 +213,13 @@ impl Drop for Server {
 
 impl Connection {
     fn close(&self) {
-        // This fails if the connection has just ended.
+        // Ignore the error: the connection may already be closed.
         let _ = self.stream.shutdown(Shutdown::Both);
     }
 }
 
-/// Picks the connection to evict, ignoring connections with a turn: the oldest connection of the client that has the
-/// most.
+/// Picks the connection to evict: the oldest connection of the client with the most connections. Connections that are
+/// being served a page are ignored.
 fn oldest_of_largest_client(connections: &BTreeMap<u64, Connection>) -> Option<(u64, &Connection)> {
     let waiting = || connections.iter().filter(|(_, it)| !it.has_turn);
     let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
@@ -331,8 +333,8 @@ impl Shared {
         stream.flush()
     }
 
-    /// Sends a page, or a stream of events. Each event waits for a turn and is authorized like a new request. Between
-    /// two events, the connection can be evicted.
+    /// Sends a page or a stream of server-sent events. Each event is authorized and waits for a page-serving slot, like
+    /// a new request. Between events, the connection can be evicted.
     fn send_page(&self, id: u64, head: &[u8], stream: &mut impl Write) -> io::Result<()> {
         let next = || answer(head, &self.pages, &|path, authorization| self.admit(id, path, authorization));
         let (start, first) = (Instant::now(), next());
@@ -449,8 +451,7 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
     let mut buffer = [0; 1024];
     let mut dropped = 0;
     while dropped < IGNORED_BYTES_MAX && start.elapsed() < HEAD_TIMEOUT {
-        // Most clients have the response by now, even if they keep the connection open. A slow client gets half a
-        // second more.
+        // Wait only briefly, because some clients keep the connection open after they have read the response.
         stream.set_read_timeout(Some(Duration::from_millis(500)))?;
         match stream.read(&mut buffer)? {
             0 => break,
@@ -488,7 +489,7 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
         headers.map(|header| header.value)
     };
     let is_health_check = HEALTH_CHECKS.contains(&path);
-    // A proxy that forwards Prometheus scrapes may leave its own name in the `Host` header.
+    // Skip the `Host` check for probes and scrapes, because a proxy may put its own name in that header.
     let allows_any_host = is_health_check || path == "/metrics";
     // Prevent DNS rebinding on the plain port. The secure port requires a token instead.
     if pages.has_reasons && !allows_any_host && !values("host").all(is_local) {

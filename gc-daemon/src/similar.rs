@@ -1,4 +1,4 @@
-//! Reports flags with resources that the API server does not serve.
+//! Warns about flags that refer to resources that the API server does not serve.
 
 use gc_client::{Discovery, similar_resource};
 

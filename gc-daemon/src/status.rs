@@ -189,7 +189,7 @@ pub(crate) fn current_time() -> String {
     format!("{:.0}", Timestamp::now())
 }
 
-/// The objects whose attempts have failed many times in a row, and when each has last failed.
+/// The objects whose attempts keep failing, each with the time of its last failure.
 #[derive(Debug, Default)]
 pub(crate) struct Failures(Mutex<HashMap<Uid, (Instant, Problem)>>);
 
@@ -245,7 +245,7 @@ mod tests {
         sources.failures.record(&Uid::new("u"), FAILURES_MIN, Some("refused"));
         let status = |sources| {
             let page = Status::new(sources, &None).to_string();
-            // The time differs in each run.
+            // Remove the timestamp, which differs in each run.
             let line = |line: &str| match line.split_once(" since ") {
                 Some((name, rest)) => format!("{name} since {}\n", rest.split_once("Z: ").unwrap().1),
                 None => format!("{line}\n"),

@@ -1,5 +1,5 @@
-//! Starts threads, waits for them, and locks their data. The program exits with an error if a required thread cannot be
-//! started or has ended (R8).
+//! Helpers to spawn and join threads and to lock mutexes. The program exits with an error if a required thread cannot
+//! be started or exits early (R8).
 
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use log::warn;
 
-/// The stack size of threads. They need little, and there can be thousands.
+/// The stack size of each thread. It is small, because there can be thousands of threads.
 pub const STACK_BYTES: usize = 512 << 10;
 
 /// Advice for the operator of a process that needs more threads.
@@ -63,7 +63,8 @@ pub fn join_within(threads: Vec<JoinHandle<()>>, deadline: Instant) {
         let _ = thread.join();
     }
     if !hanging.is_empty() {
-        // For example, a DNS query cannot be interrupted. These threads write nothing any more.
+        // A thread can be stuck in an uninterruptible call, such as a DNS query. Abandoning it is safe, because it
+        // sends no more writes.
         warn!("{} threads did not end in time and end with the process", hanging.len());
     }
 }

@@ -27,16 +27,16 @@ use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
 use crate::threads::lock;
 
-/// The maximum number of dependents of one owner that are orphaned at the same time. Several owners share this limit.
+/// The maximum number of dependents that are orphaned concurrently, divided among the owners in progress.
 /// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
 const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
-/// The delay before an owner's next coordinate is tried, per reference to that owner. Each try scans all of these
-/// references, which takes about a hundredth of the total delay.
+/// When references disagree about an owner's coordinate, the next candidate is tried after this delay times the number
+/// of references. Each try scans all references, which takes about 1% of the resulting delay.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// Owners with fewer references get the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
+/// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
 
 /// An attempt that reads more owners than this counts as long, and is limited by `LongAttempts`.
@@ -51,10 +51,10 @@ const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An owner is requeued when its search ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 
-/// The event loop takes over the held cascades of the previous leader within this time.
+/// The retry delay for items that arrive before the event loop has loaded the previous leader's held cascades.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
 
-/// A queue is purged of stale items once its length exceeds twice the size of the graph by this number.
+/// A queue is purged of stale items once it is longer than `2 * graph.len() + STALE_ITEMS_KEPT`.
 const STALE_ITEMS_KEPT: usize = 10_000;
 
 /// The effects buffer is freed if its capacity exceeds this number.
@@ -77,7 +77,7 @@ pub struct Shared {
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
     long_attempts: LongAttempts,
-    /// The owners that may exceed their [`ORPHAN_TURN`].
+    /// Limits how many owners may keep a worker for longer than [`ORPHAN_TURN`].
     long_orphanings: LongAttempts,
     /// The number of owners whose dependents are being orphaned.
     releasing_owners: AtomicUsize,
@@ -108,7 +108,7 @@ impl Shared {
         state
     }
 
-    /// Records a change of the state, which must still be locked (R5d).
+    /// Adds a state change to the recording, if `--record` is set (R5d). The caller must still hold the state lock.
     pub fn record(&self, state: &State, what: impl FnOnce() -> Entry) {
         if let Some(recording) = &self.context.recording {
             recording.record(state.now(), what());
@@ -132,7 +132,7 @@ impl Shared {
         decision
     }
 
-    /// Adds the objects of these effects to the queues, and records events.
+    /// Drains `effects`: queues the affected objects, and posts Kubernetes Events.
     pub fn apply(&self, effects: &mut Vec<Effect>) {
         let flows = self.flows(effects.iter().map(|effect| match effect {
             Effect::AttemptToDelete(uid)
@@ -160,13 +160,13 @@ impl Shared {
             }
         }
         if effects.capacity() > EFFECTS_KEPT {
-            // An owner can have a hundred thousand dependents. The memory for them is not needed afterwards.
+            // Free the buffer after a spike, such as the deletion of an owner with 100,000 dependents.
             *effects = Vec::new();
         }
     }
 
-    /// Requeues an owner whose dependents refer to it by several coordinates, after one coordinate proved wrong. A
-    /// tenant can create thousands of coordinates, so the delay grows with the number of references (F2).
+    /// Requeues an owner to try its next candidate coordinate, when owner references with the same UID disagree about
+    /// it. A tenant can create thousands of candidates, so the delay grows with the number of references (F2).
     fn try_other_coordinate(&self, owner: Uid, flow: u64) {
         let references =
             lock(&self.sources.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
@@ -197,7 +197,7 @@ impl Shared {
         self.searches.drop_old_results();
     }
 
-    /// Workers finish their current request and begin nothing new.
+    /// Tells the workers to exit after their current request.
     pub fn stop(&self) {
         self.context.begin_stop();
         self.resume();
@@ -205,7 +205,7 @@ impl Shared {
         self.sources.to_orphan.shut_down();
     }
 
-    /// No attempt begins until [`Shared::resume`].
+    /// Pauses the workers: no attempt begins until [`Shared::resume`] is called.
     pub fn pause(&self) {
         *lock(&self.paused) = true;
     }
@@ -237,8 +237,8 @@ impl Shared {
     }
 
     fn send(&self, request: &Request, reason: Reason<'_>) -> Reply {
-        // The evidence for a write is valid for a few seconds (S7). If a write waits too long for a permit, or
-        // collection was paused meanwhile, the write is dropped and decided again later.
+        // The data that justifies a write becomes stale after a few seconds (S7). So the write is dropped if it waits
+        // too long for a permit, or if the workers were paused meanwhile. A later attempt decides again.
         let is_write = !matches!(request, Request::Read(_));
         let wait_max = if is_write { LATE_AFTER } else { Duration::MAX };
         let permit = match self.sources.permits.acquire(request.target(), wait_max) {
@@ -260,7 +260,7 @@ impl Shared {
             watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
         }
         match (request, &reply) {
-            // This is already in the log, together with the reason.
+            // Deletions were already logged with their reason when they were sent.
             (Request::Delete { .. }, Reply::Deleted | Reply::DryRun) => {}
             (Request::Patch { target, body, .. }, Reply::DryRun) => info!("would patch {target}: {body}"),
             (Request::Patch { target, body, .. }, Reply::Object(_)) => debug!("patched {target}: {body}"),
@@ -274,7 +274,7 @@ impl Shared {
 ///
 /// # Errors
 ///
-/// The error of `spawn`, which gets the name and the body of each thread.
+/// Returns the error of `spawn`, which is called with each thread's name and body.
 pub fn start_missing(
     workers: &mut Vec<JoinHandle<()>>,
     wanted: usize,
@@ -298,7 +298,7 @@ fn orphan_worker(shared: &Shared) {
 
 /// The worker loop. `attempt` returns `None` if the program stops before there is an outcome.
 fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Option<Outcome>) {
-    // The first workers start before everything is listed.
+    // Workers can be started before the initial lists are complete, so wait until they are resumed.
     shared.wait_while_paused();
     shared.context.run_worker(queue, |item| {
         if shared.is_paused() {
@@ -370,8 +370,8 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             Step::Call(_) if shared.context.is_stopping() => return None,
             Step::Call(request) => request,
         };
-        // If this worker has already waited for another worker's read and still needs the owner, it reads the owner
-        // itself.
+        // Deduplicate and limit owner reads. A worker that has just waited for another worker's read skips this, and
+        // reads the owner itself.
         if let Request::Read(owner) = &request
             && attempt.reads_owner()
             && !std::mem::take(&mut has_waited)
@@ -424,7 +424,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
 fn read_all(shared: &Shared, owners: &[Target]) -> HashMap<Target, (Duration, Reply)> {
     let read = |owner: &Target| {
         let sent_at = shared.now();
-        // The journal does not contain reads, so the reason does not matter.
+        // The reason is a placeholder: reads are not recorded in the journal.
         let reply = shared.send(&Request::Read(owner.clone()), Reason::DependentsDone);
         (owner.clone(), (sent_at, reply))
     };
@@ -467,8 +467,8 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         }
     };
     let turn_ends_at = shared.now() + ORPHAN_TURN;
-    // An owner that yields forgets which dependents it has released, and a stale graph does not show them either. So a
-    // few owners always run to their end.
+    // An attempt that yields its worker forgets which dependents it has orphaned, so with a stale graph it would repeat
+    // that work. To guarantee progress, a few attempts get a slot that lets them run to completion.
     let slot = OnceLock::new();
     let take_slot = || {
         let flow = shared.flows([Some(uid)].into_iter()).first().copied().unwrap_or_default();
@@ -497,7 +497,8 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             OrphanStep::Release(releases) => {
                 let outcomes = release_all(shared, &releases, must_yield);
                 if outcomes.len() < releases.len() {
-                    // After a failure, the usual back-off applies.
+                    // The attempt was interrupted. Requeue the owner at once, unless a dependent failed and needs a
+                    // back-off.
                     let failure = outcomes
                         .into_iter()
                         .map(|(_, it)| it)

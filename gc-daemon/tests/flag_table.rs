@@ -37,7 +37,7 @@ fn flag_table() -> String {
 
 /// The names of the flag with its value, such as `-v N, --v N`.
 fn spelling(arg: &Arg) -> String {
-    // clap gives flags without a value a value name, too: the name of the flag.
+    // Skip the default value name (the flag's ID in upper case), which clap assigns even to flags without a value.
     let own = arg.get_id().as_str().to_uppercase();
     let names = arg.get_value_names().unwrap_or_default().iter().filter(|name| **name != own);
     let value: String = names.map(|name| format!(" {name}")).collect();

@@ -16,7 +16,8 @@ pub fn group_of(api_version: &str) -> &str {
 
 /// The coordinates that identify an object (G1).
 ///
-/// The order of the fields is the order in which a virtual node tries alternative coordinates (G9).
+/// The field order defines the sort order. If references disagree about an unobserved owner, its candidate coordinates
+/// are tried in that order (G9).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "camelCase"))]
@@ -61,9 +62,9 @@ impl fmt::Display for Coordinate {
 pub struct Unobserved {
     /// The coordinate by which dependents refer to the owner.
     pub coordinate: Coordinate,
-    /// The time of the last proof that it is absent, as in [`Graph::set_proof_time`](crate::Graph::set_proof_time).
+    /// When the owner was last proved absent; see [`Graph::set_proof_time`](crate::Graph::set_proof_time).
     pub proof_time: u32,
-    /// Whether it is still proved absent.
+    /// Whether the proof that the owner is absent is still valid.
     pub is_absent: bool,
     /// Whether a watch has reported the owner in the past.
     pub was_observed: bool,
@@ -155,9 +156,10 @@ pub struct Observation<'a> {
     pub namespace: &'a str,
     /// The name.
     pub name: &'a str,
-    /// The UID. An object without one is refused.
+    /// The UID. The graph rejects objects with an empty UID.
     pub uid: &'a str,
-    /// The resourceVersion. It is stored only if it is a number, as on all API servers of Kubernetes.
+    /// The resourceVersion. The graph stores it only if it is numeric, which it always is on Kubernetes' own API
+    /// servers.
     pub resource_version: &'a str,
     /// Whether `metadata.deletionTimestamp` is set.
     pub being_deleted: bool,
@@ -167,7 +169,8 @@ pub struct Observation<'a> {
     pub has_orphan_finalizer: bool,
     /// The owner references, in order.
     pub owner_references: &'a [OwnerReferenceRef<'a>],
-    /// Whether some of the metadata could not be read (S9). Such an object blocks its owners and is never deleted.
+    /// Whether some of the metadata could not be read (S9). Such an object blocks the deletion of its owners, and is
+    /// never deleted by the garbage collector.
     pub is_malformed: bool,
 }
 
@@ -189,8 +192,8 @@ impl Observation<'_> {
 pub enum Effect {
     /// Add the object to the attempt-to-delete queue.
     AttemptToDelete(Uid),
-    /// Add the object to the attempt-to-delete queue after a rate-limited delay. It is a virtual node with a new
-    /// coordinate (G9).
+    /// Add the object to the attempt-to-delete queue after a rate-limited delay. The object is an unobserved owner
+    /// whose next candidate coordinate must be checked (G9).
     AttemptToDeleteRateLimited(Uid),
     /// Add the object to the attempt-to-orphan queue.
     AttemptToOrphan(Uid),
@@ -200,7 +203,7 @@ pub enum Effect {
     InvalidOwnerReference(Box<InvalidOwnerReference>),
 }
 
-/// An owner reference to a namespaced owner that is in another namespace than the dependent.
+/// An owner reference that is invalid because the owner is namespaced and the dependent is not in that namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InvalidOwnerReference {
     /// The object whose reference is invalid.

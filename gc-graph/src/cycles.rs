@@ -1,4 +1,5 @@
-//! Finds ownership cycles without recursion, because users decide how long a chain of owners is.
+//! Finds ownership cycles. It avoids recursion, because users can create owner chains long enough to overflow the
+//! stack.
 
 use crate::store::{ABSENT, NONE, Store};
 

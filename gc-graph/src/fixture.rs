@@ -155,7 +155,7 @@ impl Fixture {
         Fixture::default()
     }
 
-    /// Applies each change of a text. Returns its lines, each followed by its effects, indented.
+    /// Applies the changes in `text`. Returns a transcript in which each line is followed by its indented effects.
     pub fn run(&mut self, text: &str) -> Result<String, FixtureError> {
         let mut printed = String::new();
         for step in self.parse(text)? {
@@ -329,7 +329,7 @@ impl Change {
 }
 
 impl Object {
-    /// Passes the object to a function as an observation.
+    /// Calls `use_it` with an `Observation` that borrows from this object.
     pub fn observed<T>(&self, use_it: impl FnOnce(&Observation<'_>) -> T) -> T {
         let owners: Vec<OwnerReferenceRef<'_>> =
             self.owner_references.iter().map(OwnerReference::as_ref).collect();
@@ -414,7 +414,7 @@ fn split_verb(line: &str) -> (&str, &str) {
     }
 }
 
-/// Splits a text at spaces. A list in brackets is part of its word.
+/// Splits `text` at spaces, except inside square brackets.
 fn split_words(text: &str) -> Result<Vec<&str>, String> {
     let mut words = Vec::new();
     let mut rest = text.trim();

@@ -15,7 +15,7 @@ use crate::uid::{Uid, UidRef};
 
 /// The ownership graph. The crate's documentation describes its behaviour.
 ///
-/// A clone takes as much memory as the graph. Only tests clone it, to continue from one state in several ways.
+/// A clone takes as much memory as the graph. Only tests clone it, to explore several branches from one state.
 #[derive(Clone, Debug, Default)]
 pub struct Graph {
     pub(crate) store: Store,
@@ -41,7 +41,8 @@ const QUEUED_KEPT_MAX: usize = 4_096;
 pub(crate) struct Source {
     /// Number of nodes that belong to this watch.
     pub(crate) nodes: u32,
-    /// Number of those nodes that were seen since the current list began. Equals `nodes` if no list is in progress.
+    /// Number of the watch's nodes that were seen since the current list began. Equals `nodes` if no list is in
+    /// progress.
     pub(crate) seen: u32,
     pub(crate) parity: bool,
     pub(crate) listing: bool,
@@ -69,7 +70,7 @@ impl Graph {
         let uid = UidRef::new(seen.uid);
         let found = self.store.find(uid);
         if let Some(index) = found {
-            // Objects that are refused below count as seen, too. Otherwise the end of the list would delete them.
+            // Mark the object as seen even if it is refused below. Otherwise `end_list` would treat it as deleted.
             self.mark_seen(index, seen.source);
         }
         if seen.uid.is_empty() || !self.store.fits(seen) {
@@ -95,8 +96,8 @@ impl Graph {
         self.end_change();
     }
 
-    /// Applies a deletion event from a watch (G8). Its dependents are added to the attempt-to-delete queue, then its
-    /// owners that are in foreground deletion. A UID that is not in the graph changes nothing.
+    /// Applies a deletion event from a watch (G8). The object's dependents are added to the attempt-to-delete queue,
+    /// then its owners that are in foreground deletion. A UID that is not in the graph changes nothing.
     pub fn delete(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(UidRef::new(seen.uid)) else {
             return;
@@ -110,8 +111,8 @@ impl Graph {
         self.end_change();
     }
 
-    /// A worker found that no object has this coordinate (G9). A virtual node stays while dependents refer to it by
-    /// other coordinates ([`Node::coordinates`]). The caller then chooses the next coordinate to check.
+    /// Records that a worker found no object at the coordinate `absent` (G9). A virtual node stays while dependents
+    /// refer to it by other coordinates ([`Node::coordinates`]). The caller then chooses the next coordinate to check.
     pub fn virtual_delete(&mut self, absent: &Coordinate, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(absent.uid.as_ref()) else {
             return;
@@ -131,7 +132,8 @@ impl Graph {
         self.end_change();
     }
 
-    /// Gives a virtual node another coordinate that its dependents use (G9), and queues it again, rate-limited.
+    /// Switches a virtual node to `coordinate`, by which some of its dependents refer to it (G9). Requeues the node
+    /// with rate limiting.
     pub fn choose_coordinate(&mut self, coordinate: &Coordinate, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(coordinate.uid.as_ref()) else {
             return;
@@ -144,7 +146,7 @@ impl Graph {
         }
     }
 
-    /// Gives a virtual node the state that [`Graph::unobserved`] has returned for it in another graph.
+    /// Restores the state of a virtual node from a snapshot that was taken with [`Graph::unobserved`].
     pub fn restore_unobserved(&mut self, owner: &Unobserved) {
         let Unobserved { coordinate, proof_time, is_absent, was_observed } = owner;
         let index = self.find_present(coordinate.uid.as_ref());
@@ -180,9 +182,9 @@ impl Graph {
         self.proof_time = proof_time;
     }
 
-    /// Discards all proofs of absence, or those about owners in this API group, because the server was restored from a
-    /// backup and deleted objects may exist again (S7). Absent owners become virtual and are added to the
-    /// attempt-to-delete queue.
+    /// Discards all proofs of absence, or only the proofs for owners in the API group `group`, because the server was
+    /// restored from a backup and deleted objects may exist again (S7). Absent owners become virtual and are added to
+    /// the attempt-to-delete queue.
     ///
     /// All other nodes whose last decision depended on a read are queued too: virtual nodes, objects whose owner
     /// references do not match the graph, and dependents of owners in foreground deletion. The restore may have undone
@@ -318,7 +320,7 @@ impl Graph {
         let Edge { owner, dependent, .. } = *self.store.edge(edge);
         let mut reference = self.owner_reference(edge);
         for text in [&mut reference.api_version, &mut reference.kind, &mut reference.name] {
-            // Thousands of references may be reported at once, each with a name of a megabyte.
+            // Truncate to bound memory use: thousands of references may be reported at once, each with a 1 MB name.
             if REPORTED_CHARS_MAX < text.len() {
                 *text = text.chars().take(REPORTED_CHARS_MAX).collect();
             }
@@ -343,8 +345,8 @@ impl Graph {
         }
     }
 
-    /// Sets the node's flags from this observation alone (G7), and queues the attempts that follow from them. With
-    /// `check`, the node is always added to the attempt-to-delete queue.
+    /// Sets the node's flags from `seen` alone (G7), and queues the attempts that the flags require. If `check` is
+    /// true, the node is always added to the attempt-to-delete queue.
     fn set_deletion(&mut self, index: u32, seen: &Observation<'_>, check: bool, effects: &mut Vec<Effect>) {
         let before = self.store.node(index).flags;
         let mut flags =
@@ -612,10 +614,8 @@ impl Graph {
 
 /// Absent objects.
 impl Graph {
-    /// Removes nodes that were deleted together (G8), or whose resource is no longer served (S2). Only the former
-    /// proves that the objects are absent (`is_proved`). Their owner references are removed first, so references among
-    /// these nodes keep none of them in the graph. A node with other dependents stays: as absent if this is proved,
-    /// otherwise as virtual.
+    /// Removes nodes whose objects were deleted (G8, `is_proved` is true) or whose resource is no longer served (S2). A
+    /// node that has dependents outside `indexes` stays in the graph: as absent if `is_proved`, otherwise as virtual.
     pub(crate) fn remove(&mut self, indexes: &[u32], is_proved: bool, effects: &mut Vec<Effect>) {
         let owners = self.remove_references(indexes);
         for &index in indexes {
@@ -675,7 +675,7 @@ impl Graph {
         }
     }
 
-    /// Whether an owner reference names this coordinate.
+    /// Whether the owner reference `edge` points to the coordinate `absent`.
     fn names(&self, edge: u32, absent: &Coordinate) -> bool {
         let Coordinate { kind, api_version, namespace, name, .. } = absent;
         let (kind_in_reference, name_in_reference) = self.store.owner_in_reference(edge);
@@ -684,7 +684,8 @@ impl Graph {
         is_in_reach && name_in_reference == name && kind_in_reference.is(api_version, kind)
     }
 
-    /// Reports that no object has this coordinate, and queues the dependents that refer to it. The node stays.
+    /// Reports that no object exists at the coordinate `absent`, and queues the dependents that refer to it. The node
+    /// stays.
     fn report_absent(&mut self, index: u32, absent: &Coordinate, effects: &mut Vec<Effect>) {
         let names_absent = |first: &u32| self.store.group(*first).any(|edge| self.names(edge, absent));
         let matching: Vec<u32> = self.store.dependents(index).filter(names_absent).collect();
@@ -724,8 +725,8 @@ impl Graph {
         }
     }
 
-    /// The list of a source is complete. Every node of the source that was not observed since [`Graph::begin_list`] is
-    /// deleted as in G8, all at once and in the order of the arena. Without a list in progress, nothing happens.
+    /// Ends the list of `source`. Every node of the source that was not observed since [`Graph::begin_list`] is deleted
+    /// as in G8, all at once and in the order of the arena. Without a list in progress, nothing happens.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.delete_unlisted(source, |_| true, effects);
         self.source_mut(source).listing = false;
@@ -751,10 +752,12 @@ impl Graph {
         self.end_change();
     }
 
-    /// A resource is no longer served (S2). This does not prove that its objects are deleted. Nodes with dependents of
-    /// other resources become virtual, lose their own owner references, and are added to the attempt-to-delete queue,
-    /// as after a restart. The other nodes are removed. Their owners in foreground deletion are added to the
-    /// attempt-to-delete queue. Nothing becomes absent.
+    /// Handles a resource that is no longer served (S2). This does not prove that its objects are deleted, so no node
+    /// becomes absent.
+    ///
+    /// Nodes with dependents of other resources become virtual, lose their owner references, and are added to the
+    /// attempt-to-delete queue, as after a restart. The other nodes are removed. In both cases, the node's owners that
+    /// are in foreground deletion are queued.
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         let nodes = self.nodes_of(source);
         self.remove(&nodes, false, effects);

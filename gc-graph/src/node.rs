@@ -41,7 +41,7 @@ pub enum OwnerState<'g> {
     Observed(Node<'g>),
     /// The owner is known only from owner references.
     Virtual(Node<'g>),
-    /// The owner is proved absent under the coordinate in the reference (D15). The graph keeps this proof as long as
+    /// The owner is known not to exist at the coordinate in the reference (D15). The graph keeps this proof as long as
     /// the reference exists.
     Absent,
     /// The reference has no UID, or an object with this UID was deleted under another coordinate.
@@ -103,23 +103,23 @@ impl<'g> Node<'g> {
         self.graph.store.is(self.index, VIRTUAL)
     }
 
-    /// Whether it was last observed with a deletion timestamp.
+    /// Whether the object was last observed with a deletion timestamp.
     pub fn is_being_deleted(self) -> bool {
         self.graph.store.is(self.index, BEING_DELETED)
     }
 
-    /// Whether it is being deleted with the finalizer `foregroundDeletion` and without `orphan`.
+    /// Whether the object is being deleted with the finalizer `foregroundDeletion` and without `orphan`.
     pub fn is_in_foreground_deletion(self) -> bool {
         self.graph.store.is(self.index, IN_FOREGROUND_DELETION)
     }
 
-    /// Whether it is being deleted with the finalizer `orphan`.
+    /// Whether the object is being deleted with the finalizer `orphan`.
     pub fn is_orphaning(self) -> bool {
         self.graph.store.is(self.index, ORPHANING)
     }
 
-    /// Whether it has the finalizer `orphan` or `foregroundDeletion` but is not being deleted. The finalizer then
-    /// decides the propagation policy of a later deletion (D10).
+    /// Whether the object has the finalizer `orphan` or `foregroundDeletion` but is not being deleted. The finalizer
+    /// then decides the propagation policy of a later deletion (D10).
     pub fn has_policy_finalizer(self) -> bool {
         self.graph.store.is(self.index, HAS_POLICY_FINALIZER)
     }
@@ -130,8 +130,8 @@ impl<'g> Node<'g> {
         self.graph.store.is(self.index, TWO_KINDS)
     }
 
-    /// Whether some of its metadata could not be read (S9). Such an object can still block the deletion of its owners,
-    /// but must not be deleted or changed.
+    /// Whether some of the object's metadata could not be read (S9). Such an object can still block the deletion of its
+    /// owners, but must not be deleted or changed.
     pub fn is_malformed(self) -> bool {
         self.graph.store.is(self.index, MALFORMED)
     }
@@ -202,8 +202,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// Whether an owner reference with this apiVersion, kind and name resolves to this object from this namespace. The
-    /// reference may name another version of its API group.
+    /// Whether an owner reference with `api_version`, `kind` and `name`, in a dependent in `namespace`, resolves to
+    /// this object. Only the API group of `api_version` is compared, not the version.
     pub fn is_found_by(self, [api_version, kind, name]: [&str; 3], namespace: &str) -> bool {
         self.kind() == kind
             && self.graph.store.has_name(self.index, name)
@@ -211,12 +211,12 @@ impl<'g> Node<'g> {
             && ["", namespace].contains(&self.namespace())
     }
 
-    /// Whether any node names it as an owner.
+    /// Whether any owner reference points to this node.
     pub fn has_dependents(self) -> bool {
         self.graph.store.node(self.index).first_dependent != NONE
     }
 
-    /// The nodes that name it as an owner, each once. An object can be its own dependent.
+    /// The nodes that have an owner reference to this node, each once. An object can be its own dependent.
     pub fn dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
         let graph = self.graph;
         graph.store.dependents(self.index).map(move |edge| Node::new(graph, graph.store.edge(edge).dependent))
@@ -227,8 +227,8 @@ impl<'g> Node<'g> {
         self.graph.store.references_to(self.index).count()
     }
 
-    /// The apiVersion and the kind in each reference that names a virtual node by other coordinates. Copies nothing,
-    /// because a tenant can create millions of such references.
+    /// For a virtual node, the apiVersion and kind of each incoming reference that does not match the node's
+    /// coordinate. The strings are borrowed, because a tenant can create millions of such references.
     pub fn other_kinds(self) -> impl Iterator<Item = [&'g str; 2]> + 'g {
         let graph = self.graph;
         self.references_to_check().filter(move |edge| graph.is_mismatched(*edge)).map(move |edge| {
@@ -264,7 +264,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// Whether any dependent blocks its deletion. For a node in foreground deletion, this takes constant time.
+    /// Whether any dependent blocks the deletion of this node. For a node in foreground deletion, this takes constant
+    /// time.
     pub fn is_blocked(self) -> bool {
         match self.graph.store.reference_counts(self.index) {
             Some(counts) => counts.blocking > 0,
@@ -272,8 +273,8 @@ impl<'g> Node<'g> {
         }
     }
 
-    /// Whether any dependent that blocks its deletion is not being deleted itself. For a node in foreground deletion,
-    /// this takes constant time.
+    /// Whether this node is blocked by a dependent that is not terminating yet. For a node in foreground deletion, this
+    /// takes constant time.
     pub fn has_idle_blocking_dependents(self) -> bool {
         match self.graph.store.reference_counts(self.index) {
             Some(counts) => counts.idle > 0,
@@ -281,8 +282,8 @@ impl<'g> Node<'g> {
         }
     }
 
-    /// The dependents that have at least one reference to it with `blockOwnerDeletion: true`, each once. Dependents
-    /// in another namespace cannot have this owner, and are left out.
+    /// The dependents that have at least one reference to this node with `blockOwnerDeletion: true`, each once.
+    /// Dependents in another namespace cannot have this owner, and are left out.
     pub fn blocking_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
         let store = &self.graph.store;
         let blocks = move |first: &u32| store.group(*first).any(|edge| store.blocks(store.edge(edge)));

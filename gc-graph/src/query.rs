@@ -29,7 +29,7 @@ pub struct BlockingStep<'g> {
     pub node: Node<'g>,
     /// The index in `steps` of the owner that this node blocks. `None` for the stuck node.
     pub holds: Option<usize>,
-    /// Whether the chain ends here. This node does not wait for dependents, so it blocks all nodes above it.
+    /// Whether this node is a leaf of the chain: it blocks its owner, but does not wait for any dependent itself.
     pub is_end: bool,
     /// Whether an earlier step has the same node, because of a cycle or a second path. It is not followed again.
     pub is_repeated: bool,
@@ -85,8 +85,8 @@ impl Graph {
         is_same.then(|| self.store.proof_time_of(index))
     }
 
-    /// Like [`Graph::absent_since`], for a proof in any version of the object's API group. Also returns the time if the
-    /// node is virtual again, because a new object names it.
+    /// Like [`Graph::absent_since`], but accepts a proof for any version of the object's API group. It also returns the
+    /// time if a new dependent has since made the absent node virtual again.
     pub fn absent_since_in_any_version(&self, coordinate: &Coordinate) -> Option<u32> {
         let is_unobserved = |index: &u32| self.store.is(*index, VIRTUAL | ABSENT);
         let index = self.store.find(coordinate.uid.as_ref()).filter(is_unobserved)?;
@@ -108,8 +108,8 @@ impl Graph {
         })
     }
 
-    /// Whether this owner has not been observed since an owner reference first named it. If it does not exist, it was
-    /// gone before its dependents appeared.
+    /// Whether `owner` has never been observed since the first reference to it was added. If such an owner is absent,
+    /// it was already gone when its dependents appeared.
     pub fn was_never_observed(&self, owner: &Uid) -> bool {
         self.store.find(owner.as_ref()).is_some_and(|index| self.store.is(index, NEVER_OBSERVED))
     }
@@ -138,7 +138,7 @@ impl Graph {
         self.store.find(uid.as_ref()).is_some_and(|index| Node::new(self, index).has_dependents())
     }
 
-    /// The nodes that name no other node of the graph as an owner.
+    /// The nodes that have no owner in the graph, ignoring self-references.
     pub fn roots(&self) -> impl Iterator<Item = Node<'_>> {
         self.nodes().filter(|node| node.owners().all(|owner| owner == *node))
     }
@@ -172,13 +172,13 @@ impl Graph {
         chain
     }
 
-    /// Calls `visit` for each object that is deleted with an owner that is absent or in foreground deletion: its
-    /// dependents, their dependents, and so on, except objects that have another live owner. A virtual owner does not
-    /// count as live. Returns false if the search has ended early because it has read more than `references_max` owner
-    /// references.
+    /// Calls `visit` for each object in the cascading deletion of `owner`, which is absent or in foreground deletion:
+    /// its dependents, their dependents, and so on, except objects that have another live owner. A virtual owner does
+    /// not count as live. Returns false if the search has ended early because it has read more than `references_max`
+    /// owner references.
     ///
-    /// With a `namespace`, only dependents of the owner in this namespace count. References from other namespaces cannot
-    /// be resolved.
+    /// If `namespace` is not empty, only direct dependents in that namespace count. References from other namespaces
+    /// cannot be resolved.
     pub fn cascade<'g>(
         &'g self,
         owner: &Uid,
@@ -212,7 +212,7 @@ impl Graph {
         self.cascade_of(&roots, HashSet::new(), is_in_namespace, references_max, visit)
     }
 
-    /// Like [`Graph::cascade`], for several owners in any namespace. They may still exist.
+    /// Like [`Graph::cascade`], for several owners in any namespace. The owners may still exist.
     pub fn cascade_of_owners<'g, 'u>(
         &'g self,
         owners: impl IntoIterator<Item = &'u Uid>,
@@ -242,7 +242,8 @@ impl Graph {
                 if !is_possible(dependent) && roots.binary_search(&at).is_ok() {
                     continue;
                 }
-                // Skip visited objects. Otherwise an object with n owners in the cascade would cost n² references.
+                // Skip visited objects. Otherwise n² references would be read for an object with n owners in the
+                // cascade.
                 let is_visited = visited.contains(&dependent);
                 references += usize::from(is_visited);
                 let is_kept = !is_visited
@@ -265,8 +266,8 @@ impl Graph {
         true
     }
 
-    /// Whether the owner in this reference exists, can be found by its coordinate, and does not wait for its
-    /// dependents.
+    /// Whether the reference `edge` protects its dependent from garbage collection: the owner exists at the referenced
+    /// coordinate and is not in foreground deletion.
     fn keeps_dependent(&self, edge: u32) -> bool {
         let reference = self.store.edge(edge);
         let owner = reference.owner;

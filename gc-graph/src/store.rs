@@ -9,7 +9,7 @@ use crate::intern::Interner;
 use crate::texts::{TextRef, Texts};
 use crate::uid::{Uid, UidRef};
 
-/// No node, edge or ID.
+/// Sentinel index that means "no node", "no edge" or "no ID".
 pub(crate) const NONE: u32 = u32::MAX;
 /// The ID of the empty namespace. It is never released.
 pub(crate) const CLUSTER_SCOPED: u32 = 0;
@@ -32,8 +32,8 @@ pub(crate) const HAS_POLICY_FINALIZER: u16 = 1 << 8;
 pub(crate) const TWO_KINDS: u16 = 1 << 9;
 /// Some of the metadata could not be read at the last observation (S9).
 pub(crate) const MALFORMED: u16 = 1 << 10;
-/// The object has not been observed since an owner reference first named it. Only virtual and absent nodes have this
-/// flag.
+/// The object has not been observed since the first owner reference to it was added. Only virtual and absent nodes have
+/// this flag.
 pub(crate) const NEVER_OBSERVED: u16 = 1 << 11;
 /// Flags that only observed nodes have. Virtual and absent nodes have none of them.
 pub(crate) const OBSERVED: u16 = BEING_DELETED
@@ -66,7 +66,7 @@ pub(crate) struct NodeSlot {
 pub(crate) const CONTROLLER: u32 = 1;
 pub(crate) const BLOCKS: u32 = 1 << 1;
 const FLAG_BITS: u32 = 2;
-/// The reference has the kind, apiVersion and name of the owner's node.
+/// Sentinel alias ID for a reference whose kind, apiVersion and name match the owner's node.
 pub(crate) const NO_ALIAS: u32 = NONE >> FLAG_BITS;
 
 /// An owner reference (24 bytes).
@@ -195,8 +195,8 @@ impl<T> Slab<T> {
     }
 }
 
-/// Reserves room for `more` values, and for an eighth of the length at least. Doubling the capacity would leave up to
-/// half of the largest buffers unused.
+/// Ensures capacity for `more` additional values, growing by at least an eighth of the length. Doubling would leave up
+/// to half of the largest buffers unused.
 pub(crate) fn reserve_one_eighth<T>(vec: &mut Vec<T>, more: usize) {
     if vec.capacity() - vec.len() < more {
         vec.reserve_exact(more.max(vec.len() / 8).max(64));
@@ -263,7 +263,7 @@ impl Default for Store {
             reference_counts: HashMap::new(),
             limits: Limits::MAX,
         };
-        // The first ID is `CLUSTER_SCOPED`.
+        // Intern the empty namespace first, so that its ID is `CLUSTER_SCOPED`.
         store.intern_namespace("");
         store
     }
@@ -409,7 +409,7 @@ impl Store {
             seen.owner_references.iter().map(|reference| reference.uid.len() + reference.name.len());
         let bytes = seen.uid.len() + seen.name.len() + of_owners.sum::<usize>();
         let units = self.texts.units() + Texts::units_max(2 + 2 * references, bytes);
-        // Each reference can add one alias, and each change of a node's coordinates another.
+        // Allow for two aliases per reference: one for the reference, and one if its owner's coordinates change.
         self.nodes.len() + 1 + references <= self.limits.nodes
             && self.edges.len() + references <= self.limits.edges
             && self.aliases.len() + 2 * references < self.limits.aliases
@@ -518,7 +518,8 @@ impl Store {
         self.node(index).version[1]
     }
 
-    /// Changes the coordinates of a node. The owner references of its dependents keep their text.
+    /// Changes the coordinates of a node. The owner references of its dependents still report the apiVersion, kind and
+    /// name that they were observed with.
     pub(crate) fn set_coordinate(
         &mut self,
         index: u32,
@@ -557,8 +558,8 @@ impl Store {
         (node.kind, node.name) = (kind, new_name);
     }
 
-    /// Prepares a reference for a change of the owner's coordinates. If it matches the old ones, it gets an alias. If
-    /// it matches the new ones, it loses its alias.
+    /// Prepares a reference for a change of the owner's coordinates. The reference gets an alias if it matches the old
+    /// coordinates, and loses its alias if it matches the new coordinates.
     fn update_alias(&mut self, at: u32, new: Option<u32>, old: &mut Option<u32>) {
         let edge = *self.edge(at);
         if edge.matches_owner() {
@@ -700,12 +701,12 @@ impl Store {
     /// so that no tenant can block the objects of others (D3).
     pub(crate) fn blocks(&self, edge: &Edge) -> bool {
         let [dependent, owner] = [edge.dependent, edge.owner].map(|index| self.node(index).namespace);
-        // The namespace of an owner that was never observed is only a guess.
+        // The namespace of an unobserved owner is only a guess, so a mismatch does not invalidate the reference.
         let is_guess = self.is(edge.owner, VIRTUAL | ABSENT) && !self.is(edge.owner, IN_FOREGROUND_DELETION);
         edge.has(BLOCKS) && (dependent == owner || [dependent, owner].contains(&CLUSTER_SCOPED) || is_guess)
     }
 
-    /// Moves a node to a namespace, which can change whether its edges block.
+    /// Moves a node to a namespace, which can change whether its edges block an owner's deletion.
     fn set_namespace(&mut self, index: u32, namespace: u32) {
         if std::mem::replace(&mut self.node_mut(index).namespace, namespace) == namespace {
             return;
@@ -809,7 +810,7 @@ fn text_of_uid(bytes: &[u8; 16]) -> TextRef {
     TextRef { at: u32::from_ne_bytes([a, b, c, d]), len: u32::from_ne_bytes([e, f, g, h]) }
 }
 
-/// Parses a resourceVersion, if it is a number and printing the number gives the same text.
+/// Parses a resourceVersion as a number. Returns `None` unless the number round-trips to the same string.
 fn canonical_number(text: &str) -> Option<u64> {
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     let canonical = digits && (text == "0" || !text.starts_with('0'));

@@ -37,7 +37,7 @@ impl Texts {
     }
 
     pub(crate) fn get_str(&self, text: TextRef) -> &str {
-        // Every stored text was valid UTF-8.
+        // The conversion cannot fail, because only valid UTF-8 is stored.
         std::str::from_utf8(self.get(text)).unwrap_or_default()
     }
 
@@ -83,7 +83,7 @@ impl Texts {
         self.bytes.len() / UNIT
     }
 
-    /// The maximum number of units for this many texts with this many bytes in total.
+    /// An upper bound on the units needed to store `texts` strings with a total length of `bytes`.
     pub(crate) fn units_max(texts: usize, bytes: usize) -> usize {
         texts + 2 * (bytes / UNIT)
     }
@@ -154,7 +154,7 @@ mod tests {
         }
     }
 
-    /// Tenants can choose UIDs of more than a megabyte.
+    /// Rounding up to a size class must waste little memory, because tenants can choose UIDs of more than a megabyte.
     #[test]
     fn f3_long_text_takes_one_eighth_more_at_most() {
         for len in [257, 289, 513, 1_100_000, u32::MAX as usize] {

@@ -1,4 +1,4 @@
-//! UIDs in a compact form that keeps their spelling.
+//! A compact, lossless representation of UIDs.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -129,7 +129,7 @@ impl<'a> UidRef<'a> {
 }
 
 const HYPHENS: [usize; 4] = [8, 13, 18, 23];
-/// The position of the two digits of each byte.
+/// For each byte of a canonical UID, the offset of its two hex digits in the string.
 const DIGITS: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
 const NOT_A_DIGIT: u8 = 0xff;
 const VALUES: [u8; 256] = {

@@ -1,4 +1,4 @@
-//! The ready items. They are first in, first out within a flow, and the flows take turns (fair queuing).
+//! Fair queuing of ready items. A flow is a FIFO sub-queue, for example for one tenant. Flows are served round-robin.
 
 use std::collections::VecDeque;
 
@@ -18,7 +18,7 @@ pub(crate) struct Flows {
     flows: Vec<Flow>,
     free: Vec<u32>,
     by_key: HashMap<u64, u32>,
-    /// The flows with ready items, in the order of their turns.
+    /// The flows with ready items, in round-robin order.
     turns: VecDeque<u32>,
     len: usize,
     /// The rate limiter that each new flow copies, so that the failures of one flow do not delay the retries of others.
@@ -28,9 +28,9 @@ pub(crate) struct Flows {
 #[derive(Debug)]
 struct Flow {
     key: u64,
-    /// The slots of its ready items.
+    /// The slots of the flow's ready items.
     ready: VecDeque<u32>,
-    /// Number of its items in the queue, ready or not.
+    /// Number of the flow's items in the queue, ready or not.
     items: u32,
     rate_limiter: RateLimiter,
 }
@@ -106,7 +106,7 @@ impl Flows {
         self.turns.iter().filter_map(|flow| self.flows[*flow as usize].ready.front().copied())
     }
 
-    /// Removes and returns the next item. Its flow gets its next turn after all others.
+    /// Removes and returns the next item. Its flow moves to the back of the round-robin order.
     pub(crate) fn pop_front(&mut self) -> Option<u32> {
         let flow = self.turns.pop_front()?;
         let ready = &mut self.flows[flow as usize].ready;

@@ -26,14 +26,14 @@ pub struct Snapshot {
     /// Items outside the queue whose requeue count is still stored; see
     /// [`MAX_REMEMBERED_ITEMS`](crate::MAX_REMEMBERED_ITEMS).
     pub remembered: usize,
-    /// Number of times that an item became ready, or pending again while being processed. An add is not counted if the
-    /// item was already there. A delayed item is counted when it is due.
+    /// Number of adds, excluding those that were deduplicated because the item was already pending. A delayed add is
+    /// counted when it is due.
     pub adds_total: u64,
     /// Number of requested delays (`add_after`, `add_rate_limited`, `reschedule_after`).
     pub retries_total: u64,
-    /// Seconds from the add or the due time of an item until a worker got it.
+    /// How long items waited for a worker, in seconds, measured from when they were added or became due.
     pub queue_duration_seconds: Histogram,
-    /// Seconds from the time at which a worker got an item until it was done.
+    /// How long workers took to process items, in seconds.
     pub work_duration_seconds: Histogram,
     /// Total seconds spent so far on the items in progress. If workers are stuck, this value keeps growing.
     pub unfinished_work_seconds: f64,
@@ -70,7 +70,7 @@ impl Histogram {
         to_seconds(self.sum_ns)
     }
 
-    /// Adds `count` observations of the same duration. For other components that report the same metrics.
+    /// Adds `count` observations of the same duration. Public so that other components can report the same metrics.
     pub fn observe(&mut self, duration: Duration, count: u64) {
         self.add(to_nanos(duration), count);
     }

@@ -43,7 +43,7 @@ pub enum Clock {
 /// The settings of a [`Queue`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Turns failures into delays. Each flow has its own copy.
+    /// Computes the back-off delay of retries. Each flow has its own copy.
     pub rate_limiter: RateLimiter,
     /// The clock that the queue reads.
     pub clock: Clock,
@@ -189,7 +189,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     pub fn add_to_flow(&self, item: T, flow: u64) {
         let hash = Hash32::of(&self.shared.hasher, &item);
         let mut state = self.lock();
-        // With frequent events, most adds find their item in the queue. Reading the clock would double their cost.
+        // Check for a duplicate before reading the clock. Under load, most adds are duplicates, and reading the clock
+        // would double their cost.
         if state.queue.is_pending(&item, hash) {
             return;
         }
@@ -281,7 +282,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// Drops the items for which `keep` returns false. See [`WorkQueue::retain`].
     pub fn retain(&self, keep: impl FnMut(&T) -> bool) {
         self.lock().queue.retain(keep);
-        // The queue may be drained now.
+        // Dropping items may have completed a drain, so wake the threads that wait for it.
         self.shared.drainers.notify_all();
     }
 
@@ -333,7 +334,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// Like [`shut_down_with_drain`](Self::shut_down_with_drain), but waits no longer than `timeout`. The timeout
     /// always uses the system's clock.
     pub fn shut_down_with_drain_timeout(&self, timeout: Duration) -> Drain {
-        // If the deadline is too far away for an `Instant`, there is no deadline.
+        // Treat a timeout that overflows `Instant` as no timeout.
         self.drain(Instant::now().checked_add(timeout))
     }
 
@@ -500,7 +501,8 @@ impl<T: Eq + Hash + Clone> State<T> {
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
         let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
         let needs_timekeeper = next.is_some() && self.timekeeper.is_none();
-        // Prefer a follower. The timekeeper would need a successor.
+        // Wake a follower if possible. If the timekeeper took the item, a second thread would have to be woken to
+        // replace it.
         if (is_ready || needs_timekeeper) && self.sleeping_followers > 0 {
             self.sleeping_followers -= 1;
             self.waking_followers += 1;
@@ -531,8 +533,8 @@ impl<T: Eq + Hash + Clone> Guard<'_, T> {
         self.last_step = LastStep::AddRateLimited;
     }
 
-    /// Ends the processing, and adds the item again after a delay, or behind all others if the delay is zero. This does
-    /// not count as a failure.
+    /// Ends the processing, and adds the item again after a delay, or at the back of its flow if the delay is zero.
+    /// This does not count as a failure.
     pub fn requeue_after(mut self, delay: Duration) {
         self.last_step = LastStep::AddAfter(delay);
     }

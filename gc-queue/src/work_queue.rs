@@ -80,7 +80,7 @@ struct Place {
     slot: u32,
 }
 
-/// Half of an item's hash. It is sufficient for the table's index and tag, and takes half the memory.
+/// An item's hash, truncated to 32 bits to save memory. This is enough for the hash table's bucket index and tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Hash32(u32);
 
@@ -100,14 +100,14 @@ struct Entry<T> {
     requeues: u16,
     /// The item is ready, or is being processed and becomes ready when it is done.
     pending: bool,
-    /// The item waits for a due time from the rate limiter, and has taken a token for it.
+    /// Whether the item is delayed by the rate limiter and holds a token.
     reserved: bool,
 }
 
 const NOT_PROCESSING: u32 = u32::MAX;
 
-/// Memory is freed only if the queue has room for more entries than this. A healthy queue is often empty, and
-/// allocating a few entries again and again would cost more than keeping them.
+/// The queue does not shrink while its capacity is at most this many entries. A healthy queue is often empty, and
+/// repeated reallocation would cost more than it saves.
 const ENTRIES_KEPT: usize = 1024;
 
 impl<T: Eq + Hash + Clone> Default for WorkQueue<T> {
@@ -204,12 +204,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// Returns the item that has been ready for longest in the flow whose turn it is. It is not handed out again before
     /// [`done`](Self::done). Returns `None` if no item is ready. If [`is_shutting_down`](Self::is_shutting_down) is
-    /// also true, only items that are pending again can still follow.
+    /// also true, later calls can return only items that were re-added while being processed.
     pub fn get(&mut self, now: Duration) -> Option<T> {
         self.get_slot(now).map(|(_, item)| item)
     }
 
-    /// Ends the processing of an item. If it was added again in the meantime, it is ready, behind all others.
+    /// Ends the processing of an item. If it was added again in the meantime, it is requeued at the back of its flow.
     ///
     /// Returns false, and does nothing, if the item was not being processed.
     pub fn done(&mut self, now: Duration, item: &T) -> bool {
@@ -371,7 +371,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flow).is_some_and(|slot| self.make_pending(slot, self.now))
     }
 
-    /// Whether the item is ready or pending again, so that another add would change nothing.
+    /// Whether the item is ready, or was re-added while being processed. In both cases another add is a no-op.
     pub(crate) fn is_pending(&self, item: &T, hash: Hash32) -> bool {
         self.find_hashed(item, hash).is_some_and(|slot| self.entries[slot as usize].pending)
     }
@@ -523,7 +523,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         Some(slot)
     }
 
-    /// Makes the entry ready, or pending again if it is being processed. Returns whether it has become ready.
+    /// Makes the entry ready. If it is being processed, marks it to be requeued when it is done. Returns whether it has
+    /// become ready.
     fn make_pending(&mut self, slot: u32, at: Nanos) -> bool {
         self.release_token(slot);
         self.waiting.remove(slot);

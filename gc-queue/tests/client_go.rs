@@ -126,7 +126,7 @@ fn q1_finished_items_are_dropped() {
     assert_eq!(Rc::strong_count(&item), 1);
 }
 
-/// `TestMetrics`. Here, the depth excludes items that were added again while being processed.
+/// `TestMetrics`. Unlike in client-go, the depth excludes items that were added again while being processed.
 #[test]
 fn q3_metrics_follow_an_item() {
     use std::time::Duration;

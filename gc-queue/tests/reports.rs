@@ -12,7 +12,7 @@ fn bucket(tokens_per_second: u32, burst: u32) -> RateLimiter {
     RateLimiter::new(Limit::TokenBucket(TokenBucket::per_second(tokens_per_second, burst)))
 }
 
-/// In this report, an item with a long delay created a new timer at each wake-up.
+/// Upstream bug: an item with a long delay created a new timer at each wake-up.
 #[test]
 fn kubernetes_83895_distant_item_keeps_one_timer() {
     let mut queue = WorkQueue::default();
@@ -87,7 +87,7 @@ fn client_go_1104_kubernetes_112328_reschedule_replaces_the_deadline() {
     "#]]);
 }
 
-/// In this report, adds that changed nothing took tokens, until the key had a delay of hours.
+/// Upstream bug: no-op adds consumed rate-limit tokens, until the key was delayed by hours.
 #[test]
 fn controller_runtime_1594_frequent_adds_do_not_use_up_tokens() {
     let mut queue = WorkQueue::new(bucket(1, 1));
@@ -107,7 +107,7 @@ fn controller_runtime_1594_frequent_adds_do_not_use_up_tokens() {
     assert_eq!(handed_out_ms.len(), 60);
 }
 
-/// In this report, each failure of an item took a token, which was wasted because an event added the item again at once
+/// Upstream bug: each failure of an item took a token, which was wasted because an event added the item again at once
 /// (see also kubernetes#112325).
 #[test]
 fn controller_runtime_1594_cancelled_delay_returns_its_token() {
@@ -162,7 +162,7 @@ fn kubernetes_108343_first_rate_limited_add_has_the_base_delay() {
     "#]]);
 }
 
-/// In this report, two queues with the same limiter shared their counts.
+/// Upstream bug: two queues with the same limiter shared their counts.
 #[test]
 fn virtual_kubelet_953_queues_count_failures_separately() {
     let limiter = RateLimiter::default();
@@ -174,7 +174,7 @@ fn virtual_kubelet_953_queues_count_failures_separately() {
     assert_eq!((one.num_requeues(&"item"), two.num_requeues(&"item")), (2, 0));
 }
 
-/// In these reports, the map of failures grew with each item that was never forgotten.
+/// Upstream bug: the map of failures grew with each item that was never forgotten.
 #[test]
 fn kubernetes_138743_49764_number_of_failure_counts_is_limited() {
     let mut queue = WorkQueue::new(bucket(0, 1));
@@ -226,7 +226,7 @@ fn kubernetes_138743_returning_item_keeps_its_failure_count() {
     "#]]);
 }
 
-/// In this report, `done` for an item that was not being processed made it ready twice, or corrupted the counts.
+/// Upstream bug: `done` for an item that was not being processed made it ready twice, or corrupted the counts.
 #[test]
 fn kubernetes_141079_done_for_unprocessed_item_does_nothing() {
     check(&expect![[r#"
@@ -243,7 +243,7 @@ fn kubernetes_141079_done_for_unprocessed_item_does_nothing() {
     "#]]);
 }
 
-/// In this report, no metric showed a stuck worker.
+/// Upstream bug: no metric showed a stuck worker.
 #[test]
 fn kubernetes_70884_metrics_show_a_stuck_worker() {
     let mut queue = WorkQueue::default();
@@ -262,7 +262,7 @@ fn kubernetes_70884_metrics_show_a_stuck_worker() {
     assert_eq!(metrics.work_duration_seconds.counts()[10], 1, "the bucket beyond ten seconds");
 }
 
-/// In this report, the depth included items that were not ready, and was negative. `model.rs` checks the depth, too.
+/// Upstream bug: the depth included items that were not ready, and could be negative. `model.rs` also checks the depth.
 #[test]
 fn controller_runtime_3066_delayed_items_have_their_own_gauge() {
     let mut queue = WorkQueue::default();
@@ -274,7 +274,7 @@ fn controller_runtime_3066_delayed_items_have_their_own_gauge() {
     assert_eq!((metrics.depth, metrics.waiting, metrics.adds_total, metrics.retries_total), (2, 0, 2, 1));
 }
 
-/// In this report, only the first queue of a process had metrics.
+/// Upstream bug: only the first queue of a process had metrics.
 #[test]
 fn datadog_operator_2772_every_queue_has_its_metrics() {
     let (mut one, mut two) = (WorkQueue::default(), WorkQueue::default());
@@ -284,7 +284,7 @@ fn datadog_operator_2772_every_queue_has_its_metrics() {
     assert_eq!((one.metrics(START).adds_total, two.metrics(START).adds_total), (1, 2));
 }
 
-/// A due time that is too large to be stored means never.
+/// A due time that overflows must saturate, so that the item is effectively never due.
 #[test]
 fn maximum_delay_does_not_overflow() {
     let mut queue = WorkQueue::default();

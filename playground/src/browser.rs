@@ -38,7 +38,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     let sets = PODS / PODS_PER_SET;
     for set in 0..sets {
         server.load(Timestamp::now(), &format!("rs/web-{set} @shop owners=[deploy/web]"))?;
-        // Without the UID, the server would search all ReplicaSets for each pod.
+        // Pass the owner's UID explicitly. Otherwise the server would search all ReplicaSets for each Pod.
         let owner = server.object("replicasets.apps", "shop", &format!("web-{set}")).unwrap_or_default();
         let uid = owner["metadata"]["uid"].as_str().ok_or("the ReplicaSet has no UID")?;
         for pod in 0..PODS_PER_SET {
@@ -137,7 +137,7 @@ impl Tab {
         self.evaluate("document.querySelector('#search button').click()")
     }
 
-    /// Waits until the element with this ID contains a text, and prints how long that took.
+    /// Waits until the element `id` contains `expected`, and prints how long that took.
     fn wait_for(&mut self, id: &str, expected: &str) -> Result<(), Box<dyn Error>> {
         let start = Instant::now();
         loop {

@@ -74,7 +74,7 @@ fn run_script(script: &str, directory: &Path) -> Result<Output, Box<dyn Error>> 
     let mut command = Command::new("sh");
     command.args(["-e", "-c", script]).current_dir(directory).stdin(Stdio::null());
     command.env("KUBECONFIG", directory.join("kubeconfig"));
-    // kubectl keeps a cache in the home directory.
+    // Redirect `HOME`, so that kubectl does not write its cache to the user's home directory.
     command.env("HOME", directory);
     Ok(command.output()?)
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use gc_client::{Client, Config, Method, Options, Request};
 
-/// gc-daemon is ready after 0.3 s. The timeout leaves a margin for busy machines.
+/// The startup timeout. gc-daemon usually needs 0.3 s; the rest is a margin for busy machines.
 const READY_DEADLINE: Duration = Duration::from_secs(60);
 const CHECK_EVERY: Duration = Duration::from_millis(10);
 
@@ -85,7 +85,7 @@ impl Collector {
 
 impl Drop for Collector {
     fn drop(&mut self) {
-        // Both calls fail only if the process has ended already.
+        // Ignore errors: both calls fail only if the process has already exited.
         self.child.kill().ok();
         self.child.wait().ok();
     }

@@ -28,12 +28,12 @@ impl Directory {
 
 impl Drop for Directory {
     fn drop(&mut self) {
-        // Another process may have deleted it.
+        // Ignore errors: another process may have deleted the directory.
         fs::remove_dir_all(&self.0).ok();
     }
 }
 
-/// cargo's target directory. This program is in a subdirectory of it, which has the name of the profile.
+/// Returns Cargo's target directory, assuming that this executable is in `target/<profile>/`.
 pub fn target() -> io::Result<PathBuf> {
     let program = std::env::current_exe()?;
     let target = program.ancestors().nth(2).unwrap_or(Path::new("."));

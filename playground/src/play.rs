@@ -180,7 +180,7 @@ pub fn stop() -> Result<(), Box<dyn Error>> {
         }
         thread::sleep(CHECK_EVERY);
     }
-    // A process that was killed leaves its files behind.
+    // Remove the files here too, in case the process was killed before it could clean up.
     fs::remove_dir_all(&directory).ok();
     say("Stopped.");
     Ok(())

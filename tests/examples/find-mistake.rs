@@ -1,12 +1,14 @@
-//! Looks for a known mistake. `cargo xtask simulate --mistakes` starts this program in a copy of the workspace, in which
-//! the mistake is turned on. The output is one line, and the exit code says whether the mistake was found.
+//! Checks that the tests detect a deliberately injected bug (a "mistake"). `cargo xtask simulate --mistakes` runs this
+//! program in a copy of the workspace with the bug enabled. It prints one line, and the exit code says whether the bug
+//! was found.
 
 use std::process::ExitCode;
 
 use gc_tests::simulation::small_worlds::{Bound, Time, explore};
 use gc_tests::simulation::{Check, KNOWN};
 
-/// A few small worlds are enough to find each of these mistakes.
+/// Injected bugs that the exhaustive search of small worlds must find, each with the search bound and the check that
+/// must fail.
 const IN_SMALL_WORLDS: [(&str, Bound, Check); 3] = [
     ("OrphanedForgotten", bound(1, false), Check::OrphanDeleted),
     ("DependentsNotAskedAgain", bound(1, false), Check::ForegroundTooEarly),

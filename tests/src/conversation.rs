@@ -80,7 +80,7 @@ pub struct Answer {
     pub body: Vec<u8>,
 }
 
-/// A new simulator, in which every request takes a second.
+/// A simulated API server whose clock advances by one second per request.
 pub struct Simulator {
     server: ApiServer,
     now: Timestamp,
@@ -121,7 +121,7 @@ impl Server for Simulator {
     }
 }
 
-/// The server that a client is connected to.
+/// A real API server, accessed through gc-client.
 pub struct Real {
     writer: Writer,
 }
@@ -193,7 +193,7 @@ fn difference(recorded: &str, now: &str) -> String {
     }
 }
 
-/// Sends the requests of a conversation, and returns the conversation with the responses of this server.
+/// Sends the requests of a conversation, and returns the conversation with the responses of `server`.
 ///
 /// # Errors
 ///
@@ -221,12 +221,12 @@ pub fn converse(script: &str, server: &mut dyn Server) -> Result<String, String>
         } else {
             String::from_utf8_lossy(&answer.body).into_owned()
         };
-        // Some responses are formatted over several lines. A watch has one document per line.
+        // Collapse pretty-printed JSON to one line. A watch response already has one document per line.
         let whole = serde_json::from_str::<Value>(&body).map(|v| v.to_string()).unwrap_or(body);
         for line in whole.lines().filter(|l| !l.is_empty()) {
             let shown = match serde_json::from_str::<Value>(line) {
                 Ok(mut value) if value["type"] == "BOOKMARK" => {
-                    // The resourceVersion of a bookmark depends on the writes to other resources.
+                    // Blank the bookmark's resourceVersion, because it varies with writes to other resources.
                     value["object"]["metadata"]["resourceVersion"] = "".into();
                     names.normalize(&value)
                 }
@@ -397,8 +397,8 @@ impl Names {
         self.replace(&value).to_string()
     }
 
-    /// Replaces the resourceVersion of a list by that of the newest known write, because a real server also writes other
-    /// objects.
+    /// Rounds the resourceVersion of a list down to the newest version seen in this conversation. On a real server,
+    /// unrelated writes also advance the version.
     fn settle_version(&self, version: &mut Value) {
         let number = |text: &str| text.parse::<u64>().unwrap_or(0);
         let Some(listed) = version.as_str().map(number) else { return };

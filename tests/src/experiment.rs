@@ -1,4 +1,4 @@
-//! A scenario that deletes three owners, each with another propagation policy, and checks what happens to their
+//! A scenario that deletes three owners, each with a different propagation policy, and checks what happens to their
 //! dependents.
 //!
 //! For each policy there are two ConfigMaps, an owner and a child. The child blocks the deletion of its owner and has
@@ -32,7 +32,7 @@ pub const HOLD: &str = "article.example/hold";
 
 /// The time between two reads of an object.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// How often an object is read to check that its state does not change.
+/// How many times an object is read to check that its state does not change.
 const STABLE_READS: u32 = 10;
 
 /// Why the scenario failed: a request and its error, or the expected and the actual state of an object.
@@ -104,7 +104,8 @@ fn orphan(world: &World<'_>, out: &mut dyn Write) -> Result<(), ExperimentError>
     world.delete("orphan-owner", Propagation::Orphan)?;
     world.wait_for("orphan-owner", "it is absent", |owner| owner.is_none())?;
     writeln!(out, "orphan: owner absent")?;
-    // The finalizer of the owner is removed last, so the owner reference must be gone by now.
+    // The garbage collector releases the owner only after orphaning its dependents, so the reference must be gone by
+    // now.
     world.check_lasting("orphan-child", "it has no ownerReferences and is not terminating", is_orphan)?;
     writeln!(out, "orphan: child ownerReferences removed")?;
     Ok(())

@@ -108,7 +108,7 @@ impl Front {
         let mut inner = self.shared.lock();
         inner.server.close_all_watches();
         for stream in inner.connections.values() {
-            // This fails if the connection is already closed.
+            // Ignore errors: the connection may already be closed.
             let _ = stream.shutdown(Shutdown::Both);
         }
     }
@@ -122,7 +122,7 @@ impl Drop for Front {
         // Wakes the accepting thread. If this fails, the thread is not waiting.
         let _ = TcpStream::connect(self.address);
         if let Some(acceptor) = self.acceptor.take() {
-            // A panic of the thread has already been printed.
+            // Ignore the result: if the thread panicked, the message was already printed.
             let _ = acceptor.join();
         }
     }
@@ -130,7 +130,7 @@ impl Drop for Front {
 
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        // The panic that poisoned the lock was already reported, and the data is consistent between requests.
+        // Ignore poisoning: the panic was already reported, and the data is consistent between requests.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -166,7 +166,7 @@ fn accept(listener: &TcpListener, shared: &Arc<Shared>) {
         }
     }
     for thread in threads {
-        // A panic of the thread has already been printed.
+        // Ignore the result: if the thread panicked, the message was already printed.
         let _ = thread.join();
     }
 }

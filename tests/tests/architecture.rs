@@ -88,7 +88,7 @@ fn gc_client_uses_only_api_types() {
 
 #[test]
 fn x6_only_one_cli_module_can_write() {
-    // Without a `Writer`, gc-client sends only GET requests and empty dry runs.
+    // Only `change.rs` may modify objects: without a `Writer`, gc-client sends only GET requests and empty dry runs.
     let files = rust_files("gc-cli/src").into_iter().filter(|(_, source)| source.contains("Writer"));
     assert_eq!(files.map(|(file, _)| file).collect::<Vec<_>>(), ["gc-cli/src/change.rs"]);
 }
@@ -169,7 +169,7 @@ fn pure_crates_do_no_io() {
 #[test]
 fn gc_queue_does_not_mention_kubernetes() {
     for (file, source) in rust_files("gc-queue/src") {
-        // Tests are named after public bug reports, such as `kubernetes_…`.
+        // Skip tests, because they may be named after public bug reports, such as `kubernetes_…`.
         if file.contains("tests") {
             continue;
         }
@@ -222,7 +222,7 @@ fn quoted(text: &str) -> impl Iterator<Item = &str> {
     text.split('`').skip(1).step_by(2)
 }
 
-/// The variants of all enums with this name.
+/// The variants of all public enums whose name is `enumeration`.
 fn variants(enumeration: &str) -> BTreeSet<String> {
     let opening = format!("pub enum {enumeration} {{\n");
     let is_name = |line: &str| line.starts_with(|first: char| first.is_ascii_uppercase());
@@ -236,7 +236,7 @@ fn variants(enumeration: &str) -> BTreeSet<String> {
     found
 }
 
-/// Whether the test suite `way`, as SAFETY.md calls it, has a check, mistake or scenario with this name.
+/// Whether a test suite has a check, mistake or scenario called `name`. `way` is the suite's name in SAFETY.md.
 fn is_tried_by(way: &str, name: &str) -> bool {
     let (of, variant) = name.split_once("::").unwrap_or(("", name));
     let is_variant = || variants(of).contains(variant);
@@ -324,7 +324,7 @@ fn each_assumption_about_servers_has_a_check() {
         let of_row: Vec<&str> = quoted(cells.last().unwrap()).collect();
         assert!(!of_row.is_empty(), "no check tries to break this: {row}");
         named.extend(of_row);
-        // The first table has three columns. The second column names code.
+        // Only the first table, which has three columns, refers to code. The references are in its second column.
         let places = if cells.len() == 3 { cells[1] } else { "" };
         for place in quoted(places) {
             assert!(exists(place, &sources), "docs/assumptions.md: there is no {place}");
@@ -341,7 +341,7 @@ fn is_requirement_id(word: &str) -> bool {
         && number.bytes().all(|b| b.is_ascii_digit())
 }
 
-/// The requirements in the name of a test. For example, `s3_d16_a_list_…` checks two.
+/// The requirement IDs at the start of a test name, for example S3 and D16 for `s3_d16_a_list_…`.
 fn requirements_of_test(name: &str) -> impl Iterator<Item = String> {
     let capitalized = |word: &str| format!("{}{}", word[..1].to_uppercase(), &word[1..]);
     let words = name.split('_').filter(|word| !word.is_empty());
@@ -486,7 +486,7 @@ fn demo_and_tests_build_the_same_dependencies() {
     };
     let of_tests = built(&["--workspace"]);
     let of_demo = built(&["--package=gc-daemon", "--package=playground", "--edges=normal,build"]);
-    // The demo does not need the simulation, which is a feature of gc-tests.
+    // Ignore gc-tests, whose features differ on purpose: the demo builds it without the simulation.
     let only_in_demo: Vec<&String> =
         of_demo.difference(&of_tests).filter(|it| !it.starts_with("gc-tests ")).collect();
     assert!(

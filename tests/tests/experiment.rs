@@ -1,4 +1,4 @@
-//! Tests that the experiment fails without a garbage collector. Other tests run it with one.
+//! Tests that the demo scenario (`gc_tests::experiment`) fails if no garbage collector is running.
 
 use std::time::Duration;
 

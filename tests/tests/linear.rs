@@ -1,12 +1,12 @@
 //! Tests that the work of a cascade grows linearly with the number of dependents. It counts the work for 2,500 and for
-//! 25,000 of them, so the speed of the machine does not matter.
+//! 25,000 dependents, so the speed of the machine does not matter.
 
 mod world;
 
 use self::world::{Object, Work, World};
 use gc_core::Propagation;
 
-/// Both sizes leave the hash tables almost full, which allows tight memory limits.
+/// The two cascade sizes. Both leave the hash tables almost full, so the memory limits can be tight.
 const FEW: usize = 2_500;
 const MANY: usize = 25_000;
 
@@ -51,7 +51,7 @@ fn d3_foreground_with_slow_dependents_is_linear() {
     is_linear(run, 60, 200, 1.1);
 }
 
-/// One dependent can never be deleted, so the owner stays. The others disappear one after the other.
+/// One dependent cannot be deleted and must keep blocking the owner, while all other dependents are deleted one by one.
 #[test]
 fn d3_foreground_with_a_stuck_dependent_is_linear() {
     let dependent = Object { owners: vec![(0, true)], terminates: true, ..Object::default() };
@@ -142,8 +142,8 @@ fn g8_background_deletion_is_linear() {
     is_linear(run, 60, 200, 1.1);
 }
 
-/// A relist reveals that every second object was deleted, each the owner of the next object. A proof of absence expires
-/// after five seconds, so most owners need an extra read.
+/// A relist reveals that `n` owners were deleted, each with one dependent. The list proves their absence for only five
+/// seconds, so most owners need an extra read.
 #[test]
 fn s5_relist_with_many_deleted_owners_is_linear() {
     let run = |n: usize| {

@@ -186,8 +186,8 @@ fn check(expected: &Expect) {
     expected.assert_eq(&trace);
 }
 
-/// Found by simulation. A probe saw the restore, but left the reporting to the next list. By then, gc-daemon's writes
-/// had raised the resourceVersion above its pre-restore value, so the restore went undetected.
+/// Found by simulation. A restore must be reported as soon as a probe request detects it. By the next list, gc-daemon's
+/// own writes may have raised the resourceVersion above its pre-restore value, which hides the restore.
 #[test]
 fn s7_probe_reveals_a_restore_before_the_list() {
     check(&expect![[r#"
@@ -214,8 +214,8 @@ fn s7_page_or_bookmark_reveals_a_restore() {
     "#]]);
 }
 
-/// Found by simulation (seed 11,165). The server was restored between two pages, and both counted as one list. The list
-/// contained the object `gone`, which the restored server does not have.
+/// Found by simulation (seed 11,165). Pages from before and after a restore must not count as one list. Such a list
+/// would contain the object `gone`, which the restored server does not have.
 #[test]
 fn s7_list_never_spans_a_restore() {
     check(&expect![[r#"
@@ -232,7 +232,7 @@ fn s7_list_never_spans_a_restore() {
 }
 
 /// Found by simulation (seed 5,562). `child` has a wrong owner name, so a worker removed the reference. A restore undid
-/// this patch before its watch event arrived. The relisted object looked unchanged, so the graph never requeued it.
+/// this patch before its watch event arrived. The relisted object looks unchanged, but must be requeued.
 #[test]
 fn s7_restore_rechecks_objects_changed_by_workers() {
     check(&expect![[r#"
@@ -251,8 +251,8 @@ fn s7_restore_rechecks_objects_changed_by_workers() {
     "#]]);
 }
 
-/// If replicas have independent resourceVersion counters, versions keep decreasing. After the third time, a decrease no
-/// longer counts as a restore, and causes only a single relist.
+/// If API server replicas have independent resourceVersion counters, the version decreases repeatedly. Only the first
+/// three decreases may count as restores; each later decrease causes only a relist.
 #[test]
 fn s3_s7_repeated_version_decreases_are_reported_three_times() {
     let round = "the connection is cut\nlist 10\nlist 20\nlist 30\n";

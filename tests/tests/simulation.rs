@@ -26,7 +26,7 @@ fn same_seed_repeats_the_same_run() {
                 run_traced(seed, &Options::default(), Some(&mut |line| lines.push(line.to_owned()))).unwrap();
             (lines, report)
         };
-        // A new thread starts with an empty discovery cache.
+        // Run the first trace on a new thread, so that it starts with an empty discovery cache.
         let first = std::thread::scope(|scope| scope.spawn(trace).join().unwrap());
         let second = trace();
         assert!(first.0.len() > 100);

@@ -177,7 +177,7 @@ fn faults_can_refuse_delay_and_truncate() {
     assert_eq!(codes.iter().rev().take(7).copied().collect::<Vec<_>>(), [0, 200, 200, 200, 0, 404, 429]);
 }
 
-/// What `kubectl create deployment api --image=x` sends.
+/// The protobuf request body that `kubectl create deployment api --image=x` sends.
 const DEPLOYMENT: &[u8] =
     b"k8s\0\n\x15\n\x07apps/v1\x12\nDeployment\x12\xa3\x01\n\x1f\n\x03api\x12\0\x1a\0\x22\0*\x002\x008\0B\
       \0Z\n\n\x03app\x12\x03api\x12r\x08\x01\x12\x0c\n\n\n\x03app\x12\x03api\x1aX\n\x1c\n\0\x12\0\x1a\
@@ -210,7 +210,7 @@ fn openapi_covers_each_group_and_version() {
         assert_eq!(document["openapi"], "3.0.0");
     }
     assert_eq!(world.ask(&Request::get("/openapi/v3/apis/nope/v1")).code, 404);
-    // Without this parameter, kubectl would validate objects itself, and would fail.
+    // The schema must advertise `fieldValidation`, or kubectl falls back to client-side validation, which fails here.
     let document = world.get("/openapi/v3/api/v1");
     let patch = &document["paths"]["/api/v1/namespaces/{namespace}/configmaps/{name}"]["patch"];
     assert_eq!(patch["parameters"][1]["name"], "fieldValidation");

@@ -1,4 +1,4 @@
-//! Tests the smallest of the small worlds, which `gc_tests::simulation::small_worlds` describes.
+//! Runs the exhaustive search of `gc_tests::simulation::small_worlds` with its smallest bounds.
 //!
 //! If a change to gc-core alters the expected counts, find out why. Then copy the new counts from the test output to
 //! `bounds.rs` and to the documentation.

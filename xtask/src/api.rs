@@ -138,7 +138,7 @@ impl Api {
         Ok(created)
     }
 
-    /// The items of a list, or none if the resource is not served.
+    /// The items of the list at `path`, or an empty vector if the server responds with a `NotFound` status.
     pub fn list(&self, path: &str) -> Result<Vec<Value>, Failure> {
         let mut list = self.get(path)?.unwrap_or_default();
         Ok(list["items"].as_array_mut().map(std::mem::take).unwrap_or_default())

@@ -80,7 +80,7 @@ fn build(profile: &str, package: &str, kind: &str, name: &str) -> Result<PathBuf
     if !output.status.success() {
         return Err(Failure::new(format!("{package} does not build ({})", output.status)));
     }
-    // One JSON document per line. Only the message about this program has an executable.
+    // Cargo prints one JSON message per line. Only the message for the requested binary has an `executable` path.
     let messages = String::from_utf8_lossy(&output.stdout).into_owned();
     let mut messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let executable = messages.find_map(|message| message["executable"].as_str().map(PathBuf::from));

@@ -14,8 +14,8 @@ use crate::poll::{Poll, eventually, eventually_to};
 use crate::process::{Process, tied};
 use crate::rig::free_ports;
 
-/// Collection starts after 30 s at the latest, even if some resources have not been listed. The rest is a margin for
-/// slow machines.
+/// The readiness timeout, with a margin for slow machines. Collection starts after at most 30 s, even if some initial
+/// lists are incomplete.
 const READY_DEADLINE: Duration = Duration::from_secs(75);
 /// The longest interval between readiness checks. It is short, because the benchmark measures the startup time.
 const READY_PRECISION: Duration = Duration::from_millis(10);
@@ -67,7 +67,7 @@ impl Duty {
         }
     }
 
-    /// The flags of gc-daemon.
+    /// The gc-daemon flags that enable and configure these controllers.
     fn of_daemon(&self) -> Vec<OsString> {
         let controllers = match self {
             Duty::Garbage => Duty::GARBAGE.into(),
@@ -89,7 +89,7 @@ impl Duty {
     /// Whether kube-controller-manager's log shows that all controllers have started. It has no endpoint for this.
     fn is_begun(&self, log: &str) -> bool {
         let collects = log.contains("roceeding");
-        // The log does not say which controller's caches are synced, so all of them must be.
+        // The log does not say which controller's caches have synced, so wait for the caches of all controllers.
         let count = |words: &str| log.matches(words).count();
         let are_synced = count("Waiting for caches to sync") <= count("Caches are synced");
         let expires = log.contains("Starting TTL after finished controller") && are_synced;

@@ -14,7 +14,7 @@ pub fn workspace() -> PathBuf {
     xtask.parent().unwrap_or(xtask).to_owned()
 }
 
-/// Keeps the directories of this run, so that their logs can be read. This is called after `--keep` and after each
+/// Keeps the directories of this run, so that their logs can be read. Called if `--keep` is set, and after each
 /// failure.
 pub fn keep() {
     IS_KEPT.store(true, Ordering::Relaxed);

@@ -7,7 +7,7 @@ use std::fmt;
 pub struct Failure(String);
 
 impl Failure {
-    /// Creates a failure from a message without a full stop at the end.
+    /// Creates a failure from a message, which should not end with a period.
     pub fn new(words: impl Into<String>) -> Failure {
         Failure(words.into())
     }

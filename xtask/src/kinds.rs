@@ -95,7 +95,7 @@ pub fn simple_definition(resource: &ApiResource) -> Value {
     definition(resource, &[version(&resource.version, true)])
 }
 
-/// A CustomResourceDefinition with these versions, see [`version`].
+/// A CustomResourceDefinition with the given `versions`, see [`version`].
 pub fn definition(resource: &ApiResource, versions: &[Value]) -> Value {
     json!({
         "apiVersion": "apiextensions.k8s.io/v1",
@@ -116,7 +116,7 @@ pub fn definition(resource: &ApiResource, versions: &[Value]) -> Value {
 }
 
 /// A patch for a CustomResourceDefinition whose objects are stored as `v1`. It adds `v2`, which the server prefers, and
-/// a webhook that has to convert the objects. If the webhook does not work, they cannot be listed.
+/// a webhook that has to convert the objects. If the webhook does not work, the objects cannot be listed as `v2`.
 pub fn conversion_webhook(url: &str) -> Value {
     let webhook = json!({ "clientConfig": { "url": url }, "conversionReviewVersions": ["v1"] });
     json!({ "spec": {

@@ -21,8 +21,7 @@ const CRATES: [&str; 3] = ["gc-queue", "gc-core", "gc-graph"];
 const LIST: &str = "tests/mutants.md";
 /// The minimum share of viable mutants that the tests must catch.
 const CAUGHT_MIN: f64 = 0.95;
-/// The fast tests of a crate take a second or two. If they take longer than this, the mutant has caused an endless
-/// loop.
+/// The timeout of a crate's fast tests. They take a second or two, unless a mutant causes an endless loop.
 const FAST_TIMEOUT_S: &str = "20";
 /// The timeout of all tests together. The simulation takes about half a minute.
 const SLOW_TIMEOUT_S: &str = "300";

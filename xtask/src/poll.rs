@@ -8,8 +8,7 @@ use crate::interrupt;
 
 /// The first pause between two checks. It is short, because most conditions become true within milliseconds.
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
-/// The longest pause between two checks. It leaves the two CPU cores to the servers and still causes no noticeable
-/// delay.
+/// The longest pause between two checks: long enough to use little CPU, and short enough to add no noticeable delay.
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
 /// The result of one check.

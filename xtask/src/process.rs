@@ -43,7 +43,7 @@ pub fn tied(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Whether the `PATH` contains a program with this name.
+/// Whether `program` is on the `PATH`.
 pub fn is_installed(program: &str) -> bool {
     let Some(path) = std::env::var_os("PATH") else { return false };
     std::env::split_paths(&path).any(|dir| dir.join(program).is_file())
@@ -106,7 +106,7 @@ impl Process {
             return Err(Failure::new(format!("{kill}: {status}")));
         }
         if name == "STOP" {
-            // SIGSTOP is asynchronous, and a thread that has not stopped yet could still send a request.
+            // Wait, because SIGSTOP is asynchronous: a thread that has not stopped yet could still send a request.
             let stopped = waitpid(Some(Pid::from_child(&self.child)), WaitOptions::UNTRACED);
             stopped.doing(|| format!("cannot wait until {} has stopped", self.name))?;
         }

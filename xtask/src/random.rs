@@ -7,7 +7,8 @@ pub struct Random(u64);
 
 impl Random {
     pub fn new(seed: u64) -> Random {
-        // The state must not be zero. The constant distributes small seeds over all bits.
+        // The multiplication spreads small seeds over all bits. `| 1` avoids the zero state, which xorshift never
+        // leaves.
         Random(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1)
     }
 

@@ -37,7 +37,7 @@ pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     }
     let options = options(flags);
     let runs = Runs::new(flags, &options);
-    // Traces from several threads would interleave.
+    // Use one thread when tracing, so that traces do not interleave.
     let threads = if flags.trace { 1 } else { available_parallelism().map_or(1, NonZero::get) };
     std::thread::scope(|scope| {
         for _ in 1..threads {

@@ -26,7 +26,7 @@ pub enum End {
     Failure,
 }
 
-/// A kind whose objects finish.
+/// A Job-like kind, whose objects finish and then expire after a TTL.
 pub struct TtlKind {
     pub resource: ApiResource,
     /// The field of the spec that contains the TTL.
@@ -79,7 +79,7 @@ impl TtlKind {
         json!({ "spec": spec })
     }
 
-    /// The patch of the subresource `status` that finishes an object.
+    /// A `status` patch that marks an object as finished at the Unix time `at_s`.
     pub fn status(&self, end: End, at_s: i64) -> Result<Value, Failure> {
         let at = Timestamp::from_second(at_s).doing(|| "no such time".into())?;
         Ok(json!({ "status": (self.status)(end, &at.to_string()) }))

@@ -1,7 +1,7 @@
 //! Lists a resource one namespace at a time, while the API server cannot read one of its objects (S11).
 //!
 //! A tenant can store such an object, for example a custom resource that is nested too deeply. All watches of the
-//! resource then fail, and all lists that would contain the object.
+//! resource then fail, and so do all lists that would contain the object.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -16,7 +16,8 @@ use crate::{ApiResource, Error, WatchEvent};
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
 /// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(50);
-/// No tenant can write to this namespace. If its list fails, the whole resource is broken.
+/// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
+/// object.
 const TRUSTED_NAMESPACE: &str = "kube-system";
 
 impl Reflector {
@@ -32,7 +33,7 @@ impl Reflector {
         let Some(Ok(namespaces)) = may_help.then(|| self.namespaces()) else {
             return ControlFlow::Continue(());
         };
-        // Relist afterwards: a resumed watch would replay older versions.
+        // Schedule a relist, because resuming the watch would replay events that are older than the lists below.
         self.list_watch.start_list();
         sink(WatchEvent::ListStarted)?;
         let (mut listed, fields) = (BTreeSet::new(), self.options.fields.as_ref());
@@ -47,7 +48,8 @@ impl Reflector {
             flow?;
             match result {
                 Ok(()) => _ = listed.insert(namespace.clone()),
-                // If that list fails too, etcd may be in trouble, and more lists would only add load.
+                // Skip this namespace only if `kube-system` can still be listed. Otherwise stop: etcd may be unhealthy,
+                // and more lists would add load.
                 Err(error) if self.list_trusted_namespace().is_ok() => {
                     log::warn!("{} in the namespace {namespace} cannot be listed: {error}", self.resource);
                 }
@@ -61,7 +63,7 @@ impl Reflector {
         sink(WatchEvent::NamespacesListed(listed))
     }
 
-    /// The names of all namespaces, or an error if the resource is broken in all of them.
+    /// Returns the names of all namespaces. Fails if the resource cannot be listed even in `TRUSTED_NAMESPACE`.
     fn namespaces(&self) -> Result<BTreeSet<String>, Error> {
         self.list_trusted_namespace()?;
         let resource =
@@ -76,11 +78,12 @@ impl Reflector {
     }
 }
 
-/// Whether one unreadable object can cause this error. A list then fails with 500 or 504, or its response
-/// cannot be decoded. The body of such an error is ignored, because it can quote the object.
+/// Whether a single unreadable object could have caused `error`. Such an object makes lists fail with 500, 504 or an
+/// undecodable response. The message of a 500 or 504 is not trusted, because it can quote the object.
 fn may_be_unreadable_object(error: &Error) -> bool {
     match error {
-        // The watch cache cannot list the resource. Without these words, a later list fails and shows the same.
+        // This message means that the server's watch cache cannot list the resource. If the wording changes, the
+        // problem is still detected when a later list fails.
         Error::Status(status) if status.code == 429 => status.message.contains("failed to list"),
         Error::Status(status) => matches!(status.code, 500 | 504),
         _ => matches!(error, Error::Decode { .. }),

@@ -41,11 +41,12 @@ const WATCHES_WITHOUT_BOOKMARK_MAX: u32 = 2;
 const FAILURES_BEFORE_LIST: u32 = 3;
 
 /// After this many watches in a row have failed to open, each failure triggers a relist. A proxy may buffer the
-/// response headers of an idle watch until its first event, and then only lists find new objects.
+/// response headers of an idle watch until its first event, in which case relisting is the only way to find new
+/// objects.
 const UNOPENED_WATCHES_MAX: u32 = 3;
 
 /// After this many short watches in a row, each short watch triggers a relist. kube-apiserver ends a watch without an
-/// error if it cannot encode an event, and each watch from the same resourceVersion begins with this event.
+/// error if it cannot encode an event, and resuming from the same resourceVersion would hit that event again.
 const SHORT_WATCHES_MAX: u32 = 3;
 
 /// A list with more pages is assumed to be endless. With 5,000 objects in each page this is fifty million objects.
@@ -54,12 +55,13 @@ const PAGES_MAX: u32 = 10_000;
 /// Receives the events. `Break` ends the reflector.
 pub type Sink<'s> = &'s mut dyn FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()>;
 
-/// The next request. If it fails, the caller calls [`ListWatch::failed`].
+/// The request that the caller must send next. The caller reports a failure to [`ListWatch::failed`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
     /// Back off for this duration.
     Wait(Duration),
-    /// Read a page of a list. The caller passes its objects to [`ListWatch::item`] and its end to [`ListWatch::page`].
+    /// Read a page of a list. The caller passes each object to [`ListWatch::item`], and then the page's metadata to
+    /// [`ListWatch::page`].
     List {
         /// The path with its query.
         path: String,
@@ -78,7 +80,7 @@ pub enum Call {
     },
 }
 
-/// Why the caller must close a watch before its end.
+/// Why the caller must close a watch early.
 #[derive(Clone, Debug)]
 pub enum Close {
     /// The sink returned `Break`.
@@ -144,7 +146,7 @@ pub struct ListWatch {
     plain_accept: bool,
     /// The number of failures in a row.
     failures: u32,
-    /// How many times in a row the resourceVersion had expired.
+    /// The number of consecutive 410 (expired resourceVersion) errors.
     expiries: u32,
     /// The number of watches in a row that failed or timed out without a bookmark.
     watches_without_bookmark: u32,
@@ -247,7 +249,8 @@ impl ListWatch {
             return sink(WatchEvent::ListDone(resource_version));
         }
         if is_older(&resource_version, &self.resource_version) {
-            // Report the restore now: if the next page fails, the relist may have a higher resourceVersion and hide it.
+            // A lower resourceVersion means that the server was restored from a backup. Report it now: if the next page
+            // fails, the resourceVersion may have caught up by the time of the relist.
             self.resource_version.clone_from(&resource_version);
             sink(WatchEvent::VersionDecreased(resource_version.clone()))?;
         }
@@ -385,8 +388,9 @@ impl ListWatch {
         } else if lasted + WATCH_END_TOLERANCE < self.watch_timeout {
             self.short_watches = self.short_watches.saturating_add(1);
         }
-        // Probe unless the watch had events and ended on time (S7). An early end can be a graceful server shutdown, and
-        // a late end means that this process was suspended. In both cases the server may have been restored since.
+        // Check the server's resourceVersion next, unless the watch had events and ended on time (S7). An early end can
+        // be a graceful server shutdown, and a late end means that this process was suspended. In both cases the server
+        // may have been restored since.
         let is_on_time = lasted.abs_diff(self.watch_timeout) <= WATCH_END_TOLERANCE;
         if !saw_event || !is_on_time {
             self.phase = Phase::Probe;
@@ -401,8 +405,8 @@ impl ListWatch {
         if !matches!(error, Error::Status(_)) {
             self.count_missing_bookmark();
         }
-        // A relist would add load to an overloaded server, so the first 429s do not count. But a broken watch cache
-        // answers 429 for ever, and then only lists show changes.
+        // The first few 429s do not count towards a relist, which would add load to an overloaded server. Persistent
+        // 429s do count: a broken watch cache rejects watches indefinitely, so only relists can pick up changes.
         let is_overloaded =
             matches!(error, Error::Status(status) if status.code == 429) && !self.keeps_failing();
         if self.phase == Phase::Watch && self.watch.is_none() && !is_overloaded {
@@ -452,8 +456,8 @@ impl ListWatch {
                 self.back_off(retry_after);
                 self.start_list();
             }
-            // The server may be restored from a backup while nothing is watched (S7), so the watch resumes only after
-            // an answer to the probe. If server errors continue, relist instead.
+            // The server may be restored from a backup while no watch is open (S7), so check its resourceVersion before
+            // resuming. After repeated non-transient errors, relist instead.
             Phase::Watch | Phase::Probe => {
                 self.back_off(retry_after);
                 self.phase = Phase::Probe;

@@ -34,11 +34,11 @@ const LIST_MAX: Duration = Duration::from_secs(600);
 /// The options of a [`Reflector`].
 #[derive(Clone, Debug)]
 pub struct ReflectorOptions {
-    /// The number of objects in each page of a list. Pages are read from the stream, so only the server needs memory
-    /// for them.
+    /// The number of objects in each page of a list. The client decodes pages as a stream, so large pages cost memory
+    /// only on the server.
     pub page_size: u32,
     /// The range from which the `timeoutSeconds` of each watch is picked at random. Load balancers drop idle
-    /// connections after four minutes (Azure/kars#456), so the end of the range should be lower.
+    /// connections after four minutes (Azure/kars#456), so the range should stay below that.
     pub watch_timeout_s: RangeInclusive<u64>,
     /// The timeout for the response headers of a watch. This is also how long it may take to stop a watch, unless the
     /// whole client is shut down.
@@ -52,8 +52,8 @@ pub struct ReflectorOptions {
     pub backoff_base: Duration,
     /// The seed for the jitter. Reflectors of different resources can share it.
     pub seed: u64,
-    /// The fields to read of each object besides its metadata ([`MetaRef::fields`]). The server then sends full objects
-    /// in JSON, which are many times as large.
+    /// The fields to read from each object in addition to its metadata ([`MetaRef::fields`]). The server then sends
+    /// full objects in JSON, which are many times as large.
     pub fields: Option<Fields>,
 }
 
@@ -81,9 +81,9 @@ impl Default for ReflectorOptions {
 /// It detects a dead connection by a missing bookmark or, if the server sends none, 30 s after the requested end of the
 /// watch. When the server answers again after an outage, all reflectors of a client try again within three seconds.
 ///
-/// Any number of reflectors can share a client. Sixteen of them at a time list and open their first watch, since a
-/// server answers 429 to requests that it cannot queue. If all sixteen are slow, another reflector starts every six
-/// milliseconds, so that one slow resource does not delay the others (S3).
+/// Any number of reflectors can share a client. Normally only sixteen can be listing or opening their first watch at
+/// once, since a server answers 429 to requests that it cannot queue. If all sixteen are slow, another reflector starts
+/// every six milliseconds, so that one slow resource does not delay the others (S3).
 ///
 /// # Example
 ///
@@ -110,9 +110,10 @@ pub struct Reflector {
     resource: ApiResource,
     options: ReflectorOptions,
     list_watch: ListWatch,
-    /// How many outages of the server had ended when the last request was sent.
+    /// The client's count of ended outages when the last request was sent. A higher count means that the server has
+    /// recovered since.
     ended_outages: u64,
-    /// The namespaces that existed at the last list by namespace (S11).
+    /// The namespaces that existed when the resource was last listed namespace by namespace (S11).
     previous_namespaces: BTreeSet<String>,
 }
 
@@ -174,8 +175,8 @@ impl Reflector {
         }
     }
 
-    /// Waits, but checks every half second whether the client was shut down or an outage has ended, since neither wakes
-    /// a wait on `stop`.
+    /// Sleeps for `left`, or until `stop` is disconnected. Polls every half second for a client shutdown or the end of
+    /// an outage, because neither signals `stop`.
     fn wait(&mut self, mut left: Duration, stop: &Receiver<()>) -> Result<(), Error> {
         while !left.is_zero() && !self.client.is_shut_down() {
             if self.client.ended_outages() != self.ended_outages

@@ -13,7 +13,7 @@ impl Random {
         let hash = text.bytes().fold(seed ^ 0xcbf2_9ce4_8422_2325, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
         });
-        // With a state of zero, all numbers would be zero.
+        // xorshift needs a nonzero state; otherwise it generates only zeros.
         Random(hash.max(1))
     }
 

@@ -171,7 +171,7 @@ fn s3_incomplete_lists_of_full_objects_are_errors() {
         text
     };
     let results = [
-        // The fields of one object do not appear in the next.
+        // Field values must not leak from one object into the next.
         r#"{"kind":"JobList","metadata":{"resourceVersion":"9"},"items":[
             {"metadata":{"name":"a","uid":"u"},"status":{"phase":"Completed"}},{"status":{},"metadata":{"name":"b","uid":"v"}},
             {"metadata":{"name":"c","uid":"w"}}]}"#,

@@ -22,8 +22,8 @@ use crate::fields::{FIELD_BYTES_MAX, FIELDS_MAX};
 use crate::{Field, Fields, Malformed, MetaRef};
 use stream::{expect, has_next, next_byte, next_object, next_value, skip_space};
 
-/// A value that is parsed later, or `None` for a null or absent value. If it has the wrong type, only its own object is
-/// malformed; a typed field would fail the whole list.
+/// An unparsed value, or `None` if it is null or absent. Parsing is deferred so that a value of the wrong type marks
+/// one object as malformed instead of failing the whole list.
 type Raw<'a> = Option<&'a RawValue>;
 
 /// The keys that Kubernetes defines in the metadata of objects and lists.
@@ -125,8 +125,8 @@ fn invalid<R: Read>(source: &Source<R>, error: &serde_json::Error) -> WireError 
     source.malformed(format!("JSON: {error}"))
 }
 
-/// Replaces each part that is not valid UTF-8 by the escape of an unpaired surrogate. The string with that part stays
-/// invalid, but the other strings can be read.
+/// Replaces each invalid UTF-8 sequence with an escaped unpaired surrogate, so that serde_json can parse the document.
+/// The affected string is still detected as invalid later.
 fn valid_text(json: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = std::str::from_utf8(json) {
         return Cow::Borrowed(text);
@@ -135,7 +135,7 @@ fn valid_text(json: &[u8]) -> Cow<'_, str> {
     json.utf8_chunks().flat_map(|chunk| [chunk.valid(), escape(chunk.invalid())]).collect()
 }
 
-/// Returns false if the event has no object.
+/// Parses a watch event into `buffer`. Returns false if the event has no object.
 fn parse_event(json: &str, buffer: &mut MetaBuffer, fields: Option<&Fields>) -> serde_json::Result<bool> {
     let [event_type, object] = members(json, ["type", "object"])?;
     let Some(object) = object else { return Ok(false) };
@@ -162,8 +162,7 @@ fn parse_object(json: &str, buffer: &mut MetaBuffer, fields: Option<&Fields>) ->
     Ok(())
 }
 
-/// Reads the values at these paths. The first keys of all paths are looked up in one pass, since an object can be
-/// large.
+/// Reads the values at `paths`. The first keys of all paths are looked up in one pass, since an object can be large.
 fn read_fields(object: &str, paths: &[Vec<String>]) -> serde_json::Result<Vec<Field>> {
     let first_key = |index: usize| paths.get(index).and_then(|path| path.first()).map_or("", String::as_str);
     let keys: [&str; FIELDS_MAX] = std::array::from_fn(first_key);
@@ -217,7 +216,8 @@ fn parse_metadata(json: &str, buffer: &mut MetaBuffer) -> serde_json::Result<()>
     });
     for_each(owners, buffer, parse_owner_reference);
     if uid.is_none() {
-        // Servers omit an empty UID. But an unknown key may be a corrupted `uid`.
+        // A missing `uid` normally means that the UID is empty. But if there is an unknown key, it may be a corrupted
+        // `uid`, so the UID counts as unknown.
         buffer.is_uid_known = buffer.malformed.is_none() && !has_unknown_key(json)?;
     }
     Ok(())
@@ -250,8 +250,8 @@ fn parse_owner_reference(json: &RawValue, buffer: &mut MetaBuffer) {
     buffer.push_owner(owner, start);
 }
 
-/// Reads a boolean of an owner reference. A value of another type counts as true, so that the owner waits for the
-/// dependent.
+/// Reads `controller` or `blockOwnerDeletion`. A non-boolean value counts as true, so that in doubt the dependent
+/// blocks its owner's deletion.
 fn read_bool(json: Raw<'_>, buffer: &mut MetaBuffer) -> Option<bool> {
     let json = json?.get();
     if !matches!(json, "true" | "false") {
@@ -260,8 +260,8 @@ fn read_bool(json: Raw<'_>, buffer: &mut MetaBuffer) -> Option<bool> {
     Some(json != "false")
 }
 
-/// Reads a string into the buffer; null counts as an empty string. A string that exceeds the size limit and a value of
-/// another type are skipped, and make the object malformed.
+/// Reads a string into the buffer; null counts as an empty string. If the value is too large or not a string, skips it
+/// and marks the object as malformed.
 fn read_string(json: Raw<'_>, buffer: &mut MetaBuffer) -> Span {
     let Some(json) = json.filter(|json| json.get() != "null") else { return Span::default() };
     let span = serde_json::from_str(json.get()).map(|Text(text)| buffer.add_text(&text));
@@ -273,7 +273,7 @@ fn read_string(json: Raw<'_>, buffer: &mut MetaBuffer) -> Span {
     Span::default()
 }
 
-/// Returns the values of these keys of an object. If the object repeats a key, the last value wins.
+/// Returns the values of `keys` in the JSON `object`. If a key is repeated, the last value wins.
 fn members<'a, const N: usize>(object: &'a str, keys: [&str; N]) -> serde_json::Result<[Raw<'a>; N]> {
     serde_json::Deserializer::from_str(object).deserialize_map(MembersVisitor(keys))
 }

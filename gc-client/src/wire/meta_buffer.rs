@@ -8,7 +8,8 @@ use super::WireError;
 use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status};
 
 /// The size limit for the metadata of one object, in bytes: its text, and `ENTRY_BYTES` for each finalizer and owner
-/// reference. By default etcd stores at most 1.5 MiB, but half a million short finalizers fit into that.
+/// reference. Even an object within etcd's default limit of 1.5 MiB can exceed it, with half a million short
+/// finalizers.
 pub const METADATA_BYTES_MAX: usize = 10 << 20;
 
 // Finalizers and owner references are cut off at lower limits, so that a huge number of them cannot use up the space
@@ -18,12 +19,12 @@ pub const METADATA_BYTES_MAX: usize = 10 << 20;
 const FINALIZERS_LIMIT: usize = 2 << 20;
 /// In an object above this size, owner references are skipped unless their UID is as long as a UUID.
 const OWNERS_LIMIT: usize = 4 << 20;
-/// In an object above this size, all further owner references are skipped. An object that etcd can store does not reach
-/// it with references whose UIDs are as long as a UUID.
+/// In an object above this size, all further owner references are skipped. References with real UIDs cannot reach this
+/// limit in an object that fits into etcd.
 const UUID_OWNERS_LIMIT: usize = 6 << 20;
 
-/// The length limit for a UID, kind or apiVersion in an owner reference; real values have at most 317 bytes. Queues and
-/// caches store these strings, and limit only the number of entries.
+/// The length limit for a UID, kind or apiVersion in an owner reference; real values have at most 317 bytes. This
+/// bounds the memory of the queues and caches that store these strings, which limit only their number of entries.
 const IDENTIFIER_BYTES_MAX: usize = 512;
 /// An overlong name is truncated to this length, which is enough to recognize the object.
 const NAME_PREFIX_BYTES: usize = 100;
@@ -69,7 +70,7 @@ pub(super) struct MetaBuffer {
     pub name: Span,
     pub namespace: Span,
     uid: Span,
-    /// Whether the UID was read, or the object certainly has none.
+    /// Whether `uid` is reliable: either it was decoded, or the object definitely has no UID.
     pub is_uid_known: bool,
     pub resource_version: Span,
     pub continue_token: Span,
@@ -87,7 +88,7 @@ pub(super) struct MetaBuffer {
     pub fields: Vec<Field>,
 }
 
-/// The finalizers that decide what happens to the dependents. They are read even if there are too many others.
+/// The finalizers that encode the propagation policy. They are kept even above `FINALIZERS_LIMIT`.
 const POLICY_FINALIZERS: [&[u8]; 2] = [b"orphan", b"foregroundDeletion"];
 
 impl MetaBuffer {
@@ -195,7 +196,8 @@ impl MetaBuffer {
         self.text.len() + (self.finalizers.len() + self.owners.len()) * ENTRY_BYTES
     }
 
-    /// Whether this is a `v1` Status. A custom resource may have a kind of that name, too.
+    /// Whether this is a `v1` Status. The apiVersion is checked because a custom resource can also have the kind
+    /// `Status`.
     pub(super) fn is_status(&self) -> bool {
         self.bytes(self.kind) == b"Status" && self.bytes(self.api_version) == b"v1"
     }
@@ -216,7 +218,7 @@ impl MetaBuffer {
         self.text.get(span.range()).unwrap_or_default()
     }
 
-    /// Fails if the object has no metadata, or if its UID may have been lost.
+    /// Fails if the object has no metadata, or if its UID could not be decoded reliably.
     pub(super) fn check_identity(&self) -> Result<(), &'static str> {
         if !self.has_metadata {
             return Err("an object without metadata");
@@ -224,7 +226,7 @@ impl MetaBuffer {
         if self.is_uid_known { Ok(()) } else { Err("an object whose UID cannot be read") }
     }
 
-    /// Calls a function with the metadata and the requested fields. Nothing is allocated for objects with a few
+    /// Passes the metadata and the requested fields to `call`. Does not allocate for a valid object with only a few
     /// finalizers and owners.
     pub(super) fn with_meta<T>(&self, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
         const FEW: usize = 4;
@@ -277,7 +279,7 @@ impl MetaBuffer {
         copy.name = copy.copy_or_escape(self.bytes(self.name));
         if NAME_BYTES_MAX < copy.name.length as usize {
             let prefix = self.bytes(self.name).get(..NAME_PREFIX_BYTES).unwrap_or_default();
-            // No name contains `%`, so this is not the name of another object.
+            // Valid names cannot contain `%`, so the truncated name cannot collide with a real name.
             copy.name = copy.copy(format!("{}%...", prefix.escape_ascii()).as_bytes());
             copy.malformed = Some(Malformed::TooLarge);
         }

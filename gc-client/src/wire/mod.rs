@@ -14,8 +14,8 @@
 //! decoder can tell where each field ends, invalid metadata affects only its own object: that object is passed on with
 //! [`MetaRef::malformed`](crate::MetaRef::malformed) set, and decoding continues.
 //!
-//! Anything that no tenant can cause is an error. It comes from a broken server or a damaged connection and may hide an
-//! object, which would then look deleted. So these rules are strict:
+//! Corruption that a tenant cannot cause fails the whole response. It comes from a broken server or a damaged
+//! connection and may hide an object, which would then look deleted. So these rules are strict:
 //!
 //! - A list in protobuf has metadata and items and nothing else. If a newer server adds a field to its lists, they are
 //!   refused with an error that names the field.
@@ -83,8 +83,8 @@ pub enum Format {
 }
 
 impl Format {
-    /// Returns the format for a `Content-Type` header, whose parameters are ignored. API servers send objects in no
-    /// other format.
+    /// Returns the format for a `Content-Type` header, ignoring its parameters. Returns `None` unless it is JSON or
+    /// protobuf.
     pub fn from_content_type(content_type: &str) -> Option<Format> {
         let media_type = content_type.split(';').next().unwrap_or_default().trim();
         if media_type.eq_ignore_ascii_case("application/json") {
@@ -195,8 +195,8 @@ pub fn read_object_fields<R: Read>(
 /// # Errors
 ///
 /// As [`read_object`]. A body without a `resourceVersion` or `items`, or of a kind that is not a list, is
-/// [`WireError::Malformed`]. So are protobuf and a list of metadata if `fields` are requested for [`MetaRef::fields`].
-/// [`WireError::Stopped`] if the sink returns `Break`.
+/// [`WireError::Malformed`]. If `fields` are requested for [`MetaRef::fields`], protobuf and metadata-only lists are
+/// malformed too. Returns [`WireError::Stopped`] if the sink returns `Break`.
 pub fn read_list<R: Read>(
     format: Format,
     reader: R,

@@ -19,7 +19,7 @@ const MAGIC: [u8; 4] = *b"k8s\0";
 /// The end offset of a message that extends to the end of the stream.
 const OPEN_END: u64 = u64::MAX;
 
-/// No body is longer than 1 TiB, so a length beyond that is corruption, and offsets cannot overflow.
+/// Lengths above 1 TiB are treated as corruption. The limit also keeps offsets from overflowing.
 const LENGTH_LIMIT: u64 = 1 << 40;
 
 /// Reads an enveloped object, or a Status, up to the end of the stream.
@@ -128,8 +128,8 @@ impl<R: Read> Decoder<'_, R> {
         })
     }
 
-    /// Reads the magic bytes and `Unknown{typeMeta 1, raw 2, contentEncoding 3, contentType 4}`. The closure reads the
-    /// content. It needs the kind, which servers write first.
+    /// Reads the magic bytes and `Unknown{typeMeta 1, raw 2, contentEncoding 3, contentType 4}`. The closure `raw`
+    /// decodes the content. It needs the kind, so `typeMeta` must come first, which is how servers encode it.
     fn envelope(
         &mut self,
         end: u64,
@@ -298,12 +298,11 @@ impl<R: Read> Decoder<'_, R> {
         Ok(())
     }
 
-    /// Returns the next field of a message that ends at this offset; `None` at its end.
+    /// Returns the next field of the message that ends at offset `end`, or `None` if no field is left.
     #[inline]
     fn field(&mut self, end: u64) -> Result<Option<(u64, Value)>, WireError> {
         const SHORT: u8 = 0x80;
-        // Fast path: nearly every field is a short string or message. Its tag and length take one byte each, and are
-        // buffered.
+        // Fast path for a one-byte tag and a one-byte length that are already buffered. This covers nearly every field.
         if let [tag, length, ..] = *self.source.buffered()
             && tag & 7 == 2
             && tag < SHORT
@@ -342,7 +341,7 @@ impl<R: Read> Decoder<'_, R> {
 
     #[inline]
     fn varint(&mut self, end: u64) -> Result<u64, WireError> {
-        // Fast path: nearly every number takes one or two bytes, and they are buffered.
+        // Fast path for a varint of one or two bytes that is already buffered. This covers nearly every number.
         let left = end - self.source.offset();
         match *self.source.buffered() {
             [byte, ..] if byte < 0x80 && 1 <= left => {
@@ -372,8 +371,8 @@ impl<R: Read> Decoder<'_, R> {
         Err(self.source.malformed("a number of more than ten bytes"))
     }
 
-    /// Reads a string into the buffer. A string that exceeds the size limit and a value of another type are skipped,
-    /// and make the object malformed.
+    /// Reads a string into the buffer. If the value is too large or not a string, skips it and marks the object as
+    /// malformed.
     fn text(&mut self, value: Value) -> Result<Span, WireError> {
         let Value::Bytes(length) = value else {
             self.skip_wrong_type(value)?;
@@ -404,7 +403,8 @@ impl<R: Read> Decoder<'_, R> {
         Ok(self.source.offset())
     }
 
-    /// Reads a number. A value of another type counts as 1, which is `true` for `blockOwnerDeletion`.
+    /// Reads a varint. A value of another type counts as 1, so that a malformed `blockOwnerDeletion` is treated as
+    /// `true`.
     fn number(&mut self, value: Value) -> Result<u64, WireError> {
         if let Value::Varint(number) = value {
             return Ok(number);

@@ -6,12 +6,12 @@ use gc_core::api::append;
 
 use super::WireError;
 
-/// The buffer size for a list: a whole TLS record, since few lists are read at once.
+/// The buffer size for a list. It holds a whole TLS record, which is affordable because few lists run at once.
 const LIST_BYTES: usize = 16 << 10;
 /// The buffer size for a watch. It is small, since there is one watch for each resource, and most are idle.
 const WATCH_BYTES: usize = 1 << 10;
 
-/// The bytes of one body.
+/// A buffered reader for one response body.
 #[derive(Debug)]
 pub(super) struct Source<R> {
     reader: R,

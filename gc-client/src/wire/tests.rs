@@ -132,13 +132,13 @@ fn s3_incomplete_lists_are_errors() {
     .assert_eq(&protobuf.map(|body| list_text(Format::Protobuf, &body)).concat());
 }
 
-/// If corruption could silently drop an object from a list, the object would look deleted.
+/// Corruption that could hide an object must fail the list. Otherwise the object would look deleted.
 #[test]
 fn s3_d16_lists_that_may_hide_objects_are_errors() {
     let items = ["a", "b"].map(|name| EncodeMeta { name, uid: name, ..EncodeMeta::default() });
     let list = encode::partial_object_metadata_list(&items, "9", "", None);
     let at = |what: &[u8]| list.windows(what.len()).position(|window| window == what).unwrap();
-    // The name of each item comes after the tag and length of the item, and those of its metadata.
+    // Each item starts four bytes before its name field: a tag and a length for the item, and again for its metadata.
     let (first, second) = (at(b"\x0a\x01a") - 4, at(b"\x0a\x01b") - 4);
     assert_eq!((list[first], list[second]), (0x12, 0x12), "items");
     let damaged = |places: &[(usize, u8)]| {
@@ -148,8 +148,8 @@ fn s3_d16_lists_that_may_hide_objects_are_errors() {
         }
         list_text(Format::Protobuf, &damaged)
     };
-    // The damaged tags turn the second item into an unknown field, second metadata, or a part of the first item, or
-    // remove its metadata.
+    // Four corruptions of the second item must each fail the list: it becomes an unknown field, becomes duplicate list
+    // metadata, merges into the first item, or loses its metadata.
     let both = u8::try_from(usize::from(list[first + 1]) + 2 + usize::from(list[second + 1])).unwrap();
     expect![[r#"
         a @ uid=a rv=
@@ -200,7 +200,7 @@ fn s3_d16_lost_metadata_or_uid_is_an_error() {
         error: an object without metadata (after 63 bytes)
     "#]]
     .assert_eq(&watch_text(Format::Json, json_watch(&[none])));
-    // All UIDs are damaged.
+    // The list must also fail if the `uid` key is corrupted in every item.
     expect![[r#"
         error: an object whose UID cannot be read (after 86 bytes)
     "#]]
@@ -325,7 +325,8 @@ fn s9_invalid_utf8_affects_one_object() {
     with_invalid_bytes(event)));
 }
 
-/// Roles may have nearly any name.
+/// An object whose name is not valid UTF-8 must not fail the list. Such names can occur, because the API server accepts
+/// almost any name for a Role.
 #[test]
 fn s9_object_with_invalid_name_is_listed() {
     let bad = EncodeMeta {
@@ -369,13 +370,13 @@ fn s9_too_many_finalizers_affect_one_object() {
     let too_large = Some(Malformed::TooLarge);
     let whole = |name: &str| (name.to_owned(), None, [false; 2], 0);
     assert_eq!(seen, [whole("first"), ("bad".to_owned(), too_large, [true; 2], 1), whole("last")]);
-    // In full custom resources, the keys have alphabetical order, so the finalizers come before the name.
+    // The name and UID must be read even if they follow the finalizers, as in custom resources, whose keys are sorted.
     let json = json!({"metadata": {"finalizers": finalizers, "name": "bad", "uid": "b"}}).to_string();
     let bad = read_object(Format::Json, json.as_bytes()).unwrap();
     assert_eq!((bad.uid.as_str(), bad.name.as_str(), bad.malformed), ("b", "bad", too_large));
 }
 
-/// As many references as fit into 1.5 MiB. Most of them have UIDs that no object can have. The references with UUIDs
+/// The object has as many owner references as fit into 1.5 MiB, most with bogus UIDs. The references with real UUIDs
 /// must be kept.
 #[test]
 fn s9_real_owners_survive_too_many_references() {
@@ -454,7 +455,7 @@ fn s9_wrong_type_affects_one_object() {
     "#]]
     .assert_eq(&list_text(Format::Json,
     list));
-    // In protobuf: the name (1) is a number, and the finalizer (14) has a fixed length of eight bytes.
+    // Wrong types in protobuf: the name (field 1) becomes a varint, and the finalizer (field 14) a fixed64.
     let object = encode::partial_object_metadata_list(
         &[EncodeMeta { name: "x", uid: "b", finalizers: &["1234567"], ..EncodeMeta::default() }],
         "9",
@@ -487,7 +488,8 @@ fn s9_damaged_keys_affect_one_object() {
     .assert_eq(&list_text(Format::Json, list));
 }
 
-/// Calico's API server lists an object without a UID (`projectcalico-default-allow`) among normal objects.
+/// An object without a UID must not fail the list. Calico's API server returns such an object
+/// (`projectcalico-default-allow`).
 #[test]
 fn s9_object_without_uid_is_listed() {
     let none = EncodeMeta { name: "none", ..EncodeMeta::default() };

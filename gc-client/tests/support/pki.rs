@@ -40,7 +40,7 @@ impl Authority {
         self.issue(&[], ExtendedKeyUsagePurpose::ClientAuth)
     }
 
-    /// A client certificate that is only valid in this year.
+    /// A client certificate that is valid only during `year`.
     pub fn client_of_year(&self, year: i32) -> Leaf {
         self.issue_in(Some(year), &[], ExtendedKeyUsagePurpose::ClientAuth)
     }
@@ -62,7 +62,7 @@ impl Authority {
         Leaf { certificate: certificate.pem(), key: key.serialize_pem() }
     }
 
-    /// A server with a certificate that is only valid in this year.
+    /// A server configuration whose certificate is valid only during `year`.
     pub fn server_config_of_year(&self, year: i32, names: &[&str]) -> ServerConfig {
         Authority::config(&self.issue_in(Some(year), names, ExtendedKeyUsagePurpose::ServerAuth), None)
     }

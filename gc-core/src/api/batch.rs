@@ -182,7 +182,7 @@ mod tests {
     use proptest::collection::vec;
     use proptest::prelude::*;
 
-    /// Some of these strings are longer than `SHORT` in `append`.
+    /// A regex for test strings. Some exceed `SHORT`, so that both paths of `append` are covered.
     const TEXT: &str = "[a-zé]{0,20}|[a-z]{130}";
 
     fn object() -> impl Strategy<Value = ObjectMeta> {

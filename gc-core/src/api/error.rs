@@ -77,9 +77,9 @@ impl From<Status> for Error {
 }
 
 impl Status {
-    /// Whether this proves that the resource has no object with exactly this name (D16). The answer must be a Status
-    /// with code 404 and reason NotFound that names the object and its kind. Some servers send the kind, others the
-    /// resource.
+    /// Whether this status proves that `resource` has no object called `name` (D16). It must be a Status with code 404
+    /// and reason NotFound, whose details match the object's name and kind. Depending on the server, `details.kind`
+    /// holds either the kind or the resource name.
     ///
     /// ```
     /// use gc_core::api::{ApiResource, Status};

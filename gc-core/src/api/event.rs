@@ -14,8 +14,8 @@ use super::Error;
 #[serde(rename_all = "camelCase")]
 pub enum WatchEvent<O> {
     /// A list begins. An object that is not listed before [`ListDone`](WatchEvent::ListDone) no longer existed when the
-    /// list was made. If a list fails, another `ListStarted` follows, and the objects that were listed before it do not
-    /// count.
+    /// list was made. If a list fails, another `ListStarted` follows, and the objects from the failed list no longer
+    /// count as listed.
     ListStarted,
     /// Objects of the list. The same object can be listed twice if a page had to be read again.
     Listed(O),
@@ -30,7 +30,7 @@ pub enum WatchEvent<O> {
     /// Objects were deleted. The metadata is the last stored state, so it still has the last finalizer. The
     /// resourceVersion is that of the deletion.
     Deleted(O),
-    /// Nothing else has happened up to this resourceVersion, which is never empty.
+    /// All changes up to this resourceVersion have been delivered. The value is never empty.
     Bookmark(String),
     /// The server's resourceVersion has decreased to this value: the server was restored from a backup, and earlier
     /// deletions may be undone (S7). A relist follows, by which time the decrease may no longer be visible.
@@ -38,8 +38,8 @@ pub enum WatchEvent<O> {
     /// The watch has ended normally, after all of its events. No changes arrive until the next
     /// [`Watching`](WatchEvent::Watching).
     Ended,
-    /// The watch has failed, or ended early or without an event. The server's resourceVersion is read before the next
-    /// watch.
+    /// The watch failed, ended early, or ended without any event. Before it watches again, the reflector checks whether
+    /// the server's resourceVersion has decreased.
     Probing,
     /// The watch is open. It first replays the changes since the list or since the previous watch.
     Watching,

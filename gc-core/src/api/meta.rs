@@ -10,8 +10,8 @@ use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 
 /// Why an object is malformed (S9): some of its metadata could not be read.
 ///
-/// The rest of the metadata is there, including every owner reference whose UID can belong to an object. Never delete
-/// or change such an object, because the missing metadata may forbid it.
+/// The rest of the metadata is available, including every owner reference with a plausible UID. Never delete or change
+/// such an object, because the missing metadata may forbid it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Malformed {
     /// The metadata exceeds a size limit.
@@ -55,7 +55,7 @@ impl Field {
     }
 }
 
-/// The metadata that garbage collection needs, owned. Reads and patches return it.
+/// An owned copy of the metadata that garbage collection needs. Reads and patches return this type.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ObjectMeta {
@@ -126,8 +126,8 @@ pub struct ObjectFields {
     pub server_time_ms: Option<i64>,
 }
 
-/// Metadata that is borrowed from a decoder's buffer or from a [`MetaBatch`](super::MetaBatch). It is valid for one
-/// call.
+/// Metadata that is borrowed from a decoder's buffer or from a [`MetaBatch`](super::MetaBatch). It is valid only during
+/// the callback that receives it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MetaRef<'a> {
     /// The object's name.
@@ -151,7 +151,7 @@ pub struct MetaRef<'a> {
 }
 
 impl<'a> MetaRef<'a> {
-    /// Converts the object to an observation for the graph, from this watch and with this kind.
+    /// Converts the metadata to an observation for the graph. `source` identifies the watch that delivered it.
     pub fn observation(&self, source: SourceId, api_version: &'a str, kind: &'a str) -> Observation<'a> {
         Observation {
             source,

@@ -45,8 +45,7 @@ impl ApiResource {
 
     /// The path of an object, or of all objects in a namespace if `name` is empty, or of all objects if both are empty.
     ///
-    /// Namespace and name are escaped, because users write the names in owner references. They must not be able to
-    /// change the path.
+    /// Namespace and name are escaped, to prevent path injection through user-supplied owner references.
     pub fn path(&self, namespace: &str, name: &str) -> String {
         let mut path = if self.group.is_empty() {
             format!("/api/{}", self.version)

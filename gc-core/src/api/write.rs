@@ -16,7 +16,7 @@ pub enum Propagation {
 }
 
 impl Propagation {
-    /// The value in the API.
+    /// The value of `propagationPolicy` in a delete request.
     pub fn as_str(self) -> &'static str {
         match self {
             Propagation::Background => "Background",

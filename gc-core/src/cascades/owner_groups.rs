@@ -14,7 +14,7 @@ use crate::State;
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
-/// A deleted definition is remembered for at least this long. By then, discovery no longer returns its kind.
+/// A deleted CRD is remembered for at least this long. By then, discovery no longer returns its kind.
 const DEFINITION_LASTS: Duration = Duration::from_secs(600);
 
 /// A kind, in all versions of its API group.
@@ -39,7 +39,8 @@ impl fmt::Display for GroupKind {
     }
 }
 
-/// The size of the graph bounds the groups: an owner leaves its group when it has no dependents any more.
+/// The owners that were deleted together, by kind. Memory is bounded by the size of the graph, because an owner leaves
+/// its group when it has no dependents left.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct OwnerGroups {
     #[serde(with = "crate::recording::pairs")]
@@ -113,7 +114,7 @@ impl State {
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
             return Some(kind);
         }
-        // After a restart, dependents of a held group can be listed late.
+        // After a restart, some dependents may be listed late. Their owners must still join an inherited hold.
         let is_late = self.graph.was_never_observed(&owner.uid);
         let is_inherited =
             self.cascades.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);

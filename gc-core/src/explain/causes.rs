@@ -16,8 +16,8 @@ pub enum Cause {
     InUse(&'static str),
     /// The object waits until a controller removes this finalizer.
     Finalizer(String),
-    /// The object is not being deleted yet, but its owner, namespace or CRD is, and waits with this finalizer. The
-    /// finalizer's controller has to delete the object first.
+    /// The object is not terminating yet, but its owner, namespace or CRD is. The value is the finalizer of that
+    /// parent, whose controller has to delete the object first.
     NotDeleted(&'static str),
     /// The object is a pod without finalizers whose containers have not stopped yet.
     Containers,
@@ -39,7 +39,7 @@ pub struct FoundCause {
 /// An object that blocks the target's deletion, directly or transitively.
 pub(crate) struct Step {
     pub(crate) object: Uid,
-    /// The index of the step that this object blocks, and the finalizer that waits for it. `None` for a target.
+    /// The index of the step that this object blocks, and the finalizer on the blocked object. `None` for a target.
     holds: Option<(usize, &'static str)>,
 }
 

@@ -1,6 +1,6 @@
-//! Well-known finalizers: which controller removes them, and what is lost if somebody else does.
+//! Well-known finalizers: which controller removes them, and the consequences of removing them by hand.
 
-/// One finalizer in each line. `*` in a name matches any text.
+/// The table of well-known finalizers, one per line. `*` in a name matches any text.
 const TABLE: &str = include_str!("finalizers.tsv");
 
 /// What is known about a finalizer. The texts are parts of sentences, without a full stop.
@@ -12,9 +12,9 @@ pub struct KnownFinalizer {
     pub controller: &'static str,
     /// How to find out whether the controller runs.
     pub found_by: FoundBy,
-    /// What happens if somebody else removes the finalizer.
+    /// The consequences of removing the finalizer by hand.
     pub loss: &'static str,
-    /// How to let the controller finish.
+    /// Advice on how to unblock the controller.
     pub fix: &'static str,
     /// Whether the facts come from the controller's code or documentation. Otherwise they are inferred from the name.
     pub is_certain: bool,
@@ -29,7 +29,7 @@ pub enum FoundBy {
     Leases(&'static str),
     /// The names of its pods contain one of these comma-separated words.
     Pods(&'static str),
-    /// There is no reliable sign.
+    /// There is no reliable way to detect the controller.
     Nothing,
 }
 

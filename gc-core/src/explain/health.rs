@@ -13,18 +13,18 @@ const PROGRESS_S: u64 = 2 * 60;
 /// for clock skew.
 const LEASE_EXPIRED_S: i64 = 5 * 60;
 
-/// Whether a controller runs, with the evidence in words.
+/// Whether a controller is running. Each variant has a human-readable explanation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Health {
     /// The controller has changed the object recently, after the deletion began.
     Working(String),
-    /// It runs, but nothing shows that it works on this object.
+    /// The controller is running, but there is no evidence that it is working on this object.
     Running(String),
-    /// It does not run.
+    /// The controller is not running.
     Stopped(String),
-    /// There is no trace of it. This proves nothing, because it may have another name or run outside of the cluster.
+    /// The controller was not found. It may still be running under another name or outside the cluster.
     Missing(String),
-    /// Nothing shows whether it runs.
+    /// There is no conclusive evidence of whether the controller is running.
     Unknown(String),
 }
 
@@ -53,7 +53,7 @@ impl Outlook {
 }
 
 impl Health {
-    /// The evidence in words.
+    /// The human-readable explanation.
     pub fn evidence(&self) -> &str {
         match self {
             Health::Working(evidence)
@@ -126,8 +126,8 @@ impl ControllerEvidence {
         let belongs = |lease: &&Lease| names.split(',').any(|name| name == lease.name);
         let found: Vec<Health> = self.leases.iter().filter(belongs).map(|it| self.holder_of(it)).collect();
         let is_running = |it: &Health| matches!(it, Health::Running(_));
-        // Mixed results prove nothing: kube-controller-manager also holds its Lease when gc-daemon has replaced its
-        // garbage collector.
+        // If only some of the Leases are held, the health is unknown. For example, kube-controller-manager still holds
+        // its Lease when gc-daemon has replaced its garbage collector.
         if found.iter().any(is_running) && !found.iter().all(is_running) {
             let evidence: Vec<&str> = found.iter().map(Health::evidence).collect();
             return Health::Unknown(evidence.join(", but "));
@@ -144,7 +144,7 @@ impl ControllerEvidence {
         let lease = self.newest(|lease| belongs(&lease.name)).map(|lease| self.holder_of(lease));
         if let Some(pod) = self.pods.iter().flatten().find(|pod| belongs(pod)) {
             return match lease {
-                // The pod may be in a crash loop.
+                // A pod that does not renew its Lease may be in a crash loop, so it does not count as running.
                 Some(Health::Stopped(evidence)) => {
                     Health::Unknown(format!("there is a pod {pod}, but {evidence}"))
                 }
@@ -163,8 +163,8 @@ impl ControllerEvidence {
         }
     }
 
-    /// The most recently renewed matching Lease, preferring Leases that are held. Anybody can create a Lease with the
-    /// same name in another namespace, which must not make a controller seem dead.
+    /// The most recently renewed matching Lease, preferring Leases that are held. Otherwise anybody could make a
+    /// controller seem dead by creating a Lease with the same name in another namespace.
     fn newest(&self, belongs: impl Fn(&&Lease) -> bool) -> Option<&Lease> {
         let is_held = |lease: &Lease| matches!(self.holder_of(lease), Health::Running(_));
         self.leases.iter().filter(belongs).max_by_key(|lease| (is_held(lease), lease.renewed_s))
@@ -203,9 +203,9 @@ pub struct ObjectHistory {
 /// An entry of `metadata.managedFields`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldManager {
-    /// The name that the program gives itself.
+    /// The name of the field manager, which the client chooses.
     pub name: String,
-    /// When it has last changed its fields.
+    /// When the manager last changed its fields, in seconds since the Unix epoch.
     pub written_s: Option<i64>,
     /// The finalizers that it has added.
     pub finalizers: Vec<String>,

@@ -1,4 +1,4 @@
-//! The objects that were listed.
+//! The inventory of listed objects on which explanations and previews are based.
 
 use gc_graph::{Coordinate, Graph, Node, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
@@ -43,14 +43,14 @@ impl Inventory {
     }
 
     /// Adds an object, or replaces its earlier state. If two resources have the object, such as `namespaces` and
-    /// OpenShift's `projects`, it belongs to the one that was added first.
+    /// OpenShift's `projects`, it belongs to the resource that was added first.
     pub fn observe(&mut self, source: SourceId, meta: &MetaRef<'_>) {
         let Some(resource) = self.resources.get(usize::from(source.0)) else { return };
         let known = self.graph.get(&Uid::new(meta.uid)).and_then(|node| node.source());
         if known.is_some_and(|known| known < source) {
             return;
         }
-        // Only a garbage collector needs the effects.
+        // Discard the effects, because the inventory never acts on objects.
         self.graph
             .observe(&meta.observation(source, &resource.api_version(), &resource.kind), &mut Vec::new());
         let finalizers: Vec<String> = meta.finalizers.iter().map(|it| (*it).to_owned()).collect();
@@ -71,7 +71,7 @@ impl Inventory {
         &self.graph
     }
 
-    /// The resource that listed an object. `None` if only owner references name it.
+    /// The resource that listed an object. `None` if the object is known only from owner references.
     pub fn resource(&self, node: Node<'_>) -> Option<&ApiResource> {
         self.resources.get(usize::from(node.source()?.0))
     }

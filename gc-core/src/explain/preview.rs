@@ -89,7 +89,7 @@ impl<'a> Cascade<'a> {
 
     fn into_preview(mut self) -> Preview {
         let released = std::mem::take(&mut self.preview.released).into_iter();
-        // Leave out dependents that lost their last owner later, or were already terminating.
+        // Leave out dependents that were deleted later in the cascade, or were already terminating.
         let is_staying = |uid: &Uid| {
             !self.stages.contains_key(uid) && self.node(uid).is_some_and(|node| !node.is_being_deleted())
         };
@@ -200,7 +200,8 @@ impl<'a> Cascade<'a> {
             }
         }
         if blocked.len() == count {
-            // These objects wait only for each other, or for objects that stay.
+            // No progress: each object is blocked by a cycle or by an object that is never deleted. Remove the objects
+            // that only a cycle blocks, since the garbage collector breaks cycles.
             let staying = self.blocked_by_others(&blocked);
             blocked.retain(|node| {
                 let is_staying = staying.contains(&node.uid());
@@ -211,7 +212,7 @@ impl<'a> Cascade<'a> {
             });
         }
         let is_changed = blocked.len() < count;
-        // `remove` may have added other objects.
+        // Prepend instead of assigning, because `remove` may have added objects to `self.waiting`.
         self.waiting.splice(0..0, blocked.into_iter().rev().map(Node::uid));
         is_changed
     }
@@ -225,7 +226,7 @@ impl<'a> Cascade<'a> {
         }
     }
 
-    /// Which of these objects wait for an object that is not deleted, directly or not.
+    /// The objects in `blocked` that wait, directly or transitively, for an object that is never deleted.
     fn blocked_by_others(&self, blocked: &[Node<'a>]) -> HashSet<Uid> {
         let mut found: HashSet<Uid> = HashSet::new();
         loop {

@@ -6,13 +6,13 @@ use gc_graph::{Coordinate, Graph, Node, OwnerReference, OwnerState, Uid};
 use hashbrown::HashMap;
 use serde::Serialize;
 
-/// A drawing with more objects is hard to read.
+/// The maximum number of objects that are shown. A larger diagram would be hard to read.
 const OBJECTS_MAX: usize = 50;
 /// The maximum number of owners that are shown. Only a hostile object has more.
 const OWNERS_MAX: usize = 20;
 /// The maximum number of dependents that are shown per owner. The rest are only counted.
 const DEPENDENTS_MAX: usize = 10;
-/// The state is locked during the search. Reading this many owner references takes a few milliseconds.
+/// The maximum number of owner references that a search reads. It holds the state lock for a few milliseconds.
 const REFERENCES_MAX: usize = 20_000;
 /// A search by name returns this many objects at most.
 pub const FOUND_MAX: usize = 20;
@@ -56,16 +56,16 @@ pub enum RelativeState {
     Exists,
     /// It is being deleted.
     Terminating,
-    /// An owner reference names it, but it does not exist.
+    /// The object is referenced as an owner, but does not exist.
     Absent,
-    /// An owner reference names it, and nothing shows yet whether it exists.
+    /// The object is referenced as an owner, and it is not known yet whether it exists.
     Unknown,
 }
 
 /// Finds the object with this UID, or objects by words such as `pod shop/web`. Each word must be a substring of the
 /// name, or equal the namespace or the kind. The shortest names come first, because they usually belong to owners.
 ///
-/// `is_included` is called for each match before the number of results is limited. It does not apply to a UID.
+/// `is_included` filters the matches before the results are truncated. A lookup by UID is not filtered.
 pub fn search(graph: &Graph, text: &str, mut is_included: impl FnMut(Node<'_>) -> bool) -> Vec<Coordinate> {
     if let Some(node) = graph.get(&Uid::new(text.trim())) {
         return vec![node.coordinate()];

@@ -12,11 +12,11 @@ use super::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER};
 use crate::api::ObjectMeta;
 use crate::{FOREGROUND_FINALIZER, State};
 
-/// The state is locked during the search, which copies this many objects at most.
+/// The maximum number of objects that a search copies while it holds the state lock.
 const OBJECTS_MAX: usize = 10_000;
 /// The maximum number of namespaces and CRDs in one search, because each needs a scan of the whole graph.
 const SCANS_MAX: usize = 10;
-/// `kubectl gc why` names this many objects of each cause.
+/// The number of example objects that `kubectl gc why` prints for each cause.
 const EXAMPLES_MAX: usize = 3;
 
 /// The objects that must be deleted before a terminating object can be removed.
@@ -34,7 +34,8 @@ pub struct Remaining {
 }
 
 impl Remaining {
-    /// Searches the graph. `None` if the target is not terminating there, or if the answer would be incomplete.
+    /// Finds the objects that block `target`. `None` if the graph does not have `target` as terminating, or if the
+    /// result would be incomplete.
     pub fn new(state: &State, target: &Uid, now: Duration) -> Option<Remaining> {
         let graph = state.graph();
         let watched = state.watches.caught_up(now);

@@ -1,7 +1,7 @@
 //! The journal: what was deleted or changed, and why (R5b).
 //!
-//! It has an entry for each write request, with the facts that the decision was based on, and for each deletion by
-//! somebody else that a watch has shown. When the journal is full, it drops its oldest entries.
+//! It has an entry for each write request, with the facts that the decision was based on, and for each observed
+//! deletion by another client. When the journal is full, it drops its oldest entries.
 //!
 //! An entry stores only the direct owners of its object. The root of a cascade is found by following the owners'
 //! entries. In a cascade of a hundred thousand objects, the owner's entry may be evicted early, so [`Journal`] keeps a
@@ -29,9 +29,10 @@ pub use record::{ActionName, DeletionRecord, OwnerRecord, Query, RECORDS_MAX, Re
 pub use sizes::{PastCascade, SIZES_KEPT};
 pub use summary::{RootCause, Summary};
 
-/// An entry has this many owners at most. An object can have a hundred thousand.
+/// The maximum number of owners stored per entry, since an object can have a hundred thousand.
 const OWNERS_MAX: usize = 8;
-/// Longer texts are shortened. Names of objects have at most 253 bytes, but an owner reference can contain any text.
+/// The length at which strings are truncated. Names of objects have at most 253 bytes, but an owner reference can
+/// contain any text.
 const TEXT_BYTES_MAX: usize = 253;
 /// The assumed maximum lag between watches: an owner's deletion may be observed this long after its dependents'.
 const WATCH_LAG_MAX: Duration = Duration::from_secs(2);
@@ -66,7 +67,7 @@ pub enum FactSource {
 /// Why a request changes an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason<'a> {
-    /// The state of its owners (D8 to D10): the class of each one, and how the attempt knows it.
+    /// The state of the object's owners (D8 to D10): the reference, class and evidence for each owner.
     Owners(&'a [OwnerReference], &'a [Class], &'a [OwnerFact]),
     /// This owner was deleted with the policy Orphan (O1).
     Orphaned(&'a Uid),
@@ -92,7 +93,7 @@ pub enum ReasonName {
     Expired,
     /// See [`Reason::NamespaceDeleted`].
     NamespaceDeleted,
-    /// Somebody else has deleted the object.
+    /// Another client deleted the object.
     Unknown,
 }
 
@@ -110,9 +111,9 @@ struct Entry {
     owners: Box<[OwnerEntry]>,
     /// The API server's answer; empty if there was no request, or if it is still in flight.
     answer: Cow<'static, str>,
-    /// Whether the request has certainly changed nothing.
+    /// Whether the request is known to have had no effect.
     is_refused: bool,
-    /// When a watch has shown that the object is gone.
+    /// When a watch reported that the object is gone.
     gone_at: Option<Duration>,
 }
 
@@ -129,13 +130,13 @@ struct OwnerEntry {
 #[derive(Clone, Debug, Default)]
 struct Owner {
     object: Name,
-    /// Whether `object` is confirmed by an existing object, and not only copied from an owner reference.
+    /// Whether `object` is verified: it comes from the owner's deletion entry, or from a reference that resolved.
     is_name_known: bool,
-    /// When it was deleted, or first known to be absent. An entry for the deletion has precedence.
+    /// When the owner was deleted, or first known to be absent. The time in its deletion entry takes precedence.
     deleted_at: Option<Duration>,
     /// Whether there was an entry for its deletion.
     was_observed: bool,
-    /// The chain of deletions that caused this one. The deletion that started it comes last.
+    /// The chain of deletions that caused the owner's deletion, ending with the root of the cascade.
     causes: Box<[Deletion]>,
     /// The number of references from entries. The summary is dropped when this reaches zero.
     uses: usize,
@@ -160,7 +161,7 @@ struct Deletion {
     was_observed: bool,
 }
 
-/// The newest changes, up to a limit on memory.
+/// A log of the most recent deletions and patches, with bounded memory.
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
     /// The first part of each audit ID.
@@ -172,7 +173,7 @@ pub struct Journal {
     entries: VecDeque<Entry>,
     /// The sequence number of the oldest entry.
     first: u64,
-    /// The newest deletion of each object, as the number of its entry.
+    /// The sequence number of the latest deletion entry for each object.
     deletions: HashMap<Uid, u64>,
     /// The deleted namespaces, by name.
     namespaces: HashMap<Box<str>, Uid>,
@@ -268,7 +269,7 @@ impl Journal {
             }
             other => {
                 let reason = shorten(&Reply::describe(Some(other.clone())));
-                // After a failure, the request may have been carried out.
+                // A timeout or a 5xx does not count as refused, because the server may still have applied the request.
                 (reason.into_string().into(), !matches!(other, Reply::Failed(_)))
             }
         };
@@ -282,7 +283,7 @@ impl Journal {
         }
     }
 
-    /// Records that somebody else has deleted the object of a request, with the same evidence.
+    /// Records that another client deleted the object of `request`. The new entry reuses the request's evidence.
     fn push_observed(&mut self, request: Entry) {
         for OwnerEntry { uid, .. } in &request.owners {
             self.owners.entry(uid.clone()).and_modify(|owner| owner.uses += 1);
@@ -298,7 +299,7 @@ impl Journal {
         });
     }
 
-    /// Records the deletions that an event shows. Must be called before the event changes the graph.
+    /// Records the deletions in a watch event. Call this before the event is applied to the graph.
     pub fn observe(&mut self, now: Duration, state: &State, source: SourceId, event: &WatchEvent<MetaBatch>) {
         let (objects, is_gone) = match event {
             WatchEvent::Deleted(objects) => (objects, true),
@@ -335,7 +336,8 @@ impl Journal {
             return;
         }
         if !is_gone && state.graph().get(&uid).is_some_and(Node::is_being_deleted) {
-            // The entry was dropped, or the deletion is older than this process. Its time is not known any more.
+            // Record nothing, because the time of this deletion is unknown: its entry was evicted, or it began before
+            // this process started.
             return;
         }
         let fact = OwnerFact { source: FactSource::Watch, since: now };
@@ -366,7 +368,7 @@ impl Journal {
 
     fn push(&mut self, entry: Entry) -> u64 {
         let number = self.next_number();
-        // A request does not replace an observed deletion, because the object was already deleted.
+        // If a deletion by another client was already observed, keep that entry in the index: it came first.
         let is_observed = |it: &Entry| it.action == ActionName::ObservedDeletion;
         if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(is_observed) {
             self.deletions.insert(entry.uid.clone(), number);
@@ -534,7 +536,7 @@ impl Journal {
         last.map(|(_, uid)| uid).or_else(|| self.deleted_namespace(entry))
     }
 
-    /// Whether the deleted object `uid` had this owner. Used to detect two objects that own each other.
+    /// Whether the deleted object `uid` was owned by `owner`. Used to detect two objects that own each other.
     fn has_owner(&self, uid: &Uid, owner: &Uid) -> bool {
         self.deletion_entry(uid).is_some_and(|entry| entry.owners.iter().any(|it| it.uid == *owner))
     }

@@ -40,7 +40,7 @@ impl Query {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Record {
-    /// When the request was sent, or a watch has shown the deletion.
+    /// When the request was sent, or when the deletion was observed.
     pub time: String,
     /// The resource, as in `deployments.apps`.
     pub resource: String,
@@ -52,7 +52,7 @@ pub struct Record {
     pub uid: String,
     /// What happened.
     pub action: ActionName,
-    /// The propagation policy of a deletion; empty if somebody else has deleted the object.
+    /// The propagation policy of a deletion; empty if another client deleted the object.
     pub policy: String,
     /// Why it happened.
     pub reason: ReasonName,
@@ -60,7 +60,7 @@ pub struct Record {
     pub owners: Vec<OwnerRecord>,
     /// The chain of deletions that caused this change, from the direct cause to the root of the cascade.
     pub causes: Vec<DeletionRecord>,
-    /// The ID of the request in the API server's audit log; empty if somebody else has deleted the object.
+    /// The ID of the request in the API server's audit log; empty if another client deleted the object.
     pub audit_id: String,
     /// The API server's answer; empty if there is none.
     pub answer: String,
@@ -72,15 +72,15 @@ pub struct Record {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ActionName {
-    /// This program has deleted it.
+    /// gc-daemon sent a request to delete the object.
     Delete,
-    /// In a dry run, this program would have deleted it.
+    /// gc-daemon would have deleted the object, but ran in dry-run mode.
     WouldDelete,
     /// Owner references were removed, or made non-blocking.
     PatchOwnerReferences,
     /// The finalizer `orphan` or `foregroundDeletion` was removed.
     PatchFinalizers,
-    /// Somebody else has deleted it.
+    /// Another client deleted the object.
     ObservedDeletion,
 }
 
@@ -96,7 +96,7 @@ pub struct OwnerRecord {
     pub name: String,
     /// The owner's UID.
     pub uid: String,
-    /// Whether it existed. Missing if that was not known.
+    /// The owner's state at the time of the decision. `None` if it was unknown.
     pub state: Option<Class>,
     /// The source of the evidence for `state`.
     pub source: FactSource,
@@ -123,7 +123,8 @@ pub struct DeletionRecord {
 }
 
 impl Journal {
-    /// The ID of the request in the API server's audit log, which the header `Audit-ID` sets.
+    /// The `Audit-ID` header for the request of entry `number`. It identifies the request in the API server's audit
+    /// log.
     pub fn audit_id(&self, number: u64) -> String {
         format!("{}-{number}", self.instance)
     }

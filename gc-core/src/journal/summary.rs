@@ -10,7 +10,7 @@ use super::{ActionName, Entry, Journal, ReasonName};
 
 /// How many minutes the summary covers.
 const MINUTES: usize = 60;
-/// The maximum number of causes that are named.
+/// The maximum number of root causes that a summary lists.
 const CAUSES_MAX: usize = 10;
 
 /// The deletions of the last hour.
@@ -100,8 +100,8 @@ impl Journal {
         }
     }
 
-    /// When a watch last reported the removal of an object in this namespace, an instance of this CRD, or a transitive
-    /// dependent of this owner.
+    /// When an object that belongs to `target` was last removed. Depending on `target`, these are the contents of a
+    /// namespace, the instances of a CRD, or the transitive dependents of an owner.
     pub fn last_gone(&self, target: &Coordinate) -> Option<Duration> {
         let is_content = |entry: &Entry| match target.kind.as_str() {
             "Namespace" => *entry.namespace == target.name,

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::Listing;
 use super::kinds::NamespacedKinds;
 
-/// A condition without its time. If its status is `True`, it is a reason why the namespace still exists.
+/// A status condition without `lastTransitionTime`. If it is `True`, it explains why the namespace still exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Condition {
     kind: &'static str,

@@ -52,8 +52,8 @@ impl NamespacedKinds {
         &self.missing_definitions
     }
 
-    /// Removes a missing definition that has no objects in namespaces: its scope is `Cluster`, or the server has not
-    /// accepted it.
+    /// Stops waiting for a CRD that is missing from discovery but cannot have namespaced objects, because its scope is
+    /// `Cluster` or the server has not accepted it.
     pub fn exclude(&mut self, definition: &str) {
         self.missing_definitions.retain(|missing| missing != definition);
     }
@@ -71,7 +71,7 @@ fn missing_versions(discovery: &Discovery, expected: &ExpectedKinds) -> Vec<(Str
     let mut known: HashSet<String> = missing.iter().map(|(version, _)| version.clone()).collect();
     known.extend(discovery.without_resources.iter().cloned());
     known.extend(discovery.resources.iter().map(ApiResource::api_version));
-    // Namespaces themselves are in the core group, so it is always served.
+    // Always expect the core group: it must exist, because it serves the namespaces themselves.
     let core = std::iter::once("v1".to_owned());
     for version in expected.aggregated().chain(expected.absent_groups(discovery)).chain(core) {
         if known.insert(version.clone()) {

@@ -12,7 +12,7 @@ use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target
 
 /// The maximum number of deletions per list. The next list finds the remaining objects.
 const DELETIONS_MAX: usize = 10_000;
-/// The maximum number of different finalizers that are counted. Users choose their names.
+/// The maximum number of distinct finalizers that are counted, since users can create any number of them.
 const FINALIZERS_MAX: usize = 50;
 
 /// The objects of one resource in a namespace, according to one list. The list must be a consistent read (without a
@@ -23,7 +23,7 @@ pub struct Listing {
     pub(crate) count: usize,
     /// The number of objects with each finalizer.
     pub(crate) finalizers: BTreeMap<String, usize>,
-    /// Deletions, and patches that remove a finalizer of the garbage collector from an object in deletion.
+    /// Deletions, and patches that remove a finalizer of the garbage collector from a terminating object.
     pub(crate) deletions: Vec<Request>,
     /// Why the list is incomplete, or why an object cannot be deleted.
     pub(crate) failure: Option<String>,
@@ -77,7 +77,7 @@ impl Listing {
         });
     }
 
-    /// Notes that the list is incomplete.
+    /// Marks the list as incomplete. Only the first reason is kept.
     pub fn fail(&mut self, reason: String) {
         self.failure.get_or_insert(reason);
     }

@@ -4,7 +4,7 @@
 //! - A [`Termination`] is the deletion of one namespace. The caller steps it, sends each request, and passes the reply
 //!   to the next step. Its attempts end with an [`Outcome`], which says when the next one begins.
 //! - [`NamespacedKinds`] are the kinds that can have objects in the namespace. They come from discovery and from the
-//!   objects that define kinds. If a kind is missing in discovery, the namespace stays (S8).
+//!   objects that define kinds. A kind missing from discovery blocks the namespace's deletion (S8).
 //! - A [`Listing`] has the objects of one resource in the namespace.
 //! - A [`Namespace`] is the namespace as the API server returned it.
 //!

@@ -11,8 +11,8 @@ use super::conditions::{conditions, merge};
 use super::{Listing, Namespace, NamespacedKinds};
 use crate::{ApiResource, Request};
 
-/// A deletion is sent only if the namespace was read at most this long before. Restoring the server from a backup,
-/// which can undo the deletion of the namespace, takes longer (S7).
+/// The maximum age of the last namespace read when a deletion is sent. It is shorter than a restore from a backup,
+/// which could undo the deletion of the namespace (S7).
 const READ_AGE_MAX: Duration = Duration::from_secs(5);
 /// The namespace is read again before more deletions if the last read is older than this.
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
@@ -21,14 +21,14 @@ const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
 const DELETIONS_AT_ONCE: usize = 200;
 /// The maximum number of list-and-delete rounds in one attempt, so that other namespaces get their turn.
 const ROUNDS_MAX: u32 = 10;
-/// An attempt is repeated after an eighth of the time since the deletion, within these limits. kube-controller-manager
-/// also waits up to a minute.
+/// The bounds of the retry delay, which is an eighth of the time that the namespace has been terminating. For
+/// comparison, kube-controller-manager waits up to a minute.
 const DELAY_MIN: Duration = Duration::from_millis(100);
 const DELAY_MAX: Duration = Duration::from_secs(30);
 /// A single 404 can be wrong (kubernetes#98471), so a second read confirms it after this delay.
 const ABSENCE_CONFIRMED_AFTER: Duration = Duration::from_secs(2);
 /// The minimum interval between relists of all kinds while objects remain. It grows to an eighth of the time since the
-/// deletion. A slow webhook can delay the creation of an object by this long.
+/// deletion. The relists find objects that were created late, for example because of a slow webhook.
 const LIST_ALL_AFTER: Duration = Duration::from_secs(60);
 
 /// The next step of an attempt.
@@ -72,7 +72,7 @@ pub enum Reply {
 pub enum Outcome {
     /// The namespace was empty, and its finalizer is removed.
     Finalized,
-    /// The namespace does not exist any more, or does not wait for its contents.
+    /// The namespace is gone, is not terminating, or no longer has the finalizer `kubernetes`.
     NotTerminating,
     /// Begin the next attempt after this delay, for this reason.
     Wait(Duration, String),
@@ -140,7 +140,7 @@ struct Attempt {
 }
 
 impl Termination {
-    /// Creates the deletion of the namespace with this name and UID. The namespace is not finalized before
+    /// Creates the state machine that deletes the namespace `name`. The namespace is not finalized before
     /// `finalize_delay` has passed, because another API server can create objects in it until it has seen the deletion.
     pub fn new(name: &str, uid: Uid, finalize_delay: Duration) -> Termination {
         Termination { name: name.to_owned(), uid, finalize_delay, ..Termination::default() }
@@ -380,7 +380,7 @@ impl Termination {
 }
 
 impl Attempt {
-    /// Whether all of these resources were listed and have no objects.
+    /// Whether all resources that `is_wanted` selects were listed successfully and are empty.
     fn is_empty(&self, is_wanted: impl Fn(&ApiResource) -> bool) -> bool {
         self.kinds.resources.iter().filter(|resource| is_wanted(resource)).all(|resource| {
             let listing = self.listings.get(&resource.to_string());

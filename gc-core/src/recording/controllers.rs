@@ -19,7 +19,7 @@ use crate::{ApiResource, ObjectMeta, Reply, Request, Step};
 #[serde(rename_all = "camelCase")]
 #[allow(missing_docs, reason = "the fields are the parameters of the named functions")]
 pub enum ControllerInput {
-    /// [`Profile::verdict`] for a job that a watch has shown.
+    /// [`Profile::verdict`] for a job from a list or a watch event.
     JobObserved { profile: Arc<Profile>, meta: ObjectMeta, fields: Vec<Field> },
     /// [`ttl::Attempt::step`]. The first step has no reply.
     JobStep { profile: Arc<Profile>, resource: Arc<ApiResource>, job: Job, now_ms: i64, reply: Option<Reply> },

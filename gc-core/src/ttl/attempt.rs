@@ -13,9 +13,9 @@ use crate::{Reply, Request, Step, Target, policy_of_finalizers};
 /// The maximum number of reads in one attempt. The object is read again if it has changed. If another client writes
 /// faster than we read, the attempt is repeated after a back-off.
 const DECISIONS_MAX: u32 = 4;
-/// A read that took longer than this is repeated. Restoring a server from a backup takes longer, and the restored
-/// server may use the same resourceVersion for another state of the object (S7). A proof of absence is valid for the
-/// same time.
+/// A read that took longer than this is repeated, because the server may have been restored from a backup meanwhile. A
+/// restored server can reuse a resourceVersion for a different state of the object (S7). The value equals
+/// `PROOF_AGE_MAX`.
 const READ_AGE_MAX_MS: i64 = 5_000;
 /// The maximum delay before rereading a job that is due by our clock but not by the server's (T6). The server's clock
 /// may have been wrong only briefly, for example at 1970 during a boot.
@@ -72,9 +72,9 @@ pub enum Outcome {
     BeingDeleted,
     /// The job does not exist any more, which counts as success (T3).
     Gone(Gone),
-    /// The job has finished, but has no valid finish time, for this reason (T3).
+    /// The job has finished, but has no valid finish time (T3). The value says why.
     NoFinishTime(String),
-    /// The server does not allow the deletion, with this message.
+    /// The server refused the request. The value is its message.
     Refused(String),
     /// The attempt failed for this reason, and is repeated.
     Failed(String),
@@ -97,7 +97,7 @@ pub enum Gone {
 }
 
 impl Outcome {
-    /// The value of a metric's label.
+    /// The outcome's name as a metric label value.
     pub fn as_str(&self) -> &'static str {
         match self {
             Outcome::Deleted { .. } => "deleted",
@@ -213,7 +213,8 @@ impl Attempt {
                 "it was read without a resourceVersion, so it is not deleted".into(),
             ));
         }
-        // A finalizer `orphan` or `foregroundDeletion` overrides Background, which the server might refuse for ever.
+        // If the job has the finalizer `orphan` or `foregroundDeletion`, use the matching policy instead of Background.
+        // The server might otherwise refuse every retry of the deletion.
         let policy = match self.profile.propagation() {
             Propagation::Background => policy_of_finalizers(|finalizer| live.has_finalizer(finalizer)),
             policy => policy,

@@ -19,8 +19,8 @@ use crate::ttl::{Profile, Reason, Report, Verdict};
 const RETRY_FIRST_MS: i64 = 200;
 /// The maximum back-off after server errors. Even after a long outage, a job is retried within a minute.
 const RETRY_MAX_MS: i64 = 60_000;
-/// The first back-off after errors that usually last longer: a missing permission, a webhook that refuses, or a missing
-/// finish time. A change of the job's due time cancels the back-off.
+/// The initial back-off after persistent errors: a missing permission, a webhook's denial, or a missing finish time. A
+/// change of the job's due time cancels the back-off.
 const REFUSED_FIRST_MS: i64 = 5_000;
 /// The maximum back-off after such persistent errors: 1,000 s, as in client-go.
 const REFUSED_MAX_MS: i64 = 1_000_000;
@@ -40,8 +40,8 @@ const JOBS_KEPT: usize = 1_000;
 /// The limits of an engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The maximum number of jobs. The default is five million. They take a gigabyte of memory, and no etcd can store
-    /// more.
+    /// The maximum number of jobs. The default is five million, which takes a gigabyte of memory and is more than etcd
+    /// can store.
     pub jobs_max: usize,
     /// The maximum number of concurrent attempts. The default is a thousand. Each stores a name and a UID, and waits
     /// for a worker.
@@ -63,7 +63,7 @@ pub struct Job {
     pub name: String,
     /// Its UID. Another object with the same name is a different job.
     pub uid: Uid,
-    /// When the job is due as last observed, in Unix milliseconds, or `None` if this is unknown.
+    /// When the job is due as last observed, in Unix milliseconds, or `None` if the due time is unknown.
     pub due_ms: Option<i64>,
 }
 
@@ -141,7 +141,7 @@ struct Entry {
     due_ms: Option<NonZero<i64>>,
     /// When the job is processed next, as in [`Engine::schedule`].
     at_ms: i64,
-    /// When the job finished, in Unix seconds. This is exact enough to detect a change.
+    /// When the job finished, in Unix seconds. This resolution is enough to detect a changed finish time.
     finished_s: u32,
     stage: Stage,
     /// Whether a watch event for the job arrived during its attempt. The event may be older or newer than the attempt's
@@ -177,8 +177,8 @@ impl Entry {
         }
     }
 
-    /// Counts a failure, and returns the job's next stage and retry time. If the job's due time is now after the end of
-    /// the back-off, the job waits until it is due.
+    /// Counts a failure, and returns the job's next stage and retry time. If the job is not due until after the
+    /// back-off, the failure count is reset and the job waits for its due time.
     fn back_off(&mut self, now_ms: i64, (first_ms, max_ms): (i64, i64)) -> (Stage, i64) {
         let at_ms = now_ms.saturating_add(doubled(first_ms, self.tries, max_ms));
         self.tries = self.tries.saturating_add(1);
@@ -237,7 +237,7 @@ impl Engine {
         self.wait(meta, due_ms, finished_s, reports);
     }
 
-    /// Adds or updates a job. Without a due time, it is checked again after a back-off.
+    /// Adds or updates a job. A job without a due time is checked again after a back-off.
     fn wait(&mut self, meta: &MetaRef<'_>, due_ms: Option<i64>, finished_s: u32, reports: &mut Vec<Report>) {
         let uid = Uid::new(meta.uid);
         let (stage, at_ms) = match due_ms {
@@ -305,7 +305,7 @@ impl Engine {
         self.remove_all(|job| !job.is_listed);
     }
 
-    /// Ends a list that is complete only for these namespaces (S11).
+    /// Ends a list that is complete only for `namespaces`, and forgets the unlisted jobs in those namespaces (S11).
     pub fn end_list_by_namespace(&mut self, namespaces: &BTreeSet<String>) {
         self.remove_all(|job| {
             !job.is_listed && job.key.split_once('/').is_some_and(|(it, _)| namespaces.contains(it))
@@ -331,9 +331,9 @@ impl Engine {
         self.schedule.next_ms().map(|at_ms| at_ms.max(self.paused_until_ms))
     }
 
-    /// Returns the jobs that are due, up to `max` and up to the maximum number of attempts. Namespaces take turns, and
-    /// the earliest job of each comes first. Pass each job to [`Engine::finish`] afterwards, even if its attempt has
-    /// failed ([`Outcome::Failed`]). Until then, the engine does not return the job again.
+    /// Appends up to `max` due jobs to `due`, within the limit on concurrent attempts. Namespaces are served
+    /// round-robin, earliest job first. Pass each job to [`Engine::finish`] afterwards, even if its attempt has failed
+    /// ([`Outcome::Failed`]); until then, the job is not returned again.
     pub fn take_due(&mut self, now_ms: i64, max: usize, due: &mut Vec<Job>) {
         self.set_now(now_ms);
         let room = self.limits.in_flight_max.saturating_sub(self.in_flight).min(max);
@@ -436,9 +436,9 @@ impl Engine {
     }
 }
 
-/// The state of a job after an attempt, and when it is processed next. `None` if it no longer waits. A watch event that
-/// arrived during the attempt may be newer or older than the attempt's read. If they disagree, the earlier due time is
-/// used, which costs one more read at most.
+/// Returns a job's stage after an attempt and when to process it next, or `None` to remove the job. A watch event that
+/// arrived during the attempt may be newer or older than the attempt's read. If their due times differ, the earlier
+/// time is used, which costs at most one extra read.
 fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Stage, i64)> {
     let is_not_found = matches!(outcome, Outcome::Gone(Gone::NotFound));
     job.not_found = if is_not_found { job.not_found.saturating_add(1) } else { 0 };

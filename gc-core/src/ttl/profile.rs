@@ -70,7 +70,7 @@ impl Profile {
         }
     }
 
-    /// A copy without the defaults for other namespaces, of which there can be thousands.
+    /// A copy of the profile without the default TTLs of namespaces other than `namespace`. There can be thousands.
     #[must_use]
     pub fn for_namespace(&self, namespace: &str) -> Profile {
         let spec = &self.spec;
@@ -109,13 +109,13 @@ impl Profile {
         &self.spec.resource
     }
 
-    /// The propagation policy for deleting its objects.
+    /// The propagation policy for deleting expired objects.
     pub fn propagation(&self) -> Propagation {
         self.spec.propagation.as_deref().and_then(propagation).unwrap_or(Propagation::Foreground)
     }
 
     /// The fields to read besides the metadata, as lists of keys. [`Profile::verdict`] needs their values in the same
-    /// order. There are at most five, and none is inside another.
+    /// order. There are at most five paths, and none is a prefix of another.
     pub fn paths(&self) -> &[Vec<String>] {
         &self.paths
     }

@@ -24,8 +24,7 @@ pub struct Report {
 /// The reasons of events. All of them are warnings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
-    /// The TTL is not a whole number of seconds or is negative, or a field cannot be read. It is ignored, and the
-    /// object stays.
+    /// The TTL is negative or not a whole number of seconds, or a field cannot be read. The object is not deleted.
     InvalidTtl,
     /// The object has finished, but has no valid finish time (T3).
     NoFinishTime,
@@ -69,8 +68,8 @@ pub(crate) struct ReportHistory {
 }
 
 impl ReportHistory {
-    /// Records a report, and returns whether it is new. For an invalid TTL, a different message makes it new. Otherwise
-    /// the message is ignored, because a server may word its refusal differently each time.
+    /// Records a report, and returns true unless it is a duplicate. Messages are compared only for `InvalidTtl`,
+    /// because a server may word the same refusal differently each time.
     pub(crate) fn add(&mut self, Report { job, reason, message }: &Report) -> bool {
         if REMEMBERED_MAX <= self.known.len() {
             self.known.clear();

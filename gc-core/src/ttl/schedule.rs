@@ -1,4 +1,4 @@
-//! When each job is processed next. Namespaces take turns (F2).
+//! Schedules when each job is processed next. Namespaces are served round-robin (F2).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,7 @@ struct Namespace {
     jobs: BTreeSet<(i64, Uid)>,
     /// The namespace's key in `turns`. `None` only during an update.
     next_turn: Option<Turn>,
-    /// When its last job was taken.
+    /// When `take` last returned a job of this namespace.
     last_job_ms: i64,
 }
 

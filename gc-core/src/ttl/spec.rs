@@ -14,9 +14,10 @@ pub const SECONDS_MAX: i64 = i32::MAX as i64;
 const PATH_KEYS_MAX: usize = 16;
 /// The longest name that Kubernetes allows.
 const NAME_BYTES_MAX: usize = 253;
-/// The maximum number of conditions or phases. A kind has ten at most, and each is compared with every object.
+/// The maximum number of conditions or phases in a profile. Each is checked for every object, and real kinds have at
+/// most ten.
 const ENDS_MAX: usize = 64;
-/// The maximum number of defaults, one for each namespace of a very large cluster.
+/// The maximum number of default TTLs. It allows one per namespace in a very large cluster.
 const DEFAULTS_MAX: usize = 10_000;
 
 /// A profile as described in a configuration file, with keys in the spelling of Kubernetes (`protectAnnotation`).
@@ -94,7 +95,8 @@ pub struct FinishedSpec {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct TtlSpec {
-    /// The path of a whole number of seconds. Objects without this field stay.
+    /// The path of the field that contains the TTL, in whole seconds. Objects without this field are kept, unless a
+    /// default TTL applies.
     pub path: Option<String>,
     /// The same TTL for every object.
     pub seconds: Option<SecondsSpec>,
@@ -104,12 +106,12 @@ pub struct TtlSpec {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct DefaultSpec {
-    /// The namespace in which it applies. Without one, it applies to all namespaces that have no entry.
+    /// The namespace to which this default applies. `None` means all namespaces without an entry of their own.
     pub namespace: Option<String>,
     /// How long the objects stay.
     pub seconds: SecondsSpec,
     /// `alsoControlled`: whether the default TTL applies to objects that have a controller. By default it does not,
-    /// because a CronJob keeps a history of its Jobs and limits it itself.
+    /// because a CronJob enforces its own history limits.
     #[serde(default)]
     pub also_controlled: bool,
 }
@@ -160,7 +162,7 @@ impl SecondsSpec {
 }
 
 impl ProfileSpec {
-    /// The profile of `batch/v1` Jobs (T1). They have finished with the condition `Complete` or `Failed`.
+    /// The profile of `batch/v1` Jobs (T1). A Job is finished when it has the condition `Complete` or `Failed`.
     pub fn batch_job() -> ProfileSpec {
         ProfileSpec {
             group: "batch".into(),
@@ -246,7 +248,7 @@ impl ProfileSpec {
         Ok(())
     }
 
-    /// The decoder stores each value once, so no path may be inside another.
+    /// Rejects a path that is a prefix of another path, because the decoder stores each value only once.
     fn check_overlap(&self) -> Result<(), ProfileError> {
         let paths = self.all_paths();
         for (i, (key, path)) in paths.iter().enumerate() {

@@ -20,11 +20,11 @@ pub enum Verdict {
     Protected,
     /// The object has no TTL, so it stays (T3).
     NoTtl,
-    /// The TTL or the status of the object is invalid. The object stays, and the user gets this message.
+    /// The object's TTL or status is invalid, so the object is kept. Contains the message for the user.
     Invalid(String),
-    /// The object has finished, but has no valid finish time, for this reason. This is an error (T3).
+    /// The object has finished, but has no valid finish time (T3). Contains the error message.
     NoFinishTime(String),
-    /// The object is deleted at this time.
+    /// The object expires at `due_ms`.
     DueAt {
         /// Unix milliseconds.
         due_ms: i64,

@@ -55,9 +55,8 @@ struct Definition {
     /// Whether the object has been observed since the current list began.
     is_listed: bool,
     /// A flag that the watched metadata lacks, and the resourceVersion for which it is valid. For a
-    /// CustomResourceDefinition, whether the server serves its resource: it does not if another definition already uses
-    /// the names, or if no version is marked as served. For an APIService, whether another server than kube-apiserver
-    /// serves it.
+    /// CustomResourceDefinition, whether the server serves its resource: it does not if its names conflict with another
+    /// definition, or if no version is marked as served. For an APIService, whether an aggregated API server serves it.
     status: Option<(bool, String)>,
 }
 
@@ -108,19 +107,19 @@ impl ExpectedKinds {
         self.objects(defines).clear();
     }
 
-    /// Records whether the server serves the resource of a definition, as of this resourceVersion.
+    /// Records whether the resource of the CRD `name` is served, as of `resource_version`.
     pub(crate) fn record_served(&mut self, name: &str, resource_version: &str, is_served: bool) {
         if let Some(definition) = self.definitions.get_mut(name) {
             definition.status = Some((is_served, resource_version.into()));
         }
     }
 
-    /// Whether the current version of a definition must still be read.
+    /// Whether the CRD `name` must be read, because its status is unknown for its current resourceVersion.
     pub(crate) fn needs_read(&self, name: &str) -> bool {
         self.definitions.get(name).is_some_and(|definition| !definition.is_status_known())
     }
 
-    /// Records whether an APIService is served by another server than kube-apiserver.
+    /// Records whether an APIService is served by an aggregated API server.
     pub(crate) fn record_aggregated(&mut self, api_service: &str, is_aggregated: bool) {
         if let Some(api_service) = self.api_services.get_mut(api_service) {
             // The flag may be stale. In that case a status update follows soon, and triggers another read.
@@ -133,8 +132,8 @@ impl ExpectedKinds {
         !self.api_services.values().all(Definition::is_status_known)
     }
 
-    /// Whether any APIService may belong to an unknown aggregated API. APIServices of groups with a CRD are skipped,
-    /// because kube-apiserver usually serves them.
+    /// Whether any APIService has not yet been classified as local or aggregated. APIServices of groups with a CRD are
+    /// skipped, because kube-apiserver usually serves them.
     pub(crate) fn needs_aggregated(&self) -> bool {
         let names = self.definitions.keys().filter_map(|name| name.split_once('.'));
         let defined: HashSet<&str> = names.map(|(_, group)| group).collect();
@@ -142,7 +141,7 @@ impl ExpectedKinds {
         !self.api_services.iter().all(|(name, api_service)| api_service.status.is_some() || is_defined(name))
     }
 
-    /// Whether a definition exists for this resource, and the resource may have objects.
+    /// Whether a CRD exists for `resource` in `group`, and the resource may have objects.
     pub(crate) fn has_definition(&self, group: &str, resource: &str) -> bool {
         self.definitions.get(&format!("{resource}.{group}")).is_some_and(Definition::may_have_objects)
     }
@@ -152,7 +151,7 @@ impl ExpectedKinds {
         self.api_services.contains_key(&format!("{version}.{group}"))
     }
 
-    /// Whether this group and version is served by another server than kube-apiserver, with its own storage.
+    /// Whether `group`/`version` is served by an aggregated API server, which has its own storage.
     pub(crate) fn is_aggregated(&self, group: &str, version: &str) -> bool {
         self.api_services.get(&format!("{version}.{group}")).is_some_and(Definition::is_aggregated)
     }
@@ -171,8 +170,8 @@ impl ExpectedKinds {
         group_versions.filter(|group_version| may_have_stored_objects(group_version))
     }
 
-    /// The group versions that have an APIService, but whose group is completely missing in this discovery response.
-    /// The response is not reliable for them.
+    /// The group versions that have an APIService, but whose whole group is missing from `answer`. Discovery is
+    /// unreliable for these versions.
     pub(crate) fn absent_groups(&self, answer: &Discovery) -> Vec<String> {
         let failed = answer.failed.iter().map(|(group_version, _)| group_version);
         let versions = failed.chain(&answer.without_resources);

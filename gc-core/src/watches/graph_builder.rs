@@ -12,10 +12,10 @@ use super::{DiscoveryTrigger, Notice, Output};
 use crate::State;
 use crate::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, WatchEvent};
 
-/// After this time, collection starts with the resources that have been listed (S4).
+/// The timeout for the initial lists. When it expires, collection starts with the resources listed so far (S4).
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
-/// The maximum number of definitions that are read after each discovery response. When a server has just started,
-/// hundreds of kinds are missing for a few seconds, and most reads would be wasted.
+/// The maximum number of CRDs that are read after each discovery response. When a server has just started, hundreds of
+/// kinds are missing for a few seconds, and most reads would be wasted.
 const DEFINITIONS_READ_MAX: usize = 8;
 /// The delay before the next attempt to start workers, if none could be started.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
@@ -42,7 +42,7 @@ pub struct GraphBuilder {
     phase: Phase,
     is_discovered: bool,
     first_lists_due: Option<Duration>,
-    /// When collection was paused because no server answered. `None` after the next answer of any server.
+    /// When collection was paused because no API server responded. The next response resets it to `None`.
     silent_since: Option<Duration>,
 }
 
@@ -86,9 +86,9 @@ impl GraphBuilder {
         state.set_now(now);
     }
 
-    /// Restarts the timeout at the first response, even a refusal, after collection was paused for lack of a server.
-    /// The other watches reconnect within their maximum back-off. Until that response the pause cannot time out, even
-    /// if some watches have not failed: a connection can die silently.
+    /// If collection is paused because no API server responded, the first response (even an error status) restarts the
+    /// pause's timeout, so that the other watches have time to reconnect. Until then the pause cannot time out, even if
+    /// some watches look healthy: a connection can die silently.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,
@@ -175,7 +175,7 @@ impl GraphBuilder {
         }
     }
 
-    /// Updates the expected kinds from the objects that define them (S8).
+    /// Updates the expected kinds from a CRD or APIService watch event (S8).
     fn update_expected_kinds(
         &mut self,
         state: &mut State,
@@ -228,8 +228,8 @@ impl GraphBuilder {
         out.notices.extend(reads.map(|name| Notice::ReadDefinition(definitions.clone(), name.clone())));
     }
 
-    /// The result of [`Notice::ReadDefinition`]: the definition's name, its resourceVersion, and whether the server has
-    /// accepted it and serves any of its versions.
+    /// Applies the result of [`Notice::ReadDefinition`]: the definition's name, its resourceVersion, and whether the
+    /// server has accepted it and serves any of its versions.
     pub fn definition_read(
         &mut self,
         state: &mut State,
@@ -241,8 +241,8 @@ impl GraphBuilder {
         self.collect_if_all_listed(out);
     }
 
-    /// The result of [`Notice::ListApiServices`]: the name of each APIService, and whether it belongs to an aggregated
-    /// API.
+    /// Applies the result of [`Notice::ListApiServices`]: the name of each APIService, and whether it belongs to an
+    /// aggregated API.
     pub fn api_services_listed(
         &mut self,
         state: &mut State,
@@ -275,10 +275,10 @@ impl GraphBuilder {
         }
     }
 
-    /// The server of this resource returned older data than before (S7). Running attempts start again. If the server is
-    /// kube-apiserver, all proofs of absence are discarded, and collection pauses until everything has been listed
-    /// again. An aggregated API has its own storage and often restarts its resourceVersions from zero, so only its own
-    /// proofs are discarded and its own resources listed again, and collection continues.
+    /// Handles a server that returned older data than before (S7), and restarts running attempts. For kube-apiserver,
+    /// all proofs of absence are discarded, and collection pauses until everything is relisted. An aggregated API has
+    /// separate storage and often resets its resourceVersions, so only that API's proofs are discarded and its
+    /// resources relisted, without a pause.
     fn start_again(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
         let Some(resource) = self.monitors.get(id).map(|monitor| monitor.resource.clone()) else { return };
         let (first, version) = (out.notices.len(), version.to_owned());
@@ -300,9 +300,9 @@ impl GraphBuilder {
         update_watches(state, first, out);
     }
 
-    /// Pauses collection because a watch has lost its server (S7). The server may come back restored from a backup, and
-    /// workers could reach it before the watches notice. Collection continues when the watches have reached a server,
-    /// or after a timeout. A watch that never finds its server again pauses collection only once, so it does not hold
+    /// Pauses collection because a watch cannot reach the API server (S7). The server may come back restored from a
+    /// backup, and workers could reach it before the watches notice. Collection continues when the watches have
+    /// reconnected, or after a timeout. A watch that never reconnects pauses collection only once, so it does not hold
     /// up other resources repeatedly (S3).
     fn pause_without_server(&mut self, now: Duration, out: &mut Output) {
         if self.phase == Phase::Collecting {
@@ -317,7 +317,7 @@ impl GraphBuilder {
     fn resume_if_ready(&mut self, now: Duration, were_all_lost: bool, out: &mut Output) {
         let is_back = were_all_lost && !self.monitors.are_all_lost();
         if is_back && self.phase != Phase::Collecting {
-            // The other watches reconnect within their maximum back-off, which is as long as this timeout.
+            // Restart the timeout. It equals the maximum back-off, so the other watches have time to reconnect.
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
         }
         self.collect_if_all_listed(out);
@@ -356,7 +356,7 @@ impl GraphBuilder {
             return;
         }
         if self.monitors.are_all_lost() || self.silent_since.is_some() {
-            // Workers would not reach a server either.
+            // Keep waiting: the watches cannot reach a server, so workers could not either.
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
         } else if self.monitors.iter().all(|monitor| !monitor.is_synced()) {
             // There is nothing to collect, and the program must not report that it is ready.
@@ -368,13 +368,14 @@ impl GraphBuilder {
         }
     }
 
-    /// No worker could be started after [`Notice::Collecting`]. The notice is repeated a second later.
+    /// Call this if no worker could be started after [`Notice::Collecting`]. The notice is repeated a second later.
     pub fn could_not_collect(&mut self, now: Duration) {
         self.phase = Phase::Starting;
         self.first_lists_due = Some(now + TRY_AGAIN_AFTER);
     }
 
-    /// The reader for [`Notice::Start`] could not be started. The next discovery response starts a new reader.
+    /// Call this if the reader for [`Notice::Start`] could not be started. The next discovery response starts a new
+    /// reader.
     pub fn could_not_start(&mut self, id: MonitorId) {
         if let Some(monitor) = self.monitors.get_mut(id) {
             monitor.reader_ended();
@@ -401,8 +402,8 @@ impl GraphBuilder {
     }
 }
 
-/// Tells the state which watches begin and end, according to the notices from `first` on. Owners wait for a watch even
-/// before it is open (O3).
+/// Registers and unregisters watches in `state`, according to `out.notices[first..]`. This happens before a watch
+/// opens, because owners must already wait for it (O3).
 fn update_watches(state: &mut State, first: usize, out: &mut Output) {
     for notice in out.notices.iter().skip(first) {
         match notice {
@@ -413,7 +414,7 @@ fn update_watches(state: &mut State, first: usize, out: &mut Output) {
     }
 }
 
-/// Reports a malformed object. It is reported only once until somebody repairs it.
+/// Reports a malformed object, unless the graph already marks it as malformed.
 fn report_malformed(state: &State, seen: &Observation<'_>, malformed: Malformed, out: &mut Output) {
     let is_known = state.graph().get(&Uid::new(seen.uid)).is_some_and(Node::is_malformed);
     if !seen.uid.is_empty() && !is_known {

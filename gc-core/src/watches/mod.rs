@@ -70,20 +70,21 @@ pub enum Notice {
     /// Read the CustomResourceDefinition with this name, and pass its status to [`GraphBuilder::definition_read`]. The
     /// definition exists, but discovery does not return its resource.
     ReadDefinition(ApiResource, String),
-    /// List the APIServices, and pass to [`GraphBuilder::api_services_listed`] which of them have a Service.
+    /// List the APIServices, and tell [`GraphBuilder::api_services_listed`] which of them are backed by a Service.
     ListApiServices(ApiResource),
-    /// A list is complete. The flag says whether it is the first one of its watch.
+    /// A list is complete. The flag is true for the watch's initial list.
     Listed(MonitorId, bool),
     /// A list or watch failed. The flag says whether the error differs from the last one.
     Failed(MonitorId, Error, bool),
-    /// The resourceVersion of this watch has decreased too often. Further decreases do not count as restores.
+    /// The resourceVersion of this watch has decreased too often. Further decreases are not treated as restores from a
+    /// backup.
     VersionsKeepDecreasing(MonitorId),
-    /// This object has become malformed, for this reason (S9). It is not deleted or written to until somebody
-    /// has repaired it, and its owners wait for it.
+    /// An object has become malformed (S9). Until it is repaired, it is neither deleted nor patched, and its owners
+    /// wait for it.
     Malformed(Coordinate, Malformed),
     /// Discovery returned no resources. This changes nothing.
     NothingServed,
-    /// The first discovery response has arrived. The first lists have to complete next.
+    /// The first discovery response has arrived. Collection now waits for the initial lists.
     Discovered,
     /// Start no attempts until [`Notice::Collecting`], because no server answers.
     PausedWithoutServer,

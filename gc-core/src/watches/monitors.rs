@@ -13,8 +13,8 @@ use super::stored_versions::StoredVersions;
 use crate::Kinds;
 use crate::api::{ApiResource, Discovery, Error, MetaRef};
 
-/// If no definition exists for a watched resource, its watch ends after the resource has been missing from discovery
-/// for this time, and in more than one response.
+/// How long a resource without a CRD must be missing from discovery before its watch is stopped. It must also be
+/// missing from more than one response.
 const MISSING_FOR: Duration = Duration::from_secs(3);
 /// Replaces [`MISSING_FOR`] if the definitions are unknown, because the server has no CustomResourceDefinitions (kcp)
 /// or they have not been listed yet. An API server that has just started needs several seconds to return its custom
@@ -24,12 +24,12 @@ const MISSING_FOR_WITHOUT_DEFINITIONS: Duration = Duration::from_secs(15);
 /// to be monotonic, as on an aggregated server with a counter per replica; otherwise the resource would keep pausing
 /// collection. A real restore affects all resources, so another watch detects it.
 const RESTORES_MAX: u32 = 3;
-/// A watch has lost its server after this many connection errors in a row. A single error is normal: proxies close idle
-/// connections, and servers close all connections when another one takes over.
+/// A watch considers its server unreachable after this many consecutive connection errors. A single error is normal:
+/// proxies close idle connections, and servers close all connections during a failover.
 const LOST_MIN: u32 = 2;
 
-/// A group version counts as unknown, as after a restart of this program, once its discovery has failed for this long
-/// and none of its watches works. Restarts and upgrades of an aggregated API take less time.
+/// The cached kinds of a group version are dropped once its discovery has failed for this long and none of its watches
+/// works. Restarts and upgrades of an aggregated API take less time.
 const FAILING_MAX: Duration = Duration::from_secs(600);
 
 /// The group and the plural name of a resource.
@@ -63,7 +63,7 @@ pub struct Monitor {
     /// The path is not served, or the reader has died. When discovery next returns the resource, a new reader starts at
     /// once, without back-off.
     is_unserved: bool,
-    /// Whether another server than kube-apiserver has served this version. Its APIService may be gone by now.
+    /// Whether an aggregated API server has ever served this version. Its APIService may be gone by now.
     is_aggregated: bool,
 }
 
@@ -165,8 +165,8 @@ impl Monitor {
         self.restores <= RESTORES_MAX
     }
 
-    /// Records that a list or watch failed. Returns whether the error differs from the last one, and whether the watch
-    /// has lost its server with this error.
+    /// Records a failed list or watch. Returns whether `error` differs from the previous error, and whether the server
+    /// now counts as unreachable for the first time since it last responded.
     pub(crate) fn failed(&mut self, error: &Error) -> (bool, bool) {
         let mut is_newly_lost = false;
         if matches!(error, Error::Transport { .. }) {
@@ -206,8 +206,8 @@ pub struct Monitors {
     last: Discovery,
     /// When discovery began to fail, by group version.
     failing_since: BTreeMap<String, Duration>,
-    /// Versions without a watch whose discovery has failed for longer than [`FAILING_MAX`]. Nothing was watched in them
-    /// before, so the view of the cluster is complete without them.
+    /// Group versions that had no watch and whose discovery has failed for longer than [`FAILING_MAX`]. They do not
+    /// count as missing, so owners do not wait for them.
     unwatched: BTreeSet<String>,
     /// The resources of each group and version. If discovery fails for a version, its last known resources are kept for
     /// [`FAILING_MAX`].
@@ -255,13 +255,14 @@ impl Monitors {
         monitor.is_some_and(|it| self.stored_versions.record_error(&it.resource, error, now))
     }
 
-    /// Whether all watches that ever reached a server have lost it.
+    /// Whether every synced watch has lost its connection to the server. False if no watch is synced.
     pub fn are_all_lost(&self) -> bool {
         let mut synced = self.iter().filter(|monitor| monitor.is_synced).peekable();
         synced.peek().is_some() && synced.all(Monitor::is_lost)
     }
 
-    /// Restarts the watches of these resources, because the server's data may differ from what they have seen (S7).
+    /// Restarts the watches that `is_affected` selects, because the server's data may differ from what they have seen
+    /// (S7).
     pub(crate) fn restart(&mut self, is_affected: impl Fn(&ApiResource) -> bool, notices: &mut Vec<Notice>) {
         let resources = self.iter().map(|monitor| &monitor.resource);
         let affected: Vec<ApiResource> = resources.filter(|it| is_affected(it)).cloned().collect();
@@ -312,7 +313,7 @@ impl Monitors {
         updated
     }
 
-    /// See [`FAILING_MAX`].
+    /// Whether discovery of `api_version` has failed for longer than [`FAILING_MAX`], and none of its watches works.
     fn is_given_up(&self, api_version: &str, now: Duration) -> bool {
         let works = |it: &Monitor| it.api_version == api_version && it.last_error.is_none();
         let is_long = |since: &Duration| FAILING_MAX < now.saturating_sub(*since);
@@ -349,8 +350,8 @@ impl Monitors {
         updated.kinds = Some(self.to_kinds().with_unserved(unserved));
     }
 
-    /// Whether a resource is watched in another version, which another server serves or has served. Then a list of the new
-    /// version says nothing about the objects of the old one, so they must not count as deleted (S2).
+    /// Whether `resource` is currently watched in a different version that may belong to a different server. If so,
+    /// objects that are missing from a list of the new version must not count as deleted (S2).
     fn has_other_server(&self, resource: &ApiResource) -> bool {
         let watched = self.monitor_of(resource).filter(|it| it.resource.version != resource.version);
         let is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);
@@ -408,14 +409,14 @@ impl Monitors {
         Some(&monitor.resource)
     }
 
-    /// Whether the view of the cluster is complete without another discovery of this group version.
+    /// Whether the kinds of `group_version` are known or irrelevant, so that a failure to discover it does not matter.
     fn knows(&self, group_version: &str) -> bool {
         self.kinds.contains_key(group_version)
             || self.unwatched.contains(group_version)
             || self.last.without_resources.iter().any(|it| it == group_version)
     }
 
-    /// Whether an object on the server defines this resource, whatever discovery returns (S8).
+    /// Whether a CRD or APIService says that `resource` should exist, even if discovery omits it (S8).
     fn is_expected(&self, resource: &ApiResource) -> bool {
         let ApiResource { group, version, resource: name, .. } = resource;
         self.expected.has_definition(group, name)
@@ -424,7 +425,7 @@ impl Monitors {
                 && !self.kinds.contains_key(&resource.api_version()))
     }
 
-    /// Whether the expected kinds are known, because all objects that define them have been listed.
+    /// Whether the expected kinds are known, because the CRDs and APIServices have been listed.
     fn has_definitions(&self) -> bool {
         let mut defining = self.iter().filter(|monitor| monitor.defines_resources()).peekable();
         defining.peek().is_some() && defining.all(Monitor::is_synced)
@@ -477,8 +478,8 @@ impl Monitors {
             let is_expected = !is_named && self.is_expected(&monitor.resource);
             let Some(monitor) = self.by_source.get_mut(&source) else { continue };
             if is_named {
-                // The resource is served again. If the reader has failed in the meantime, replace it, because it would
-                // wait for its back-off.
+                // The resource is served again. If the reader has failed in the meantime, replace it, instead of
+                // waiting for its back-off.
                 let was_missing = monitor.missing_since.take().is_some();
                 monitor.is_unserved |= was_missing && monitor.last_error.is_some();
                 continue;
@@ -638,6 +639,7 @@ mod tests {
     }
 
     /// OpenShift serves Template objects as `templates`, and also as `processedtemplates`, which can only be created.
+    /// The kind must resolve to the resource that supports deletion.
     #[test]
     fn d18_kind_resolves_to_the_deletable_resource() {
         let (mut monitors, mut discovery) = one_watch();
@@ -655,7 +657,8 @@ mod tests {
         assert_eq!(kinds.resolve("example.com/v1", "Widget").unwrap().resource, "widgets");
     }
 
-    /// The APIService of an old version has lost its server, and older owner references name this version.
+    /// The server behind an old version's APIService is down. After ten minutes, owner references must no longer
+    /// resolve to that version.
     #[test]
     fn d7_owners_are_not_read_in_a_version_that_failed_for_long() {
         let (mut monitors, mut discovery) = one_watch();

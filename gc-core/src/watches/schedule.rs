@@ -1,10 +1,10 @@
-//! Decides when to run discovery: every 30 seconds, and soon after a definition has changed (S2).
+//! Decides when to run discovery: every 30 seconds, and soon after a CRD or APIService has changed (S2).
 
 use std::time::Duration;
 
 use crate::api::{Discovery, Error};
 
-/// The interval of kube-controller-manager.
+/// The normal interval between discoveries, as in kube-controller-manager.
 const INTERVAL: Duration = Duration::from_secs(30);
 /// The delays between discoveries after a definition has changed. A new resource is served a moment after its
 /// definition was created. A deleted one is served until its objects are gone. The last discovery runs late enough to
@@ -75,7 +75,7 @@ impl Default for Schedule {
 }
 
 impl Schedule {
-    /// The delay until discovery must run because of this trigger.
+    /// Records `trigger`, and returns the delay until the next discovery.
     pub fn triggered(&mut self, trigger: DiscoveryTrigger) -> Duration {
         match trigger {
             DiscoveryTrigger::Changed => {
@@ -91,7 +91,7 @@ impl Schedule {
         }
     }
 
-    /// The delay until the next discovery, after one with this result.
+    /// Records the result of a discovery, and returns the delay until the next discovery.
     pub fn next(&mut self, result: DiscoveryResult) -> Duration {
         if !std::mem::take(&mut self.is_missing) {
             self.missing = 0;

@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery, Error};
 
-/// How long the preferred version is watched after a stored version has failed, too. Meanwhile, the resource is listed
-/// by namespace (S11), which each change interrupts.
+/// How long to stay on the preferred version after the storage version has also failed. Meanwhile, the resource is
+/// listed per namespace (S11), and each version switch would interrupt those lists.
 const NAMESPACED_INTERVAL: Duration = Duration::from_secs(600);
-/// The same for a cluster-scoped resource, which cannot be listed at all meanwhile.
+/// Like `NAMESPACED_INTERVAL`, but shorter, because a cluster-scoped resource cannot be listed at all meanwhile.
 const CLUSTER_SCOPED_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The version to watch and the time of this choice, by `resource.group`. An empty version means the preferred one.
@@ -26,7 +26,8 @@ impl StoredVersions {
     pub(super) fn record_error(&mut self, resource: &ApiResource, error: &Error, now: Duration) -> bool {
         let (name, version) = (resource.to_string(), stored_version(resource, error));
         if let Some(chosen) = self.0.get_mut(&name).filter(|(chosen, _)| *chosen == resource.version) {
-            // A tenant's old object may have led here, and the valid objects of others may not fit into this version.
+            // Fall back to the preferred version if the chosen version fails too. A single old object may have caused
+            // the switch, and other objects may not be convertible to its version.
             let has_failed =
                 version.is_some() || matches!(error, Error::Status(status) if status.code == 500);
             if has_failed {
@@ -47,7 +48,7 @@ impl StoredVersions {
         self.0.remove(&resource.to_string());
     }
 
-    /// Marks each stored version as the preferred one, if it is served.
+    /// Returns `discovery` with each chosen storage version marked as preferred, if that version is served.
     pub(super) fn prefer<'a>(&self, discovery: &'a Discovery) -> Cow<'a, Discovery> {
         let mut discovery = Cow::Borrowed(discovery);
         for (name, (version, _)) in &self.0 {
@@ -62,8 +63,8 @@ impl StoredVersions {
     }
 }
 
-/// Finds the version in `conversion webhook for example.com/v1, Kind=Widget failed`. If the API server changes this
-/// message, the preferred version is kept.
+/// Extracts the storage version from an error such as `conversion webhook for example.com/v1, Kind=Widget failed`. If
+/// the API server changes this message, the preferred version is kept.
 fn stored_version<'a>(resource: &ApiResource, error: &'a Error) -> Option<&'a str> {
     let Error::Status(status) = error else { return None };
     let (_, rest) = status.message.split_once(&format!("conversion webhook for {}/", resource.group))?;

@@ -84,7 +84,7 @@ fn r5_f2_objects_in_another_namespace_do_not_hold_a_cascade() {
     "#]]);
 }
 
-/// A user may be rescuing the dependents one by one.
+/// A cascade that shrinks to the limit must stay held, because a user may be rescuing the dependents one by one.
 #[test]
 fn r5_a_held_cascade_stays_held_when_it_shrinks() {
     check_with_cascade_limits(expect![[r#"
@@ -175,7 +175,8 @@ fn r5_objects_with_another_owner_do_not_count() {
     "#]]);
 }
 
-/// A backup has these objects with their owner references, and the owners exist again with other UIDs.
+/// After a restore from a backup, the owners have new UIDs, but their dependents still refer to the old UIDs. These
+/// dependents must be held as one group.
 #[test]
 fn r5e_restored_objects_of_many_owners_are_held_together() {
     check_with_restore_limit(expect![[r#"
@@ -219,7 +220,8 @@ fn r5e_restored_objects_of_many_owners_are_held_together() {
     "#]]);
 }
 
-/// Controllers sometimes create an object just after its owner was deleted.
+/// Controllers sometimes create an object just after its owner was deleted. A few such objects must not be held as if
+/// they were restored from a backup.
 #[test]
 fn r5e_few_late_dependents_are_deleted_after_a_minute() {
     check_with_restore_limit(expect![[r#"
@@ -256,7 +258,7 @@ fn r5e_replaced_owners_hold_nothing() {
     "#]]);
 }
 
-/// Anybody can create objects with owners that never existed.
+/// Anybody can create objects whose owners never existed, so such objects must not hold deletions in other namespaces.
 #[test]
 fn r5e_restored_objects_hold_nothing_in_other_namespaces() {
     check_with_restore_limit(expect![[r#"
@@ -287,7 +289,7 @@ fn r5e_restored_objects_hold_nothing_in_other_namespaces() {
     "#]]);
 }
 
-/// The same backup can be restored again.
+/// If the same backup is restored again, its objects must be held again, despite the earlier release.
 #[test]
 fn r5e_a_release_does_not_apply_to_the_next_restore() {
     check_with_restore_limit(expect![[r#"
@@ -326,7 +328,8 @@ fn r5e_a_release_does_not_apply_to_the_next_restore() {
     "#]]);
 }
 
-/// The second owner still exists when the first dependent is checked.
+/// When a CRD is deleted, the dependents of all its objects count as one cascade. This includes the dependents of the
+/// second owner, which still exists at the first check.
 #[test]
 fn r5f_deleted_definition_is_one_cascade() {
     check_with_cascade_limits(expect![[r#"
@@ -371,7 +374,8 @@ fn r5f_owners_deleted_by_users_are_not_grouped() {
     "#]]);
 }
 
-/// An aggregated API loses its objects for a while. An owner that a user deletes meanwhile is not affected.
+/// An aggregated API temporarily omits objects from its list, so their dependents are held as one cascade. The
+/// dependents of an owner that a user deletes meanwhile are still collected.
 #[test]
 fn r5f_owners_missing_in_a_list_are_one_cascade() {
     check_with_cascade_limits(expect![[r#"
@@ -587,7 +591,8 @@ fn r5f_api_that_returns_empty_is_one_cascade() {
     "#]]);
 }
 
-/// A tenant refers to the same UID with a kind that is not served, so the virtual node is never removed.
+/// A tenant refers to the same UID with a kind that is not served, so the virtual node is never removed. The owner's
+/// other dependents must still count as restored objects.
 #[test]
 fn r5e_owner_that_stays_virtual_counts() {
     check_with_restore_limit(expect![[r#"
@@ -748,7 +753,7 @@ proptest! {
         for object in owners.iter().copied().enumerate() {
             world.line(&line("both", object));
         }
-        // Only roots, so that no cascade is a part of another one.
+        // Delete only roots, so that cascades do not overlap.
         let roots: BTreeSet<usize> = deleted.into_iter().filter(|it| *it <= owners[*it]).collect();
         for root in &roots {
             world.line(&line("dead", (*root, owners[*root])));
@@ -771,7 +776,7 @@ proptest! {
         }
     }
 
-    /// `kubectl gc preview` follows all rules of the garbage collector.
+    /// The cascade must contain the same objects as `kubectl gc preview`, which applies all garbage collection rules.
     #[test]
     fn r5_cascade_size_matches_the_preview(
         owners in prop::collection::vec(prop::collection::btree_set(0..12_usize, 0..3), 12),

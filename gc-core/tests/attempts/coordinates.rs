@@ -40,7 +40,7 @@ fn g9_reference_alternate_owner() {
         "pod/1 @ns1 owners=[k/v4/p#u, k/v1/p#u, k/v2/p#u, k/v3/p#u, k/v5/p#u]",
         "node/1 owners=[k/v5/p#u, k/v1/p#u, k/v2/p#u, k/v3/p#u, k/v4/p#u]",
         "node/1 owners=[k/v4/p#u, k/v1/p#u, k/v2/p#u, k/v3/p#u, k/v5/p#u]",
-        // References to another owner, and repeated ones.
+        // References to another owner, and duplicate references.
         "node/1 owners=[node/p#u, parent/v1/name#another]",
         "node/1 owners=[node/p#u, node/p#u]",
         "node/1 owners=[node/p#u, xxx/v1/p#u, xxx/v1/p#u]",

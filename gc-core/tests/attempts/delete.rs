@@ -127,7 +127,7 @@ fn d6_cluster_scoped_item_with_namespaced_owner_stays() {
         > read nodes n -> n v1
         > = names an owner that can never be resolved (a namespaced kind without a namespace, or an impossible name)
         ---
-        // The virtual owner of such an item is not read either, because its path would have another meaning.
+        // Its virtual owner is not read either: without a namespace, the URL would not identify the ConfigMap.
         graph node/n uid=n owners=[cm/owner#o]
         attempt o
         > = ConfigMap.v1 owner (o) cannot be read
@@ -162,7 +162,7 @@ fn d6_unresolvable_reference_does_not_affect_other_dependents() {
     "#]]);
 }
 
-/// The owner waits for its kind, and the dependents only for the owner.
+/// Both dependents must be counted as waiting for the unserved kind, even if only their owner has been checked.
 #[test]
 fn r2b_dependents_of_an_unserved_owner_are_counted() {
     let mut world =
@@ -451,8 +451,8 @@ fn d3_blocking_dependents_are_queued_without_a_request() {
     "#]]);
 }
 
-/// Found by the small-worlds search. Unless the cycle is broken, objects in foreground deletion that block each other
-/// would stay for ever.
+/// Found by exhaustive search of small clusters. Unless the cycle is broken, objects in foreground deletion that block
+/// each other would deadlock.
 #[test]
 fn d3_cycle_of_blocking_references_is_broken() {
     check(expect![[r#"
@@ -601,7 +601,8 @@ fn kubernetes_131307_late_dependent_of_cluster_scoped_owner_stays() {
     "#]]);
 }
 
-/// Found by simulation. The late dependent names another version of the owner's kind.
+/// Found by simulation. A dependent that is observed late must be orphaned even if its reference uses another API
+/// version of the owner.
 #[test]
 fn kubernetes_131307_late_dependent_may_name_another_version() {
     check(expect![[r#"
@@ -615,7 +616,8 @@ fn kubernetes_131307_late_dependent_may_name_another_version() {
     "#]]);
 }
 
-/// Found by simulation. While the owner is read, its watch reports that it was deleted with the Orphan policy.
+/// Found by simulation. While the owner is read, its watch reports that it was deleted with the Orphan policy. The
+/// dependent must not be deleted.
 #[test]
 fn kubernetes_131307_orphaning_seen_during_the_read_counts() {
     check(expect![[r#"
@@ -629,8 +631,8 @@ fn kubernetes_131307_orphaning_seen_during_the_read_counts() {
     "#]]);
 }
 
-/// The owner's Orphan deletion is observed while the object is read again after a conflict, or while its references are
-/// made non-blocking.
+/// The dependent must not be deleted if its owner's Orphan deletion is observed after the decision: during the reread
+/// after a conflict, or while the references are made non-blocking.
 #[test]
 fn kubernetes_131307_orphaning_seen_after_the_decision_counts() {
     check(expect![[r#"
@@ -659,7 +661,8 @@ fn kubernetes_131307_orphaning_seen_after_the_decision_counts() {
 }
 
 /// Found by simulation. A user deleted the owner with Orphan, then with Foreground, and then with Orphan again. The
-/// worker removed the finalizer in the last of these states. The stale watch still reports the Foreground state.
+/// worker removed the finalizer in the last of these states. The stale watch still reports the Foreground state, which
+/// must not override the Orphan policy.
 #[test]
 fn kubernetes_131307_stale_watch_event_does_not_undo_orphaning() {
     check(expect![[r#"
@@ -678,7 +681,7 @@ fn kubernetes_131307_stale_watch_event_does_not_undo_orphaning() {
 }
 
 /// Found by simulation. An owner deleted with Orphan was blocked by another finalizer. A user then deleted it with
-/// Foreground, and a restore from a backup undid the second deletion.
+/// Foreground, and a restore from a backup undid the second deletion. The Orphan policy must apply again.
 #[test]
 fn kubernetes_131307_s7_restore_brings_back_the_orphaned_state() {
     check(expect![[r#"
@@ -1012,8 +1015,8 @@ fn d11_conflict_rereads_waiting_owners() {
     "#]]);
 }
 
-/// Found by simulation. A finalizer held two dependents that named a missing owner by different coordinates. Both
-/// coordinates were read in turn, a hundred times per second, as long as the dependents existed.
+/// Found by simulation. Two dependents, blocked by a finalizer, referred to a missing owner by different coordinates.
+/// Before the fix, both coordinates were read in turn, a hundred times per second, as long as the dependents existed.
 #[test]
 fn g9_d17_virtual_node_with_only_absent_coordinates_is_removed() {
     let mut world = World::new(
@@ -1034,8 +1037,8 @@ fn g9_d17_virtual_node_with_only_absent_coordinates_is_removed() {
     assert_eq!(world.state.graph().virtual_len(), 0);
 }
 
-/// Found by simulation. Cluster-scoped dependents name an owner of a namespaced kind by several names, none of which
-/// can be read. The node was queued again every 5 ms for ever.
+/// Found by simulation. Cluster-scoped dependents refer to an owner of a namespaced kind by several names, none of
+/// which can be read. Before the fix, the virtual node was requeued every 5 ms for ever.
 #[test]
 fn d6_d17_virtual_node_with_only_impossible_coordinates_stays_idle() {
     check(expect![[r#"
@@ -1061,7 +1064,7 @@ fn d6_d17_virtual_node_with_one_impossible_coordinate_stays_idle() {
     "#]]);
 }
 
-/// One of the owner's coordinates can be read. It is read once.
+/// Only one of the owner's coordinates is valid. It must be read once, and the others skipped.
 #[test]
 fn d6_d17_impossible_coordinates_are_skipped() {
     check(expect![[r#"
@@ -1087,8 +1090,8 @@ fn d6_d17_impossible_coordinates_are_skipped() {
     "#]]);
 }
 
-/// Found by simulation. The owner existed, but its kind could not be listed. Its virtual node waited for another kind,
-/// which a dependent had named. So nothing checked the owner any more, and its deletion was missed.
+/// Found by simulation. The owner existed, but its kind could not be listed, and one dependent referred to it by an
+/// unserved kind. Before the fix, the virtual node waited for that kind, so the owner's deletion was missed.
 #[test]
 fn d7_g9_unserved_kind_is_skipped_for_alternative_coordinates() {
     check(expect![[r#"
@@ -1105,7 +1108,8 @@ fn d7_g9_unserved_kind_is_skipped_for_alternative_coordinates() {
     "#]]);
 }
 
-/// The owner has never been observed. The finding that its first coordinate cannot be read has not been applied yet.
+/// Creates a virtual owner that one dependent refers to by an unserved kind, and another by a served kind. Also returns
+/// the unserved coordinate, which an attempt has found unreadable; that finding is not applied yet.
 fn owner_with_unserved_and_served_kind() -> (World, Coordinate) {
     let mut world = World::new(
         "graph cm/a @ns uid=a owners=[late/o#o]
@@ -1117,8 +1121,8 @@ fn owner_with_unserved_and_served_kind() -> (World, Coordinate) {
     (world, late)
 }
 
-/// Found by simulation. The dependent that named the owner by the other coordinate is deleted before the finding is
-/// applied.
+/// Found by simulation. The only dependent that refers to the owner by a served kind is deleted before the finding is
+/// applied. The virtual owner must then wait for the unserved kind.
 #[test]
 fn d7_g9_unserved_kind_is_awaited_if_alternative_disappears() {
     let (mut world, late) = owner_with_unserved_and_served_kind();
@@ -1133,8 +1137,8 @@ fn d7_g9_unserved_kind_is_awaited_if_alternative_disappears() {
     assert_eq!(world.effects(), r#"AttemptToDelete(Uid("o"))"#);
 }
 
-/// If the other coordinate is absent, there is nothing to read until the kind is served. The node must not be queued in
-/// a loop.
+/// If the owner is absent under the served kind, there is nothing to read until the other kind is served. The node must
+/// not be requeued in a loop.
 #[test]
 fn d7_g9_unserved_kind_is_awaited_if_alternatives_are_absent() {
     let (mut world, late) = owner_with_unserved_and_served_kind();
@@ -1153,7 +1157,7 @@ fn d7_g9_unserved_kind_is_awaited_if_alternatives_are_absent() {
     assert_eq!(kind, "Late");
 }
 
-/// The owner is observed before the finding is applied.
+/// If the owner is observed before the attempt's finding is applied, the finding must not requeue it.
 #[test]
 fn d7_g9_observed_owner_is_not_queued_again() {
     let (mut world, late) = owner_with_unserved_and_served_kind();
@@ -1163,8 +1167,8 @@ fn d7_g9_observed_owner_is_not_queued_again() {
     assert_eq!(world.effects(), "");
 }
 
-/// The other coordinate is that of a cluster-scoped owner. Its absence is remembered without the namespace of its
-/// dependents.
+/// The owner is referred to by an unserved kind and as a Node. The Node's absence is cached without a namespace, and
+/// must still be found for a namespaced dependent.
 #[test]
 fn d7_g9_absence_of_cluster_scoped_alternative_is_remembered() {
     check(expect![[r#"

@@ -6,7 +6,7 @@ use expect_test::expect;
 
 use super::world::{World, check};
 
-/// The server answers 404 once for an object that is in the graph.
+/// The server answers 404 once for an object that is in the graph. The object's finalizer must still be removed.
 #[test]
 fn d16_kubernetes_98471_one_404_does_not_skip_finalizer_removal() {
     check(expect![[r#"
@@ -21,7 +21,8 @@ fn d16_kubernetes_98471_one_404_does_not_skip_finalizer_removal() {
     "#]]);
 }
 
-/// Otherwise, an entry would leak whenever a read sees a deletion before the watch does.
+/// The watch's deletion event must clear the record of an unconfirmed 404. Otherwise, an entry would leak whenever a
+/// read sees a deletion before the watch does.
 #[test]
 fn d16_unconfirmed_absence_is_forgotten_after_the_deletion() {
     let mut world = World::new("graph cm/c @ns uid=c owners=[cm/gone#g]");
@@ -51,7 +52,8 @@ fn d16_kubernetes_98471_one_404_does_not_keep_a_cycle_blocked() {
     "#]]);
 }
 
-/// If the owner were deleted while a dependent still names it, the dependent would be deleted too.
+/// A single 404 must not make the attempt skip a dependent. The dependent would keep its reference, and be deleted
+/// after its owner.
 #[test]
 fn d16_o2_kubernetes_98471_one_404_for_a_dependent_keeps_its_owner() {
     check(expect![[r#"
@@ -79,7 +81,7 @@ fn d16_kubernetes_98471_owner_in_another_version_needs_no_read() {
     "#]]);
 }
 
-/// A second 404 confirms the first one only if neither a read nor the watch has shown the object in between.
+/// A second 404 confirms the first one only if neither a read nor the watch has seen the object in between.
 #[test]
 fn d16_observed_object_resets_the_confirmations() {
     for shown_by in ["read", "watch"] {

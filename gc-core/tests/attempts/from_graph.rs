@@ -131,7 +131,7 @@ fn d15_concurrent_attempts_share_the_owner_read() {
     "#]]);
 }
 
-/// Only the reads of owners are useful for other attempts.
+/// Only reads of owners are shared between attempts. The read of the dependent itself is not.
 #[test]
 fn d15_only_owner_reads_are_shared() {
     let mut world = World::new(
@@ -164,8 +164,8 @@ fn d15_earlier_reads_survive_a_shared_read() {
     "#]]);
 }
 
-/// An attempt waits for another attempt's read, and its proof expires meanwhile. During the wait, a restore from a
-/// backup brings back the first owner.
+/// An attempt waits for another attempt's read. Meanwhile, its proof that the first owner is absent expires, and a
+/// restore brings that owner back. The attempt must retry instead of deleting.
 #[test]
 fn d15_s7_proofs_expire_while_waiting_for_shared_reads() {
     check_from_graph(expect![[r#"
@@ -227,8 +227,8 @@ fn d15_owner_leaving_foreground_deletion_keeps_its_dependents() {
     "#]]);
 }
 
-/// Found by the small-worlds search. According to the graph and the cache, the owner is in foreground deletion. A later
-/// read shows that it is not.
+/// Found by exhaustive search of small clusters. According to the graph and the cache, the owner is in foreground
+/// deletion. A later read shows that it is not, and must take precedence.
 #[test]
 fn d15_later_read_overrides_cached_foreground_deletion() {
     check_from_graph(expect![[r#"
@@ -272,8 +272,8 @@ fn s7_d15_proof_in_the_graph_expires() {
     "#]]);
 }
 
-/// Found by simulation. The process was stopped after a watch had received an event, but before the graph had processed
-/// it. In the meantime, the server was restored from a backup.
+/// Found by simulation. The process was suspended after a watch had received an event, but before the graph had
+/// processed it. In the meantime, the server was restored from a backup, so the event must count as stale.
 #[test]
 fn s7_d15_proof_age_counts_from_the_events_arrival() {
     check_from_graph(expect![[r#"
@@ -317,8 +317,8 @@ fn d15_proofs_in_the_graph_outlive_cache_eviction() {
     .assert_eq(&world.transcript());
 }
 
-/// Two watches may show the same object as two kinds, with different content. The graph has the content of the last
-/// event. The resourceVersion is the same in both, so the server would not refuse the delete.
+/// Two watches may report one object as two kinds, with different content but the same resourceVersion. The delete's
+/// precondition would not detect the difference, so the object must be read first.
 #[test]
 fn d15_object_listed_under_two_kinds_is_read() {
     let mut world = World::deciding_from_graph(
@@ -359,8 +359,8 @@ fn d15_object_listed_under_two_kinds_is_read() {
     .assert_eq(&world.transcript());
 }
 
-/// Found by simulation (seed 13,835). An answer said that the owner was in foreground deletion. When it arrived, the
-/// policy had already changed to Orphan. A second dependent was deleted all the same.
+/// Found by simulation (seed 13,835). A slow response says that the owner is in foreground deletion, but its policy has
+/// changed to Orphan meanwhile. The stale response must not be reused to delete a second dependent.
 #[test]
 fn d15_s7_foreground_state_is_as_old_as_its_request() {
     check_from_graph(expect![[r#"

@@ -33,8 +33,8 @@ fn d3_d13_cycle_is_broken_only_in_foreground_deletion() {
     }
 }
 
-/// The patch contains the UID that was read, so the server would not refuse it. It would change the references of
-/// another object.
+/// The object was recreated with a new UID, and must not be patched. The server would accept the patch, because its
+/// precondition is the UID that was just read.
 #[test]
 fn d3_d12_recreated_object_in_a_cycle_is_not_patched() {
     check(expect![[r#"
@@ -45,8 +45,8 @@ fn d3_d12_recreated_object_in_a_cycle_is_not_patched() {
     "#]]);
 }
 
-/// For a JSON patch, the API server replaces text that is not valid UTF-8. Custom resources support no other patch that
-/// can remove a reference, and cannot have such text.
+/// The API server replaces invalid UTF-8 when it applies a JSON patch, so built-in kinds must get a strategic merge
+/// patch. Custom resources need a JSON patch, but cannot contain invalid UTF-8.
 #[test]
 fn d12_patches_keep_text_that_is_not_utf8() {
     for (resource, gets_json_patch) in [("cm", false), ("w", true)] {
@@ -73,8 +73,8 @@ fn next_patch(world: &mut World, attempt: &mut DeleteAttempt, refused: Option<Re
     }
 }
 
-/// All API servers of Kubernetes support JSON patches. If a server refuses both formats, this must not keep a worker busy
-/// for ever.
+/// If a server rejects both strategic merge patches and JSON patches, the attempt must end and be retried later,
+/// instead of keeping a worker busy.
 #[test]
 fn d12_kind_without_patch_support_is_retried_later() {
     let remove = "both w/child @ns uid=c owners=[cm/solid#s cm/gone#g]\nlive cm/solid @ns uid=s";
@@ -89,7 +89,7 @@ fn d12_kind_without_patch_support_is_retried_later() {
     }
 }
 
-/// Several workers can patch the first custom resources of a kind at the same time.
+/// Two concurrent attempts both learn that a kind rejects strategic merge patches. Both must fall back to a JSON patch.
 #[test]
 fn d12_parallel_attempts_change_the_patch_format() {
     let mut world = World::new(
@@ -105,7 +105,8 @@ fn d12_parallel_attempts_change_the_patch_format() {
     }
 }
 
-/// Admission webhooks see each patch, and may change other parts of the object.
+/// An admission webhook may mutate the object during the patch that makes its references non-blocking. The attempt must
+/// decide again from the patched object.
 #[test]
 fn d9_d11_references_are_checked_again_after_unblocking() {
     check(expect![[r#"
@@ -131,7 +132,8 @@ fn d9_d11_references_are_checked_again_after_unblocking() {
     "#]]);
 }
 
-/// Otherwise, the object and its owner would wait for each other for ever.
+/// The object must be deleted even if a webhook makes its reference blocking again. Otherwise, the object and its owner
+/// would deadlock.
 #[test]
 fn d9_webhook_that_restores_blocking_references_prevents_nothing() {
     check(expect![[r#"
@@ -157,8 +159,8 @@ fn d5_owner_outside_foreground_deletion_counts_as_existing() {
     }
 }
 
-/// The graph may have an existing object with the UID of the reference. This proves nothing unless the whole reference
-/// matches.
+/// An object in the graph with the reference's UID proves that the owner exists only if the rest of the reference
+/// matches too. Otherwise the owner must be read.
 #[test]
 fn d5_kubernetes_65200_owner_is_read_where_the_reference_points() {
     for (observed, reference) in [
@@ -238,7 +240,8 @@ fn s7_reads_before_a_restore_confirm_nothing() {
     assert_eq!(world.attempt("c").to_string(), "ConfigMap.v1 ns/c (c) does not exist");
 }
 
-/// The item waited for `example.com/v0`. Its owner reference now names the version that is served.
+/// The dependent waits for the unserved `example.com/v0`. It must be requeued when its owner reference changes to a
+/// served version.
 #[test]
 fn d17_item_is_queued_when_its_reference_becomes_resolvable() {
     check(expect![[r#"
@@ -272,7 +275,7 @@ fn d12_patch_support_is_forgotten_with_the_kind() {
     assert!(strategic(&mut world, "3"), "the definition may have changed");
 }
 
-/// Lists pass through the state to the graph, and the state remembers what they prove (S5, S2).
+/// An object that is missing from a list counts as absent only if the list is complete (S5, S2).
 #[test]
 fn s5_s2_only_a_complete_list_proves_absence() {
     let world = || {
@@ -354,8 +357,8 @@ fn d14_s7_delete_after_429_is_decided_again() {
     "#]]);
 }
 
-/// A proof is valid for five seconds after its request. If the next answer takes longer, the owners that were read
-/// before it must be read again. The slow answer itself still counts.
+/// A proof of absence is valid for five seconds after its request. If a later read takes longer, the owners that were
+/// read before must be read again. The result of the slow read itself is still used.
 #[test]
 fn s7_proofs_expire_while_waiting_for_responses() {
     let transcript_at = |slow_by_ms: u64, more: &str| {
@@ -390,7 +393,8 @@ fn s7_proofs_expire_while_waiting_for_responses() {
 }
 
 /// The deletion of the first owner was observed three seconds ago, and the second owner has to be read. During this
-/// read, the server was restored from a backup and has the first owner again.
+/// read, the server was restored from a backup and has the first owner again. If the read is slow, the proof for the
+/// first owner must expire.
 #[test]
 fn s7_proof_from_the_graph_expires_during_reads() {
     let transcript_at = |slow_by_ms: u64| {
@@ -440,7 +444,8 @@ fn s7_no_repeated_delete_with_expired_proofs() {
     }
 }
 
-/// The finding waits for the event loop, which may be busy.
+/// A busy event loop may apply a finding late. The proof's age must count from the read, so after six seconds the owner
+/// is read again.
 #[test]
 fn s7_virtual_delete_is_as_old_as_its_request() {
     for (waited, reads) in [(4, 0), (6, 1)] {
@@ -458,8 +463,7 @@ fn s7_virtual_delete_is_as_old_as_its_request() {
     }
 }
 
-/// An attempt with thousands of owners reads some of them ahead, in parallel. The age of a proof counts from its
-/// request.
+/// An attempt with thousands of owners prefetches some of them in parallel. The age of a proof counts from its request.
 #[test]
 fn f2_proofs_from_parallel_reads_expire_too() {
     for (waited, is_read_again) in [(4, false), (6, true)] {
@@ -518,8 +522,8 @@ fn patched_fields_have_stable_metric_labels() {
     assert_eq!(labels, ["owner_references", "finalizers"]);
 }
 
-/// A cluster-scoped dependent names the owner, so the coordinate has no namespace. It was found absent before the kind
-/// was served.
+/// A cluster-scoped dependent gave the owner a coordinate without a namespace, which was found absent before the kind
+/// was served. This must not cause the deletion of a namespaced dependent, whose owner exists.
 #[test]
 fn d6_absence_without_namespace_deletes_no_namespaced_dependent() {
     let mut world = World::new(
@@ -534,7 +538,8 @@ fn d6_absence_without_namespace_deletes_no_namespaced_dependent() {
     assert_eq!(world.attempt("c"), Outcome::Forget(Why::OwnerAlive));
 }
 
-/// Later, the owner's node gets this coordinate with a namespace. The earlier absence does not apply to it.
+/// An owner was found absent at a coordinate without a namespace. That result must not be reused for the same kind and
+/// name in a namespace.
 #[test]
 fn d6_g9_absence_without_namespace_is_not_reused() {
     let mut world = World::new("graph node/n uid=n owners=[late/owner#o]");
@@ -557,8 +562,8 @@ fn d6_g9_absence_without_namespace_is_not_reused() {
     assert_eq!(world.attempt("c"), Outcome::Forget(Why::OwnerAlive));
 }
 
-/// The delete was based on the graph, which is stale: the owner exists again. The reference has both flags, as
-/// controllers set them.
+/// The delete was based on the graph, which is stale: the owner exists again. The reference sets `controller` and
+/// `blockOwnerDeletion`, as controllers do.
 #[test]
 fn d15_conflict_discards_proofs_from_the_graph() {
     let mut world = World::deciding_from_graph(
@@ -572,8 +577,8 @@ fn d15_conflict_discards_proofs_from_the_graph() {
     assert_eq!(world.transcript().matches("delete ").count(), 1, "the one that met the conflict");
 }
 
-/// Found by simulation. If a kind is not served, it is not known whether it is namespaced. The owner's Orphan deletion
-/// was looked up only in the namespace of the dependent.
+/// Found by simulation. The scope of an unserved kind is unknown. Before the fix, a cluster-scoped owner's Orphan
+/// deletion was looked up only in the namespace of the dependent.
 #[test]
 fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
     check(expect![[r#"
@@ -591,8 +596,8 @@ fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
     "#]]);
 }
 
-/// The owner cannot be read, because its kind is no longer served. But the watch has shown its deletion before. This
-/// still counts after a controller with a stale cache has created another dependent.
+/// The owner cannot be read, because its kind is no longer served. But its deletion was observed earlier, and must
+/// still prove its absence after a controller with a stale cache has created another dependent.
 #[test]
 fn d7_observed_deletion_proves_absence_of_unserved_owner() {
     let options = Options { absent_owners_max: 1, ..Options::default() };
@@ -635,7 +640,8 @@ fn d7_s8_dependents_are_deleted_although_their_owners_kind_is_gone() {
     "#]]);
 }
 
-/// The server may have been restored from a backup that contains the definition and the owner.
+/// While the CRD watch is down, an expired proof must not lead to a deletion: the server may have been restored from a
+/// backup that contains the CRD and the owner.
 #[test]
 fn s7_old_proof_is_not_sufficient_while_definitions_are_unknown() {
     check_from_graph(expect![[r#"
@@ -670,7 +676,8 @@ fn s7_restarted_aggregated_api_keeps_proofs_about_other_owners() {
     "#]]);
 }
 
-/// After an update of its definition, a kind may no longer be served in the version that older objects name.
+/// After a CRD update, older owner references may use a version that is no longer served. The owner must be found in
+/// the served version.
 #[test]
 fn d7_owner_is_found_in_another_version() {
     check(expect![[r#"
@@ -687,7 +694,8 @@ fn d7_owner_is_found_in_another_version() {
     "#]]);
 }
 
-/// The version may be a mistake, and kube-controller-manager keeps the object, too.
+/// The reference uses an unserved version, which may be a typo, and the owner was never observed. The dependent must be
+/// kept, as in kube-controller-manager.
 #[test]
 fn d7_owner_that_nobody_has_seen_in_any_version_is_not_absent() {
     check(expect![[r#"
@@ -701,7 +709,8 @@ fn d7_owner_that_nobody_has_seen_in_any_version_is_not_absent() {
     "#]]);
 }
 
-/// A webhook refuses the deletion by forwarding a 404 that it got for another object with the same name.
+/// A webhook refuses the deletion by forwarding a 404 that it got for another object with the same name. This 404 must
+/// not count as proof of absence.
 #[test]
 fn d16_refused_deletion_does_not_prove_absence() {
     check_from_graph(expect![[r#"
@@ -718,7 +727,8 @@ fn d16_refused_deletion_does_not_prove_absence() {
     "#]]);
 }
 
-/// In the second script, the collector does not detect the restore.
+/// A restore brings back an owner that was deleted with the Orphan policy. A later Background deletion must cascade,
+/// whether the collector has detected the restore (first script) or not (second script).
 #[test]
 fn s7_restored_owner_no_longer_counts_as_orphaned() {
     check(expect![[r#"
@@ -755,7 +765,8 @@ fn d7_proof_for_a_deleted_kind_counts_in_every_version() {
     "#]]);
 }
 
-/// The server was restored from a backup, and only ConfigMaps are listed again so far.
+/// A restore has brought back the owner, but only ConfigMaps have been relisted so far. The owner must be read in the
+/// served version, instead of being assumed absent.
 #[test]
 fn s7_owner_in_another_version_is_read_again() {
     check_from_graph(expect![[r#"

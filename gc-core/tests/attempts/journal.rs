@@ -41,7 +41,8 @@ fn r5b_evidence_says_where_it_comes_from() {
     "#]]);
 }
 
-/// The journal keeps a limited number of entries. An old deletion must not appear as a new one.
+/// An update of a terminating object must not be recorded as a new deletion, even if the journal has evicted the
+/// original entry.
 #[test]
 fn r5b_change_of_a_terminating_object_is_no_deletion() {
     let mut world = World::deciding_from_graph("graph cm/a @ns uid=a finalizers=[x] deleting");
@@ -192,7 +193,8 @@ fn r5b_owners_in_a_cycle_end_the_cascade() {
     "#]]);
 }
 
-/// The owners' entries are evicted long before the entries of the last dependents.
+/// The owners' entries are evicted long before the entries of the last dependents. The remaining entries must still
+/// identify the root cause.
 #[test]
 fn r5b_full_journal_still_names_the_first_deletion() {
     const BYTES_MAX: usize = 100_000;

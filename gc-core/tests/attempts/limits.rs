@@ -7,7 +7,7 @@ use expect_test::expect;
 use gc_core::{DeleteAttempt, Finding, OrphanAttempt, OrphanStep, Outcome, Step, Why};
 use gc_graph::Uid;
 
-/// Creates an environment in which each of these requests gets `reply`.
+/// Creates an environment in which each request whose number is in `requests` gets `reply`.
 fn answering(world: &str, reply: &str, requests: impl Iterator<Item = usize>) -> World {
     let mut script = world.to_owned();
     for request in requests {
@@ -52,7 +52,8 @@ fn o1_dependent_patch_is_retried_ten_times() {
     }
 }
 
-/// Otherwise, anybody could block the deletion of a cluster-scoped owner for ever by creating more and more dependents.
+/// New dependents delay the removal of the `orphan` finalizer for only a few rounds. Otherwise, anybody could block the
+/// deletion of a cluster-scoped owner for ever by creating dependents.
 #[test]
 fn o1_f2_new_dependents_keep_the_owner_for_a_few_rounds() {
     let mut script =
@@ -114,7 +115,7 @@ fn d3_cycle_search_visits_ten_thousand_owners() {
     assert_eq!(circle_of(10_002), Outcome::Forget(Why::WaitsForDependents));
 }
 
-/// A tenant can refer to one owner UID by thousands of invalid names.
+/// A tenant can refer to one owner UID by thousands of invalid names. One attempt must be enough to skip them all.
 #[test]
 fn f2_d17_many_impossible_coordinates_need_one_attempt() {
     let mut script = String::new();
@@ -130,7 +131,8 @@ fn f2_d17_many_impossible_coordinates_need_one_attempt() {
     assert_eq!(world.effects(), "");
 }
 
-/// Otherwise, a hundred owners that are deleted at once would patch each of their dependents a hundred times.
+/// One patch must remove the references to all owners that are being deleted with the Orphan policy. Otherwise, a
+/// dependent of a hundred such owners would be patched a hundred times.
 #[test]
 fn f2_o1_one_patch_removes_all_orphaned_owners() {
     let mut world = World::new(
@@ -145,7 +147,8 @@ fn f2_o1_one_patch_removes_all_orphaned_owners() {
     assert_eq!([r#""a""#, r#""b""#, r#""c""#].map(|uid| patch.contains(uid)), [true, true, false], "{patch}");
 }
 
-/// An API server needs half a minute for a strategic merge patch of an object with 10,000 owner references.
+/// Objects with more than 500 owner references get a JSON patch. With 10,000 references, a strategic merge patch takes
+/// the API server half a minute.
 #[test]
 fn f2_dependent_with_many_owners_gets_json_patch() {
     for (owners, is_strategic) in [(500, true), (501, false)] {
@@ -189,7 +192,8 @@ fn g9_wrongly_named_virtual_owner_is_read_again() {
     "#]]);
 }
 
-/// API servers accept 10,000 operations, and each removal takes two.
+/// Orphaning must succeed for a dependent with very many owners, although API servers limit a JSON patch to 10,000
+/// operations and each removed reference takes two.
 #[test]
 fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     for (owners, reads) in [(1_000, 0), (1_001, 1)] {
@@ -205,7 +209,8 @@ fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     }
 }
 
-/// The limit bounds memory: a waiting dependent takes a few bytes, but a release in progress takes hundreds.
+/// The limit bounds memory: a waiting dependent takes a few bytes, but a dependent that is being orphaned takes
+/// hundreds.
 #[test]
 fn o1_at_most_1000_dependents_are_released_at_once() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
@@ -224,8 +229,8 @@ fn o1_at_most_1000_dependents_are_released_at_once() {
     }
 }
 
-/// A tenant can create objects that name 10,000 existing owners, even in a version that is not served, and queue all of
-/// them with one request. The state is locked while their owners are checked.
+/// Checking existing owners holds the state lock, so it must not allocate. A tenant can create objects with 10,000
+/// owners each, even in an unserved version, and queue all of them with one request.
 #[test]
 fn f2_living_owners_are_checked_without_copies() {
     let (mut script, mut owners) = (String::new(), String::new());
@@ -257,7 +262,8 @@ fn f2_living_owners_are_checked_without_copies() {
     );
 }
 
-/// Only the search finds these dependents. The first has enough references to the owner to fill the search result.
+/// Neither dependent is in the graph. The first has a name that is too long for a request, and enough references to
+/// fill the search result. The second must still be found and orphaned.
 #[test]
 fn o3_object_with_impossible_name_hides_no_dependent() {
     let (name, owners) = ("a".repeat(20_001), ["cm/o#o"; 1_000].join(" "));

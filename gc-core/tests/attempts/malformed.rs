@@ -96,7 +96,8 @@ fn s9_o1_an_owner_waits_for_its_malformed_dependent() {
     "#]]);
 }
 
-/// OpenShift serves Template objects as `templates`, and also as `processedtemplates`, which can only be created.
+/// OpenShift serves Template objects as `templates`, and also as `processedtemplates`, which can only be created. An
+/// object must be read through the resource that listed it.
 #[test]
 fn d18_object_is_read_through_its_listed_resource() {
     let mut world = World::new("");

@@ -67,7 +67,8 @@ fn o1_f2_object_in_another_namespace_does_not_keep_the_owner() {
     "#]]);
 }
 
-/// A Role can have such a name. No request can change or delete the object, so it need not be orphaned.
+/// No request can change or delete an object whose name is too long for a URL, so it need not be orphaned. Such names
+/// can occur, because the API server accepts almost any name for a Role.
 #[test]
 fn o1_f2_dependent_with_a_very_long_name_does_not_keep_the_owner() {
     let name = "n".repeat(30_000);
@@ -78,8 +79,8 @@ fn o1_f2_dependent_with_a_very_long_name_does_not_keep_the_owner() {
     assert_eq!(world.orphan("o").to_string(), "finalizer orphan removed");
 }
 
-/// Two owners were deleted while no garbage collector ran, and one of them with Orphan. If only its reference were
-/// removed, the dependent would be deleted because of the other owner.
+/// Two owners were deleted while no garbage collector ran, one of them with Orphan. Both references must be removed, or
+/// the remaining dangling reference would get the dependent deleted.
 #[test]
 fn o1_dependent_that_has_lost_another_owner_stays() {
     check(expect![[r#"
@@ -95,7 +96,8 @@ fn o1_dependent_that_has_lost_another_owner_stays() {
     "#]]);
 }
 
-/// A tenant can name owners that nobody can read, such as a TokenReview.
+/// A dependent can also refer to an owner that nobody can read, such as a TokenReview. This must not block the Orphan
+/// deletion of its other owner.
 #[test]
 fn o1_an_unreadable_owner_does_not_keep_another() {
     check(expect![[r#"
@@ -179,7 +181,8 @@ fn o2_retry_after_is_honoured() {
     }
 }
 
-/// The kind may never be served again. A dependent that failed temporarily must not wait for it.
+/// A dependent that failed temporarily must be retried without waiting for another dependent's unserved kind, which may
+/// never be served again.
 #[test]
 fn o2_failed_dependent_does_not_wait_for_unserved_kind() {
     let mut world = World::new(
@@ -280,7 +283,7 @@ fn d12_no_patch_without_uid_or_resource_version() {
     "#]]);
 }
 
-/// Found by simulation. A dependent was released and then got the owner reference again. It must be released again as
+/// Found by simulation. A dependent was orphaned and then got the owner reference again. It must be orphaned again as
 /// long as the owner has the `orphan` finalizer.
 #[test]
 fn o2_dependent_that_regains_the_reference_is_released_again() {
@@ -297,8 +300,8 @@ fn o2_dependent_that_regains_the_reference_is_released_again() {
     "#]]);
 }
 
-/// Found by simulation. A definition was deleted together with its objects, while other dependents were being released.
-/// The owner still waited for the kind until the next discovery.
+/// Found by simulation. A CRD was deleted together with its objects, while other dependents were being orphaned. Before
+/// the fix, the owner still waited for the kind until the next discovery.
 #[test]
 fn o2_owner_ignores_kinds_without_remaining_dependents() {
     check(expect![[r#"
@@ -319,8 +322,8 @@ fn o2_owner_ignores_kinds_without_remaining_dependents() {
     "#]]);
 }
 
-/// The dependent of the version that is not served was deleted. In the meantime, a dependent of the served version was
-/// added.
+/// During the attempt, the only dependent of an unserved kind is deleted, and a dependent of a served kind appears. The
+/// owner must be retried instead of waiting for the unserved kind.
 #[test]
 fn o2_owner_waits_for_no_unserved_version_without_dependents() {
     check(expect![[r#"
@@ -336,8 +339,8 @@ fn o2_owner_waits_for_no_unserved_version_without_dependents() {
     "#]]);
 }
 
-/// The watch of widgets is behind, so a dependent is missing in the graph. If the owner were deleted while this
-/// dependent still names it, the next process would delete the dependent.
+/// The widget watch is behind, so a dependent is missing from the graph and must be found by a search. Otherwise it
+/// would keep its reference, and the collector would delete it after a restart.
 #[test]
 fn o3_dependents_are_searched_before_the_finalizer_is_removed() {
     check(expect![[r#"
@@ -366,7 +369,8 @@ fn o3_dependents_are_searched_before_the_finalizer_is_removed() {
     "#]]);
 }
 
-/// After a restore, the resourceVersion that was read may identify a different state of the owner.
+/// After a restore, the resourceVersion that was read may identify a different state of the owner, so it must not be
+/// used to remove the finalizer.
 #[test]
 fn s7_owner_read_before_restore_keeps_its_finalizer() {
     check(expect![[r#"

@@ -202,7 +202,7 @@ pub struct World {
     replies: BTreeMap<usize, String>,
     after: Vec<(usize, Vec<String>)>,
     requests: usize,
-    /// The numbers of the requests that are reads of an owner, according to the attempt.
+    /// The sequence numbers of the requests that the attempt marked as owner reads.
     pub reads_of_owners: Vec<usize>,
     pub effects: Vec<Effect>,
     /// The finding of the last attempt.
@@ -272,7 +272,8 @@ impl World {
         World::with_limits(text, [(None, 3), (Some("namespaces"), 0)])
     }
 
-    /// Like [`World::deciding_from_graph`], and holds more than two restored objects in a namespace (R5e).
+    /// Like [`World::deciding_from_graph`], but holds the deletion of restored objects if a namespace has more than two
+    /// (R5e).
     pub fn with_restore_limit(text: &str) -> World {
         World::with_limits(text, [(None, 9), (Some(RESTORED), 2)])
     }
@@ -466,15 +467,15 @@ impl World {
         });
     }
 
-    /// Runs an attempt to delete until it ends. The last line of the transcript is the outcome.
+    /// Runs a `DeleteAttempt` to completion. The last line of the transcript is the outcome.
     pub fn attempt(&mut self, uid: &str) -> Outcome {
         let mut attempt = DeleteAttempt::new(Uid::new(uid));
         assert_eq!(*attempt.uid(), Uid::new(uid), "an attempt says whose it is");
         self.run(&mut attempt, None)
     }
 
-    /// Runs attempts until all of them need to read the owner with this name. Only the first one reads it, and runs
-    /// until it ends. The others then continue with the state that it has left.
+    /// Runs the attempts for `uids` until each needs to read `owner`. The first attempt sends the read and runs to
+    /// completion. The others then continue with the updated state.
     fn run_with_shared_read(&mut self, owner: &str, uids: &[String]) {
         let mut attempts: Vec<_> = uids.iter().map(|uid| DeleteAttempt::new(Uid::new(uid))).collect();
         let mut reads: Vec<Request> =
@@ -535,7 +536,7 @@ impl World {
         }
     }
 
-    /// Runs an attempt to orphan until it ends.
+    /// Runs an `OrphanAttempt` to completion.
     pub fn orphan(&mut self, uid: &str) -> Outcome {
         let mut attempt = OrphanAttempt::new(Uid::new(uid));
         assert_eq!(*attempt.uid(), Uid::new(uid), "an attempt says whose it is");

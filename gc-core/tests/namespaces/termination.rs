@@ -1,4 +1,4 @@
-//! What a termination deletes, when it finalizes the namespace, and what blocks either step.
+//! Tests which objects are deleted in a terminating namespace, when it is finalized, and what blocks either step.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ fn n2_other_objects_wait_for_pods() {
         SomeFinalizersRemain: Some content in the namespace has finalizers remaining: example.com/hold in 1 resource instances
         = wait 100ms: 1 pods remain
     "#]].assert_eq(&world.attempt());
-    // Only pods are listed until they are gone.
+    // While pods remain, no other resource is listed.
     expect![[r#"
         9 read; 10 list pods; = wait 100ms: its remaining objects have not changed
     "#]]
@@ -44,8 +44,9 @@ fn n2_other_objects_wait_for_pods() {
     .assert_eq(&world.attempt());
 }
 
-/// API servers refuse Background for these objects with 409, so the namespace would stay for ever. The garbage collector
-/// may not run, or ignore their resource.
+/// Objects with the finalizer `orphan` or `foregroundDeletion` are deleted with the matching policy, because API
+/// servers may refuse Background with 409. The finalizer is then removed directly, because the garbage collector may be
+/// disabled or ignore the resource.
 #[test]
 fn n1_d10_finalizers_of_the_garbage_collector_are_removed() {
     let text = "cm/a finalizers=[orphan]\ncm/b finalizers=[x, foregroundDeletion]\ncm/c finalizers=[x]";
@@ -61,7 +62,7 @@ fn n1_d10_finalizers_of_the_garbage_collector_are_removed() {
 }
 
 /// A finalizer can wait for an object that is still being created when the namespace is deleted, as a CephCluster's
-/// finalizer waits for its CephBlockPools.
+/// finalizer waits for its CephBlockPools. So objects that appear late must be deleted too.
 #[test]
 fn n1_objects_that_appear_late_are_deleted() {
     let mut world = World::new("widget/cluster finalizers=[x]");
@@ -199,7 +200,7 @@ fn n5_an_empty_namespace_is_finalized_after_the_delay() {
     "#]]
     .assert_eq(&world.attempt());
     world.now += Duration::from_secs(5);
-    // All kinds are relisted: an API server may have accepted objects since.
+    // All kinds are relisted: an API server may have accepted new objects since the last list.
     expect![[r#"
         7 read; 8 find kinds; 9 list pods; 10 list configmaps widgets.example.com; 11 read
         12 finalize, leaving ["example.com/own"]; = Finalized
@@ -265,7 +266,7 @@ fn n5_a_namespace_that_changes_is_not_finalized() {
 
 #[test]
 fn n1_kubernetes_98471_one_404_does_not_end_the_deletion() {
-    // Step 1 is a read, and step 6 is an update, which a webhook can refuse with any answer.
+    // A spurious 404 can come from the read (step 1), or from a webhook that rejects the update (step 6).
     for step in [1, 6] {
         let mut world = World::new("").before(step, |world| world.is_hidden = true);
         let log = world.attempt();

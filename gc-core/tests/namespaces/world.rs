@@ -1,4 +1,4 @@
-//! A server with one namespace `ns`, and a log of what a termination does with it.
+//! A fake API server with one terminating namespace `ns`, and a log of the requests that it receives.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -69,7 +69,7 @@ impl World {
         }
     }
 
-    /// Makes a change before the step with this number in the log.
+    /// Schedules `change` to run just before step number `step`.
     pub fn before(mut self, step: usize, change: impl Fn(&mut World) + 'static) -> World {
         self.changes.insert(step, Box::new(change));
         self

@@ -202,7 +202,7 @@ fn t3_changed_ttl_ends_the_back_off() {
 #[test]
 fn t3_unchanged_job_keeps_its_back_off() {
     check(expect![[r#"
-        // The job is shown again by a new list, or because another field has changed.
+        // The job is observed again after a relist, or because another field has changed.
         both job/refused @ns uid=u rv=1 Complete=12:00:00 ttl=0
         both job/untimed @ns uid=v rv=1 Complete= ttl=0
         > 12:00:00 ! NoFinishTime ns/untimed: it has finished, but does not say when: lastTransitionTime of the condition Complete is missing; its TTL cannot expire

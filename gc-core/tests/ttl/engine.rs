@@ -308,7 +308,7 @@ fn t2_jobs_due_together_come_in_bounded_batches() {
         let mut due = Vec::new();
         world.engine().take_due(noon_ms + 10_000, usize::MAX, &mut due);
         assert!(due.len() == 100, "one batch has {}", due.len());
-        // While these attempts are running, no further job is due, and none is returned twice.
+        // While these attempts are running, the engine returns no further job, and none is returned twice.
         assert_eq!(world.engine().next_due_ms(), None);
         world.engine().take_due(noon_ms + 10_000, usize::MAX, &mut due);
         assert_eq!(due.len(), 100);

@@ -85,8 +85,8 @@ fn t1_backslash_escapes_only_dots() {
     assert_eq!(shown(r"spec.a\b.c\"), r"spec | a\b | c\");
 }
 
-/// Each line changes the profile of `batch/v1` Jobs: keys in JSON Pointer notation, and their values. `N*` repeats an entry
-/// of a list, with its number in place of `#`.
+/// Checks a table whose rows modify the `batch/v1` Job profile. A row has keys in JSON Pointer notation and their new
+/// values. `N*` repeats a list entry N times, replacing `#` with the entry's number.
 #[track_caller]
 fn check_changes(table: &Expect) {
     let batch = json!({
@@ -159,7 +159,7 @@ fn t1_ttl_errors_name_the_key() {
     "#]]);
 }
 
-/// Checks that a value of this length is accepted, and one that is a byte longer is not.
+/// Checks that a value of `bytes` bytes is accepted, and that a value one byte longer is rejected.
 #[track_caller]
 fn check_longest(key: &str, bytes: usize, set: impl Fn(&mut ProfileSpec, String)) {
     let mut spec = ProfileSpec::batch_job();
@@ -174,7 +174,7 @@ fn check_longest(key: &str, bytes: usize, set: impl Fn(&mut ProfileSpec, String)
 fn t1_names_have_the_length_limits_of_kubernetes() {
     check_longest("resource", 253, |spec, name| spec.resource = name);
     check_longest("finished.failure", 253, |spec, name| spec.finished.failure = vec![name]);
-    // The key of an annotation consists of a domain, a slash, and 63 bytes.
+    // The key of an annotation consists of a domain (up to 253 bytes), a slash, and a name (up to 63).
     check_longest("protectAnnotation", 317, |spec, key| spec.protect_annotation = Some(key));
     check_longest("ttl.path", 317, |spec, key| spec.ttl.path = Some(format!("metadata.annotations.{key}")));
 }

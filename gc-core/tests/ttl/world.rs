@@ -431,7 +431,7 @@ impl World {
         }
     }
 
-    /// Adds a step to the line of its attempt, or begins a new line if it is another attempt or time has passed.
+    /// Appends `step` to the last transcript line. Starts a new line for a different attempt, or if time has passed.
     fn note_step(&mut self, job: &str, step: &str) {
         let attempt = format!("{} {job}: ", clock(self.now_ms));
         let last = self.transcript.trim_end_matches('\n').rsplit('\n').next().unwrap_or_default();
@@ -537,7 +537,7 @@ pub fn check(script: Expect) {
     Scripted(profiles()).check(script);
 }
 
-/// Scripts with a changed profile for `batch/v1` Jobs.
+/// Returns a script runner whose `batch/v1` Job profile is modified by `change`.
 pub fn with(change: impl Fn(&mut ProfileSpec)) -> Scripted {
     let mut spec = ProfileSpec::batch_job();
     change(&mut spec);

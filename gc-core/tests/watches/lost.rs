@@ -4,9 +4,9 @@ use expect_test::expect;
 
 use super::view::check;
 
-/// Found by simulation. All watches lost their server before collection had started. When the initial lists timed out,
-/// collection started, although only one watch had found the server again. Another watch then noticed that the server
-/// had been restored from a backup.
+/// Found by simulation. All watches were disconnected before collection had started. Before the fix, collection started
+/// when the initial lists timed out, although only one watch had reconnected. Another watch then detected a restore
+/// from a backup.
 #[test]
 fn s4_s7_collection_starts_after_all_watches_reconnect() {
     check(expect![[r#"
@@ -20,7 +20,8 @@ fn s4_s7_collection_starts_after_all_watches_reconnect() {
     "#]]);
 }
 
-/// If collection had started before, it continues only when both watches have checked the server.
+/// Collection that was paused by a disconnect resumes only when both watches have reconnected and checked for a
+/// restore.
 #[test]
 fn s7_collection_resumes_after_all_watches_reconnect() {
     check(expect![[r#"
@@ -38,10 +39,9 @@ fn s7_collection_resumes_after_all_watches_reconnect() {
     "#]]);
 }
 
-/// Found by simulation. The connection of one watch was dead, but had not failed, so not all watches had lost their
-/// server. Collection continued after half a minute, before any watch had checked the new server, which had been
-/// restored from a backup. Events that were received before the others lost the server, or at the same time, prove
-/// nothing.
+/// Found by simulation. One watch's connection died silently while the others failed. Before the fix, collection
+/// resumed after 30 s, before any watch had noticed that the server was restored from a backup. Only events received
+/// after the pause began prove that a server responds.
 #[test]
 fn s7_silent_watch_does_not_resume_collection() {
     check(expect![[r#"
@@ -58,7 +58,7 @@ fn s7_silent_watch_does_not_resume_collection() {
     "#]]);
 }
 
-/// A watch may lose its server for ever (S3). Collection resumes 30 s after another watch has received a response.
+/// A watch may never reconnect (S3). Collection resumes 30 s after another watch has received a response.
 #[test]
 fn s3_s7_one_lost_watch_pauses_others_for_30_s() {
     check(expect![[r#"

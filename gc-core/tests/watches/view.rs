@@ -171,7 +171,7 @@ impl World {
         writeln!(self.log, "{outcome}").unwrap();
     }
 
-    /// Whether an attempt to orphan the owner's dependents reaches the patch of the owner's finalizers.
+    /// Runs an `OrphanAttempt`, and returns whether it gets as far as patching the owner's finalizers.
     fn try_to_orphan(&mut self) -> bool {
         let mut attempt = OrphanAttempt::new(Uid::new(OWNER));
         let live = ObjectMeta {
@@ -204,7 +204,7 @@ fn name_of(resource: &ApiResource) -> String {
     name.trim_end_matches('.').to_owned()
 }
 
-/// The version is `v1` unless it follows after `@`.
+/// Parses `resource.group@version`. The version defaults to `v1`.
 fn resource_of(name: &str) -> ApiResource {
     let (name, version) = name.split_once('@').unwrap_or((name, "v1"));
     let (name, group) = name.split_once('.').unwrap_or((name, ""));
@@ -225,7 +225,7 @@ fn orphaning(uid: &str) -> MetaBatch {
     MetaBatch::from(&MetaRef { being_deleted: true, finalizers: &["orphan"], ..owner })
 }
 
-/// Runs a script, in which `DEFINITIONS` and `API_SERVICES` stand for these resources.
+/// Runs a script, in which `DEFINITIONS` and `API_SERVICES` stand for the CRD and APIService resources.
 #[track_caller]
 pub fn check(script: Expect) {
     let mut world = World::new();
@@ -239,7 +239,8 @@ pub fn check(script: Expect) {
     });
 }
 
-/// The first discovery response comes from a server that has just started.
+/// The first discovery response comes from a server that has just started, and lacks its custom resources. Collection
+/// must wait for the kinds that CRDs define.
 #[test]
 fn s8_collection_waits_for_kinds_that_are_defined() {
     check(expect![[r#"
@@ -260,7 +261,8 @@ fn s8_collection_waits_for_kinds_that_are_defined() {
     "#]]);
 }
 
-/// This process has never discovered the kinds of the version that fails.
+/// Discovery of `apps/v1` has failed since startup, so its kinds are unknown. They may contain dependents, so the owner
+/// must keep its `orphan` finalizer.
 #[test]
 fn s8_a_version_whose_discovery_fails_may_hold_dependents() {
     check(expect![[r#"
@@ -295,8 +297,8 @@ fn s8_a_defined_kind_keeps_its_watch() {
     "#]]);
 }
 
-/// The old version of an aggregated API has lost its server. Its watch is kept, and other versions of the group are not
-/// affected.
+/// The server for the old version of an aggregated API is down. That version's watch is kept, and other versions of the
+/// group are not affected.
 #[test]
 fn s3_a_failing_version_does_not_freeze_its_group() {
     check(expect![[r#"
@@ -309,7 +311,8 @@ fn s3_a_failing_version_does_not_freeze_its_group() {
     "#]]);
 }
 
-/// An aggregated API is replaced by a custom resource, which has a storage of its own.
+/// An aggregated API is replaced by a custom resource with separate storage. Objects that are missing from the new
+/// version's list must not count as deleted.
 #[test]
 fn s2_version_of_another_server_proves_no_deletion() {
     check(expect![[r#"
@@ -327,7 +330,8 @@ fn s2_version_of_another_server_proves_no_deletion() {
     "#]]);
 }
 
-/// The APIService of the old version stays behind without a server. Its objects may still be stored somewhere.
+/// The old version's APIService is left without a server, so the watch eventually moves to the new version. The old
+/// objects may still be stored somewhere, so the owner keeps its `orphan` finalizer.
 #[test]
 fn s3_version_that_fails_for_long_is_replaced() {
     check(expect![[r#"
@@ -344,7 +348,7 @@ fn s3_version_that_fails_for_long_is_replaced() {
     "#]]);
 }
 
-/// kcp, for example, serves no CustomResourceDefinitions.
+/// On a server without CustomResourceDefinitions, such as kcp, discovery alone decides which resources exist.
 #[test]
 fn s2_server_without_definitions_relies_on_discovery() {
     check(expect![[r#"
@@ -359,8 +363,8 @@ fn s2_server_without_definitions_relies_on_discovery() {
     "#]]);
 }
 
-/// A definition is not served if its names conflict with another definition, or if it has no served version. An update
-/// can change that.
+/// A CRD is not served if its names conflict with another CRD, or if it has no served version. Nothing must wait for
+/// its kind, unless the CRD is updated.
 #[test]
 fn s8_unserved_definition_delays_nothing() {
     check(expect![[r#"

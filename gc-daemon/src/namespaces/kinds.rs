@@ -1,4 +1,4 @@
-//! Reads which kinds can have objects in a namespace.
+//! Discovers the namespaced kinds, which must all be emptied before a namespace is finalized.
 
 use std::sync::Mutex;
 use std::time::Instant;
@@ -9,8 +9,8 @@ use gc_core::namespaces::NamespacedKinds;
 use crate::discovery::{Definition, list_api_services};
 use crate::threads::lock;
 
-/// The maximum number of CRDs that are read individually because discovery lacks them. Just after a server has started,
-/// hundreds are missing for a few seconds. Namespaces are not finalized until discovery has caught up.
+/// The maximum number of CRDs that are fetched individually because they are missing from discovery. Just after an API
+/// server starts, hundreds can be missing. In that case, namespaces are not finalized until discovery has caught up.
 const DEFINITIONS_READ_MAX: usize = 20;
 
 /// Caches the last result, so that namespaces that are deleted at the same time share the discovery requests.
@@ -18,7 +18,8 @@ const DEFINITIONS_READ_MAX: usize = 20;
 pub(super) struct KindsCache(Mutex<Option<(Instant, NamespacedKinds)>>);
 
 impl KindsCache {
-    /// Returns the current kinds. The cached result is used only if its requests began after this call.
+    /// Returns the current namespaced kinds. The cached result is reused only if another thread began to fetch it while
+    /// this call waited for the lock.
     pub(super) fn read(&self, client: &Client) -> Result<NamespacedKinds, Error> {
         let asked_at = Instant::now();
         let mut last = lock(&self.0);
@@ -54,14 +55,14 @@ fn read(client: &Client) -> Result<NamespacedKinds, Error> {
     Ok(kinds)
 }
 
-/// The resource of CRDs or of APIServices. Both have the same path on every API server, so they are listed even if
-/// discovery omits them.
+/// Builds the `ApiResource` for CRDs or APIServices. Their paths are the same on every API server, so they can be
+/// listed even if discovery omits them.
 fn defining(group: &str, resource: &str, kind: &str) -> ApiResource {
     ApiResource::new(group, "v1", resource, kind)
 }
 
-/// Converts a 404 to `None` if discovery does not return the resource either. Some API servers support no custom
-/// resources, or no aggregated APIs.
+/// Converts a 404 to `None` if `resource` is also missing from discovery. This is normal for API servers that do not
+/// support CRDs or aggregated APIs.
 fn unless_unserved<T>(
     discovery: &Discovery,
     resource: &ApiResource,

@@ -43,8 +43,7 @@ struct Shared {
     context: Arc<Context>,
     writer: Writer,
     queue: Queue<Uid>,
-    /// The terminating namespaces. Entries are removed when the namespace is gone, so there are never more than in the
-    /// cluster.
+    /// The terminating namespaces. An entry is removed when its namespace is gone, which bounds the size of the map.
     terminations: Mutex<HashMap<Uid, Termination>>,
     kinds: KindsCache,
     is_listed: AtomicBool,
@@ -53,7 +52,7 @@ struct Shared {
     start: Instant,
 }
 
-/// The resource of namespaces, which every API server serves.
+/// The `v1` `namespaces` resource, which every API server serves.
 fn namespaces() -> ApiResource {
     ApiResource::new("", "v1", "namespaces", "Namespace")
 }
@@ -104,7 +103,7 @@ impl NamespaceController {
         self.shared.queue.retain(|uid| terminations.contains_key(uid));
     }
 
-    /// The thread that watches namespaces. Without it, no deleted namespace would be noticed.
+    /// The thread that watches namespaces. If it exits, the controller no longer notices terminating namespaces.
     pub fn watch(&self) -> &JoinHandle<()> {
         &self.watch.thread
     }
@@ -122,8 +121,8 @@ impl Shared {
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) if meta.being_deleted => {
                 let uid = Uid::new(meta.uid);
                 let mut terminations = lock(&self.terminations);
-                // Later changes, such as our own status updates, are ignored, because the worker rereads the namespace
-                // anyway.
+                // Queue each namespace only once. Later events, such as our own status updates, can be ignored, because
+                // the worker rereads the namespace.
                 if !terminations.contains_key(&uid) {
                     debug!("namespace {} is being deleted", meta.name);
                     let delay = self.context.flags.namespace_finalize_delay;

@@ -109,7 +109,7 @@ fn list(shared: &Shared, namespace: &str, resource: &Arc<ApiResource>) -> Listin
     let mut listing = Listing::new(Arc::clone(resource));
     let list = || shared.context.client.list(resource, namespace, &mut |object| listing.add(&object));
     match shared.context.metrics.measure("LIST", list) {
-        // Some aggregated APIs have resources that cannot be listed, although discovery returns the verb `list`.
+        // Treat a 405 as an empty list. Some aggregated APIs advertise the verb `list` but do not support it.
         Err(Error::Status(status)) if status.code == 405 => {}
         Err(error) => listing.fail(format!("{resource}: {error}")),
         Ok(()) => {}

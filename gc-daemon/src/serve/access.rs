@@ -25,7 +25,8 @@ const REVIEWS_PER_SECOND: f32 = 20.0;
 /// The maximum number of access reviews for the objects in one response. Unreviewed objects stay hidden until a later
 /// response.
 const REVIEWS_PER_RESPONSE_MAX: u32 = 20;
-/// How long the result of an access review for objects is cached. An open live page can cause 300 reviews in this time.
+/// How long a user's permission to list objects is cached, whether granted or denied. An open live page can trigger up
+/// to 300 reviews in this time.
 const DECISION_LASTS: Duration = Duration::from_secs(30);
 /// The capacity of the decision cache: more reviews than the rate limit allows within [`DECISION_LASTS`].
 const DECISIONS_MAX: usize = 1_000;
@@ -49,7 +50,7 @@ pub enum Viewer<'a> {
 }
 
 impl Viewer<'_> {
-    /// Whether the client may list a resource such as `deployments.apps`. An empty namespace means all.
+    /// Whether the client may list `resource`, such as `deployments.apps`. An empty `namespace` means all namespaces.
     pub fn may_list(&self, resource: &str, namespace: &str) -> bool {
         let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
         let attributes =
@@ -104,7 +105,7 @@ impl Access {
     ///
     /// # Errors
     ///
-    /// One line: the configuration is invalid.
+    /// Returns a one-line message if the configuration is invalid.
     pub fn new(config: &Config, options: &Options) -> Result<Access, String> {
         let (qps, burst) = (REVIEWS_PER_SECOND, REVIEWS_PER_SECOND as u32);
         let response_timeout = REVIEW_TIMEOUT;
@@ -142,7 +143,8 @@ impl Access {
     fn ask(&self, token: &str, path: &str) -> Result<Value, Refusal> {
         let review = |review, spec| {
             self.client.review(review, &spec).map_err(|error| {
-                // Everybody who can reach the port can cause this line, but the log repeats it only once a minute.
+                // Unauthenticated clients can trigger this warning. They cannot flood the log, because repeats are
+                // printed only once a minute.
                 warn!("cannot ask who may read the pages on the secure port: {error}");
                 (
                     503,

@@ -11,7 +11,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::threads::lock;
 
-/// The files are read again at most this often. Certificates are replaced long before they expire.
+/// The minimum interval between reloads of the files. The delay is harmless, because certificates are rotated long
+/// before they expire.
 const READ_EVERY: Duration = Duration::from_secs(10);
 
 /// The certificate and its key, either loaded from files or self-signed.
@@ -35,7 +36,7 @@ impl Certificate {
     ///
     /// # Errors
     ///
-    /// One line that names the file and says how to fix it.
+    /// Returns a one-line message that names the invalid file and says how to fix it.
     pub fn new(files: Option<Files>) -> Result<Certificate, String> {
         let config = files.as_ref().map_or_else(self_signed, Files::read)?;
         Ok(Certificate { files, current: Mutex::new((config, Instant::now())) })
@@ -51,7 +52,7 @@ impl Certificate {
             *read_at = now;
             match files.read() {
                 Ok(new) => *config = new,
-                // One of the files may have been replaced before the other.
+                // This can be transient: during a rotation, the certificate and the key may not match for a moment.
                 Err(error) => warn!("{error}; until then, the previous certificate is used"),
             }
         }

@@ -75,7 +75,8 @@ impl View<'_> {
         }
     }
 
-    /// The messages in `/status` can mention any object, so a client that may not get that page sees counts instead.
+    /// Returns the status. Its messages can mention any object, so a client without access to `/status` gets only
+    /// counts.
     fn status(&self) -> Value {
         let mut status = json!(Status::new(&self.pages.sources, &self.pages.lease));
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
@@ -112,8 +113,9 @@ impl View<'_> {
         summary
     }
 
-    /// Hidden objects must not displace visible ones, because the number of results would leak their names. So
-    /// permissions are checked first. To limit the number of reviews, only namespaces in the search text are checked.
+    /// Searches the objects that the client may list. Permissions are checked before the results are truncated, or the
+    /// result count would leak the names of hidden objects. To limit access reviews, a restricted client searches only
+    /// cluster-scoped objects and the namespaces in `text`.
     fn search(&self, text: &str) -> Vec<Coordinate> {
         if self.viewer.may_list_all() {
             return search(lock(&self.pages.sources.state).graph(), text, |_| true);
@@ -148,8 +150,8 @@ impl View<'_> {
         let mut records =
             self.pages.sources.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
         records.retain(|record| self.viewer.may_list(&record.resource, &record.namespace));
-        // Hide owners and causes: they may be in another namespace, and the journal does not store the namespaces of
-        // owners.
+        // Hide owners and causes from restricted clients. Access to them cannot be checked, because the journal does
+        // not store the namespaces of owners.
         for record in records.iter_mut().filter(|_| !self.viewer.may_list_all()) {
             (record.owners, record.causes) = Default::default();
         }

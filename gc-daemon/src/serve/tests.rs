@@ -168,7 +168,7 @@ fn r14_live_page_has_a_strict_policy() {
         require-trusted-types-for 'script';
         trusted-types 'none'"#]]
     .assert_eq(&policy.unwrap().replace("; ", ";\n"));
-    // The policy forbids inline scripts and styles, and other origins.
+    // The page must not use what its Content-Security-Policy forbids: inline scripts and styles, or other origins.
     for forbidden in ["<style", "style=", "onclick", "http:", "https:", "//"] {
         assert!(!page.contains(forbidden), "{forbidden}");
     }
@@ -197,7 +197,7 @@ fn r14_parts_of_the_page_are_json() {
         let answer = get(&server, path);
         assert!(answer.contains("\r\nContent-Type: application/json\r\n"), "{answer}");
         let mut json: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
-        // The timestamp differs in each run.
+        // Remove the timestamp, which differs in each run.
         json.as_object_mut().and_then(|it| it.remove("since"));
         actual += &format!("{path}\n> {json}\n");
     }

@@ -11,8 +11,8 @@ use serde::Deserialize;
 use crate::config_file;
 use crate::ttl::eligible;
 
-/// The default minimum age, in seconds, at which finished objects of a configured resource are deleted (T7). People and
-/// programs need time to read the result. `min` changes it.
+/// The default minimum time, in seconds, that a finished object is kept, so that its result can still be read (T7). A
+/// profile can override it with `min`.
 const MIN_AGE_S: i64 = 60;
 /// The maximum number of profiles. Each has its own watch.
 const PROFILES_MAX: usize = 100;
@@ -24,7 +24,7 @@ struct File {
     profiles: Vec<ProfileSpec>,
 }
 
-/// The resources that may have a profile although [`eligible`] would refuse them.
+/// The resources that are exempt from the safety checks in [`eligible`].
 #[derive(Clone, Copy, Debug)]
 pub enum Allowed<'a> {
     /// All resources. This is safe for `--ttl-list`, which only reads.
@@ -46,7 +46,7 @@ pub fn read(file: &Path, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
     parse(&text, allowed).map_err(|what| error(&what))
 }
 
-/// Parses profiles. An error is one line.
+/// Parses the profiles in `text`. Returns a one-line message on error.
 pub(crate) fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
     if text.trim().is_empty() {
         return Err("it is empty; add profiles, see docs/ttl.md".to_owned());
@@ -95,7 +95,7 @@ fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, Strin
     Profile::new(&spec).map_err(|error| error.to_string())
 }
 
-/// For a resource with a built-in profile, the built-in values of `finished` and `ttl` are the defaults.
+/// If the resource has a built-in profile, copies its `finished` and `ttl` to `spec` where they are unset.
 fn add_built_in(spec: &mut ProfileSpec) {
     for built_in in [ProfileSpec::batch_job(), ProfileSpec::volcano_job()] {
         if is_same_resource(spec, &built_in) && spec.version == built_in.version {
@@ -184,7 +184,7 @@ mod tests {
   ttl: {seconds: 0}
 ";
 
-    /// Before such profiles were refused, this one deleted all namespaces of a cluster within a second.
+    /// Regression test: this profile must be rejected. It once deleted all namespaces of a cluster within a second.
     #[test]
     fn t7_a_profile_for_namespaces_is_refused() {
         let parse = |text: &str, names: &[String]| parse(text, Allowed::These(names)).map(|it| it.len());

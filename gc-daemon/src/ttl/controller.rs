@@ -1,4 +1,5 @@
-//! The TTL controller of one resource. A watch passes its jobs to an engine, and workers delete those that are due.
+//! The TTL controller for one resource. A watch feeds the jobs to an engine that tracks their TTLs, and workers delete
+//! the expired jobs.
 //!
 //! Each resource has its own workers, so an unresponsive resource does not delay the others (F1).
 
@@ -21,10 +22,10 @@ use crate::readers::Watch;
 use crate::requests;
 use crate::threads::lock;
 
-/// The number of jobs in the queue for each worker: the current one and the next one.
+/// The maximum number of jobs in flight per worker: one being processed, and one queued.
 const IN_FLIGHT_PER_WORKER: usize = 2;
-/// The number of objects per page of a list. A job has several kilobytes, and the server builds the whole page in
-/// memory.
+/// The page size for lists. It limits the API server's memory use: a job takes several kilobytes, and each page is
+/// built in memory.
 const PAGE_SIZE: u32 = 500;
 /// The wall clock is read at least this often, to notice clock jumps.
 const CLOCK_CHECK_MS: i64 = 5_000;
@@ -36,7 +37,7 @@ pub(super) struct TtlController {
     profile: Arc<Profile>,
     fields: Fields,
     context: Arc<Context>,
-    /// Whether the resource may be deleted although it is cluster-scoped (T7).
+    /// Whether the resource is in `--ttl-allowed-resources`, which is required if it is cluster-scoped (T7).
     is_allowed: bool,
     /// The jobs that are due.
     queue: Queue<Job>,
@@ -65,7 +66,7 @@ enum Status {
     /// There was no discovery response yet, or the watch could not be started.
     Unknown,
     NotServed,
-    /// Served, but cluster-scoped, and --ttl-allowed-resources does not name it (T7).
+    /// The resource is served, but it is cluster-scoped and not in `--ttl-allowed-resources` (T7).
     Refused,
     /// Served, but the first list is not complete yet.
     Listing,
@@ -221,7 +222,8 @@ impl TtlController {
                 state.watch = None;
                 state.status = Status::Unknown;
             }
-            // Each job is read before it is deleted, so it does not matter whether the watch is behind.
+            // Ignore events about the watch's progress. A stale watch is harmless, because each job is reread before it
+            // is deleted.
             WatchEvent::Bookmark(_)
             | WatchEvent::VersionDecreased(_)
             | WatchEvent::Ended
@@ -305,7 +307,8 @@ impl TtlController {
         Watch::start(&self.context.client, resource, options, handle)
     }
 
-    /// Wakes the scheduler if necessary, logs the engine's reports, and records an event for each of them.
+    /// Wakes the scheduler if a job is now due before its next wakeup. Logs the engine's reports and posts them as
+    /// Events.
     fn after_change(&self, state: &mut State, reports: Vec<Report>) {
         state.has_changed = true;
         if state.engine.next_due_ms().is_some_and(|due_ms| due_ms < state.wakes_at_ms) {
@@ -313,7 +316,7 @@ impl TtlController {
         }
         for Report { job, reason, message } in reports {
             warn!("{}: {} {job}: {}: {message}", self.name, self.profile.name(), reason.as_str());
-            // A report about too many jobs concerns the whole cluster, not this object.
+            // Post no Event for `TooManyJobs`, because it concerns the whole cluster and not this job.
             if let Some(resource) = state.resource.as_ref().filter(|_| reason != Reason::TooManyJobs) {
                 let (api_version, kind) = (resource.api_version(), resource.kind.clone());
                 let Job { namespace, name, uid, .. } = job;

@@ -5,13 +5,12 @@
 
 use gc_core::ttl::ProfileSpec;
 
-/// The resources in Kubernetes' own API groups whose objects finish. All others contain data, programs or
-/// configuration: namespaces, nodes, definitions, volumes, claims, secrets, roles, webhooks, and everything that later
-/// versions add.
+/// The only built-in resources whose objects run to completion. All other built-in resources, such as namespaces,
+/// volumes and secrets, are rejected, including any that future Kubernetes versions add.
 const JOBS_OF_KUBERNETES: [(&str, &str); 2] = [("batch", "jobs"), ("", "pods")];
 
-/// Phases and conditions of objects that are in use or will be, in lower case. A profile that treats one of them as
-/// finished would delete running objects, such as databases and clusters.
+/// Lowercase phases and conditions that mean that an object is in use or about to be. A profile that treated such a
+/// state as finished would delete running objects, such as databases and clusters.
 const STATES_IN_USE: &str = "\
     accepted active alive attached available bound connected created creating deployed enabled \
     established failuretarget healthy initialized installed online paused pending progressing \

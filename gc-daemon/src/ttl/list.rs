@@ -12,11 +12,11 @@ use crate::discovery;
 use crate::flags::Flags;
 use crate::ttl::{config, now_ms};
 
-/// Prints a line for each object of the built-in profiles and of those in `--ttl-config`.
+/// Prints a line for each object that a built-in profile or a profile in `--ttl-config` covers.
 ///
 /// # Errors
 ///
-/// A one-line message: the configuration is invalid, or a list cannot be read.
+/// Returns a one-line message if the configuration is invalid or a list fails.
 pub fn list(flags: &Flags, out: &mut dyn Write) -> Result<(), String> {
     let given = flags
         .ttl_config
@@ -55,7 +55,7 @@ fn list_one(client: &Client, profile: &Profile) -> Result<String, String> {
         ControlFlow::Continue(())
     });
     match listed {
-        // The resource is not served.
+        // The resource is not served, so there is nothing to print.
         Err(Error::Status(status)) if status.code == 404 => {}
         listed => listed.map_err(|error| format!("{error}{}", discovery::hint(&error)))?,
     }

@@ -13,7 +13,8 @@ use crate::metrics::{Labels, register};
 /// The metrics of the TTL controllers. A profile appears in them when its controller starts.
 #[derive(Clone, Debug)]
 pub struct TtlMetrics {
-    /// The metric of kube-controller-manager. It has no labels and covers only `batch/v1` Jobs.
+    /// The deletion delay histogram that kube-controller-manager also exports. It has no labels and covers only
+    /// `batch/v1` Jobs.
     reference: Family<Labels<0>, Histogram, fn() -> Histogram>,
     lateness: Family<Labels<1>, Histogram, fn() -> Histogram>,
     outcomes: Family<Labels<2>, Counter>,

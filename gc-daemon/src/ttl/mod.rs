@@ -34,22 +34,22 @@ use controller::TtlController;
 /// The settings of the TTL controller of one resource.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The name of the controller in kube-controller-manager or Volcano. Events have it as their source.
+    /// The name of the equivalent controller in kube-controller-manager or Volcano. It is used as the source of Events.
     pub name: &'static str,
     /// The number of workers.
     pub workers: usize,
     /// Describes the resource, and when its objects are deleted.
     pub profile: Profile,
-    /// Whether the resource may be deleted although it is cluster-scoped (T7).
+    /// Whether the resource is in `--ttl-allowed-resources`, which is required if it is cluster-scoped (T7).
     pub is_allowed: bool,
 }
 
-/// The running controllers besides the garbage collector.
+/// The running TTL controllers and the namespace controller.
 #[derive(Debug, Default)]
 pub struct Controllers {
     running: Vec<Arc<TtlController>>,
     namespaces: Option<NamespaceController>,
-    /// The workers, and a thread for each controller that waits for the next due job.
+    /// The worker threads, and the scheduler thread of each TTL controller.
     threads: Vec<JoinHandle<()>>,
 }
 
@@ -58,7 +58,7 @@ impl Controllers {
     ///
     /// # Errors
     ///
-    /// A one-line message: a path in a profile is invalid, or a thread could not be started.
+    /// Returns a one-line message if a field path in a profile is invalid or a thread cannot be started.
     pub fn start(
         settings: Vec<Settings>,
         context: &Arc<Context>,
@@ -100,7 +100,7 @@ impl Controllers {
         threads::first_ended(self.threads.iter().chain(watch))
     }
 
-    /// Updates the metrics, and drops items that are no longer needed. Call this about once per second.
+    /// Updates the TTL metrics, and drops stale items from the namespace queue. Call this about once per second.
     pub fn tick(&self) {
         self.running.iter().for_each(|controller| controller.count_jobs());
         self.namespaces.iter().for_each(NamespaceController::drop_stale_items);
@@ -116,8 +116,8 @@ impl Controllers {
     }
 }
 
-/// A warning about a profile whose resource is not served, if the server serves another version or a resource with a
-/// similar name. Otherwise there is no warning, because the resource may be installed later (T4).
+/// Returns a warning if the profile's unserved resource looks like a typo: the server serves another version or a
+/// similar name. Otherwise returns `None`, because the resource may be installed later (T4).
 fn unserved_profile(profile: &Profile, discovery: &Discovery) -> Option<String> {
     let (name, version) = (profile.name(), profile.version());
     let is_it = |it: &&ApiResource| it.to_string() == name;

@@ -1,5 +1,5 @@
-//! Tests of when collection starts. One test takes 30 s, so the module's name sorts early: tests start in alphabetical
-//! order.
+//! Tests for when garbage collection starts. Tests start in alphabetical order, and this module is named to sort early
+//! because one of its tests takes 30 s.
 
 use std::time::{Duration, Instant};
 

@@ -91,8 +91,8 @@ fn d6_cluster_scoped_dependent_of_namespaced_owner_stays() {
         clusterrole/reader owners=[cm/owner~]
     "#]]);
     world.load("clusterrole/late owners=[cm/owner#u-1]");
-    // `World::fence` only creates namespaced objects, so build a ClusterRole fence by hand. Once it is deleted, the
-    // daemon has processed all earlier ClusterRoles.
+    // Create a ClusterRole with a missing owner. Once it is deleted, the daemon has processed all earlier ClusterRoles.
+    // `World::fence` does the same, but only for namespaced kinds.
     world.load("clusterrole/fence owners=[clusterrole/nobody#u-2]");
     world.until("the fence has gone", |world| {
         world.server(|server| server.object("clusterroles.rbac.authorization.k8s.io", "", "fence").is_none())

@@ -1,4 +1,5 @@
-//! What proves that an owner is absent, and objects that change while the daemon decides about them.
+//! Tests for how the daemon proves that an owner is absent, and for objects that change while it decides whether to
+//! delete them.
 
 use expect_test::expect;
 use gc_tests::sim::{Effect, FaultRule, Method, Timestamp};
@@ -6,7 +7,8 @@ use serde_json::json;
 
 use crate::world::{World, blocking_reference, define_things, delete, for_daemon, patch, path};
 
-/// The daemon does not watch the owner's kind, so it has to read the owner.
+/// The owner's kind is not watched, so the daemon reads the owner. A plain 404 for an unserved path must not count as
+/// proof that the owner is absent.
 #[test]
 fn d16_kubernetes_104342_unserved_path_proves_nothing() {
     let child = "cm/child @ns owners=[thing/owner]\ncm/dangling @ns owners=[thing/nobody#u]";
@@ -28,7 +30,7 @@ fn d16_kubernetes_104342_unserved_path_proves_nothing() {
         thing/owner @ns
     "#]]);
     world.fence("cm");
-    // Reads are retried with back-off, and only for two items: the dependent and the owner's own node.
+    // There must be few reads: only the queue items of the dependent and the owner cause them, and both back off.
     let owner_reads = world.count(Method::Get, &owner);
     assert!(owner_reads < 60, "{owner_reads} reads");
 }
@@ -55,8 +57,8 @@ fn d15_kubernetes_114603_stale_watch_does_not_delete_reparented_object() {
         });
         let stays = world.server(|server| blocking_reference(server, "rs/stays @ns"));
         let reference = json!({"metadata": {"ownerReferences": [stays]}});
-        // Both changes are made in one call, so the daemon may receive the events of the two watches in any order. The
-        // result must not depend on it.
+        // Reparent the dependent and delete its old owner at once. The dependent must survive, whichever of the two
+        // watch events arrives first.
         world.server(|server| {
             patch(server, object, &reference);
             delete(server, "rs/goes @ns", "Background");

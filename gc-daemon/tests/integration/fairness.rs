@@ -19,7 +19,7 @@ fn others_are_collected(world: &World, object: &str) {
     assert!(start.elapsed() < OTHERS_WITHIN, "after {} s", start.elapsed().as_secs());
 }
 
-/// More kinds hang than there are workers.
+/// Other objects must still be collected when there are more unresponsive kinds than workers.
 #[test]
 fn f1_many_hanging_kinds_delay_others_only_briefly() {
     const KINDS: usize = 30;
@@ -55,7 +55,7 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
     let world = World::new(&(all.join("\n") + "\ncm/owner @others\n"));
     world.fault(FaultRule::new("/api/v1/namespaces/slow-*/secrets?*", NEVER));
     all.iter().for_each(|owner| world.delete(owner, "Orphan"));
-    // If waiting owners occupied workers, no worker would be left to read the last owners.
+    // Every owner must be read. If waiting owners occupied workers, the last owners would never get a worker.
     world.until("each owner is read", |world| {
         let requests = world.requests();
         all.iter()
@@ -65,7 +65,8 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
     others_are_collected(&world, "@others");
 }
 
-/// The tenant has more owners than there are workers, and each needs half a minute to release its dependents.
+/// A tenant deletes more owners than there are workers, and orphaning each owner's dependents takes half a minute. An
+/// owner in another namespace must still be deleted in time.
 #[test]
 fn f2_owners_with_many_dependents_take_turns() {
     let owners: Vec<String> = (0..6).map(|i| format!("cm/owner-{i} @tenant")).collect();

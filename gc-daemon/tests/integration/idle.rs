@@ -1,4 +1,4 @@
-//! Objects that need no decision cost no requests.
+//! The daemon must send no requests for objects that need no action.
 
 use gc_tests::sim::Method;
 
@@ -40,7 +40,8 @@ fn d17_healthy_objects_cost_only_their_lists() {
     let work =
         || ["attempt_to_delete", "attempt_to_orphan"].map(|queue| world.queue_metric(queue, "adds_total"));
     let before = work();
-    // After a definition was created, discovery runs several times, with two requests each time.
+    // Let time pass by waiting for the discovery runs that follow the creation of a CRD. They must be the only
+    // requests.
     world.until("discovery has run again", |world| 2 <= world.count(Method::Get, "/apis"));
     let requests = world.requests();
     assert!(requests.iter().all(|entry| matches!(path_of(entry), "/api" | "/apis")), "{requests:#?}");

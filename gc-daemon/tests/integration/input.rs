@@ -1,4 +1,4 @@
-//! Mistakes in flags and files that would do harm if the daemon did not report them.
+//! The daemon must report dangerous mistakes in flags and configuration files.
 
 use expect_test::expect;
 use gc_tests::sim::{ApiServer, Effect, FaultRule};
@@ -60,7 +60,7 @@ fn r9_deletions_are_logged_without_any_flag() {
     assert!(world.daemon.wait(crate::process::DEADLINE).success());
     let lines = world.daemon.log_count("deleted secrets ns/");
     assert!((200..400).contains(&lines), "{lines} lines");
-    // On a busy machine, there are several summaries.
+    // Do not check the count in the summary: a busy machine spreads the deletions over several summaries.
     let summary = world.daemon.first_line_with(" more objects within ");
     assert!(summary.contains(" secrets "), "{summary}");
     assert_ne!(world.daemon.log_count("because of the deletion of ConfigMap.v1 ns/many"), 0);

@@ -31,7 +31,8 @@ fn has_deleted(daemon: &Daemon, name: &str) {
 
 #[test]
 fn r3_standby_takes_over_when_the_leader_stops() {
-    // A takeover within the test's time limit is only possible because the leader releases the Lease.
+    // The Lease duration exceeds the test's timeout, so the standby can take over in time only if the leader releases
+    // the Lease.
     let election = ["--leader-elect", "--leader-elect-lease-duration=300s"];
     let world = World::with("cm/owner @ns", &election, |_| {});
     let first = holder(&world);
@@ -73,7 +74,7 @@ fn r3_lease_is_released_after_an_annotation() {
     eventually("the Lease is free", DEADLINE, || holder(&world).is_empty().then_some(()));
 }
 
-/// Nobody can lead without the permission to read the Lease.
+/// If reading the Lease is forbidden, no instance can become the leader, and `/readyz` must fail.
 #[test]
 fn r3_not_ready_without_a_leader() {
     let forbidden = Effect::Status {
@@ -103,7 +104,8 @@ fn r3_new_leader_finishes_pending_deletions() {
     standby.wait_until_ready();
     world.daemon.signal("STOP");
     world.delete("cm/owner @ns", "Background");
-    // The standby has seen the deletion long before it becomes the leader.
+    // The standby observes the owner's deletion before it becomes the leader. It must still delete the dependent after
+    // taking over.
     world.until("the dependent is gone", |world| !world.show().contains("cm/child"));
     has_deleted(&standby, "child");
     world.daemon.signal("CONT");

@@ -46,7 +46,8 @@ fn f4_health_checks_work_without_free_descriptors() {
     assert_eq!(daemon.log_count("Too many open files"), 0);
 }
 
-/// Increases the limit on the address space until the discovery thread is the first one that cannot be started.
+/// Raises the address space limit step by step until startup fails at the discovery thread. The daemon must then exit
+/// with status 1 and an error message.
 #[test]
 fn r8_daemon_exits_if_a_thread_cannot_start() {
     let front = front();

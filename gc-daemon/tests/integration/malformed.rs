@@ -39,7 +39,7 @@ fn s9_malformed_object_is_reported_and_collection_continues() {
     world.until("nothing is malformed", |world| world.daemon.page("/readyz").1 == "ok");
 }
 
-/// A tenant can create any number of malformed objects.
+/// Several malformed objects must cause only one warning, so that a tenant cannot flood the log.
 #[test]
 fn s9_warnings_about_malformed_objects_are_limited() {
     let world = World::new("cm/owner @ns");

@@ -12,7 +12,7 @@ const BOTH: &[&str] = &[
 ];
 const ALONE: &[&str] = &["--controllers=namespace-controller", "--namespace-finalize-delay=0", "-v=4"];
 
-/// Starts a world in which the simulator's built-in namespace controller is disabled.
+/// Starts a simulated API server, with its built-in namespace controller disabled, and a daemon.
 fn world(text: &str, flags: &[&str]) -> World {
     World::with(text, flags, |server| {
         server.switches.namespace_controller = false;
@@ -62,7 +62,8 @@ fn n2_n4_a_held_pod_keeps_the_namespace() {
     is_gone(&world, "old");
 }
 
-/// An aggregated API can return a resource in discovery that it cannot list.
+/// An aggregated API can advertise a resource but answer lists with 405. This must not block the deletion of a
+/// namespace.
 #[test]
 fn n5_a_resource_without_lists_keeps_no_namespace() {
     let world = world("cm/a @old", ALONE);
@@ -91,8 +92,8 @@ fn n5_s8_a_list_that_fails_keeps_the_namespace() {
     is_gone(&world, "old");
 }
 
-/// The server has just started, so discovery does not return custom resources yet. A proxy answers 404 for everything
-/// that it does not know.
+/// The API server has just started, so discovery lacks custom resources, and a proxy answers the CRD list with 404. The
+/// controller must retry instead of finalizing a namespace that still contains custom resources.
 #[test]
 fn n5_s8_a_404_does_not_prove_that_definitions_are_unserved() {
     let world = world("cm/a @old", ALONE);

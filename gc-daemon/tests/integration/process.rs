@@ -53,7 +53,8 @@ impl Daemon {
     fn start_as(mut command: Command, url: &str, flags: &[&str]) -> Daemon {
         let kubeconfig = write_kubeconfig(&kubeconfig(url));
         command.arg("--kubeconfig").arg(&kubeconfig).args(["--metrics-bind-address", "127.0.0.1:0"]);
-        // The Lease of a killed process would delay its successor. The leader election tests override this flag.
+        // Disable leader election, or a restarted daemon would wait for the old Lease to expire. The leader election
+        // tests override this flag.
         command.arg("--leader-elect=false");
         let mut child = command.args(flags).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let (log, stderr) = (Arc::new(Mutex::new(Vec::new())), child.stderr.take().unwrap());
@@ -96,7 +97,7 @@ impl Daemon {
         value.filter(|value: &f64| value.is_finite())
     }
 
-    /// The number of log lines that contain a text.
+    /// The number of log lines that contain `text`.
     pub fn log_count(&self, text: &str) -> usize {
         self.log.lock().unwrap().iter().filter(|line| line.contains(text)).count()
     }
@@ -155,7 +156,7 @@ impl Drop for Daemon {
     }
 }
 
-/// The command without any environment variables, so that it finds no other configuration.
+/// A `gc-daemon` command with an empty environment, so that it cannot pick up the user's configuration.
 pub fn command() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_gc-daemon"));
     command.env_clear().stdin(Stdio::null());
@@ -180,7 +181,7 @@ pub fn kubeconfig(url: &str) -> String {
     .to_string()
 }
 
-/// Writes the text to a new file.
+/// Writes `text` to a new temporary file, and returns its path.
 pub fn write_kubeconfig(text: &str) -> PathBuf {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let name = format!("kubeconfig-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));

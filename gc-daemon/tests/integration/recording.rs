@@ -98,7 +98,7 @@ fn r5d_replay_repeats_all_decisions() {
 fn r5d_replay_reports_different_decisions() {
     let dir = record("changed");
     let text = fs::read_to_string(dir.file()).unwrap();
-    // Without this event, the dependent still has its owner.
+    // Remove the owner's deletion from the recording. The replay must then decide differently about the dependent.
     let is_kept = |line: &&str| !line.contains(r#""deleted":[{"name":"top""#);
     let changed: String = text.lines().filter(is_kept).map(|line| format!("{line}\n")).collect();
     assert_ne!(text, changed);

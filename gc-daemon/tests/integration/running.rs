@@ -333,7 +333,7 @@ fn keeps_trying(url: &str, connections: &AtomicUsize, expected: &Expect) {
     });
     assert!(Duration::from_secs(3) <= start.elapsed(), "it waits 1 s, and then 2 s");
     let tried = connections.load(Ordering::SeqCst);
-    // A fourth discovery may have begun.
+    // The limit allows for a fourth discovery, which may already have begun.
     assert!(tried <= 16, "{tried} connections for three discoveries");
     assert_eq!(daemon.page("/livez").0, 200);
     assert_eq!(daemon.page("/readyz").0, 503);
@@ -460,7 +460,7 @@ fn r6_closed_stdin_ends_the_daemon() {
     std::fs::remove_file(&kubeconfig).unwrap();
 }
 
-/// A program that runs the daemon as a library can stop it, and no connection stays open.
+/// When the daemon is embedded as a library, stopping it must close all its connections.
 #[test]
 fn r6_embedded_daemon_ends_with_its_channel() {
     let mut server = ApiServer::new(7);

@@ -23,7 +23,7 @@ fn check_cascade_with_kills(policy: &str) {
         define_things(server);
         server.load(Timestamp::now(), &three_levels()).unwrap();
     });
-    // 400 objects are deleted. Each process is killed after 80 requests.
+    // The cascade has 400 objects. Kill and restart the daemon after every 80 DELETE requests, four times in total.
     world.allow(Method::Delete, 80);
     world.delete("deploy/web @ns", policy);
     for is_last in [false, false, false, true] {
@@ -85,7 +85,7 @@ fn s7_restored_server_voids_every_proof() {
         "#]]);
         // gc-daemon notices the restore only if it has seen a resourceVersion that is newer than the backup.
         world.fence("secret");
-        // After the restore, all objects that were proved absent exist again. One more dependent is added.
+        // The restore brings back the owner that the daemon has proved absent. Give that owner a new dependent.
         world.server(|server| {
             server.restore(&backup);
             server.load(Timestamp::now(), "secret/two @ns owners=[cm/owner]").unwrap();
@@ -122,14 +122,14 @@ fn s7_restore_during_a_cascade_deletes_no_restored_object() {
     let (backup, before) = world.server(|server| (server.snapshot(), server.show()));
     world.delete("deploy/web @ns", "Background");
     world.until("some have gone", |world| world.show().lines().count() < 380);
-    // The server is stopped, restored and started again. Retries that are waiting at that time are based on the state
-    // before the restore.
+    // Simulate stopping, restoring and restarting the server. The daemon's pending retries are then based on stale
+    // data.
     world.fault(FaultRule::new("", Effect::CutBefore));
     world.front.cut_connections();
     world.until("it has noticed", |world| world.daemon.log_count("no API server responds") > 0);
     assert_eq!(world.daemon.page("/readyz").0, 503);
-    // A real restore takes longer than an attempt. Every request fails at once now, so each attempt ends, or waits
-    // until a server responds.
+    // Let the running attempts end before restoring, as they would during a real restore. This is quick, because every
+    // request now fails immediately.
     world.until("no attempt runs", World::is_idle);
     world.server(|server| server.restore(&backup));
     world.no_more_faults();

@@ -1,5 +1,5 @@
-//! TTL after finished, for three kinds of jobs. The tests use real time, with TTLs of seconds and time limits for all
-//! conditions.
+//! Tests of the TTL-after-finished controllers, for three kinds of jobs. They run in real time, with TTLs of a few
+//! seconds.
 
 use std::time::{Duration, Instant};
 
@@ -21,9 +21,9 @@ const REPORT_PROFILE: &str = "profiles:
    protectAnnotation: example.com/keep}
 ";
 
-/// Runs all controllers.
+/// Flags that enable all controllers.
 const ALL: &[&str] = &["--controllers=*", "-v", "4"];
-/// Runs the TTL controllers without the garbage collector.
+/// Flags that enable the TTL controllers, but not the garbage collector.
 const ALONE: &[&str] = &["--controllers=*,-garbage-collector-controller", "-v", "4"];
 
 fn ago(seconds: i64) -> String {
@@ -68,7 +68,7 @@ pub fn job(server: &mut ApiServer, root: &str, name: &str, ttl: &Value, status: 
     write(server, &Request::merge_patch(&format!("{root}/{name}/status"), &json!({"status": status})));
 }
 
-/// The status of a job that finished this many seconds ago.
+/// The status of a job that finished `seconds` seconds ago.
 pub fn complete(seconds: i64) -> Value {
     json!({"conditions": [{"type": "Complete", "status": "True", "lastTransitionTime": ago(seconds)}]})
 }
@@ -77,8 +77,8 @@ fn phase(phase: &str, seconds: i64) -> Value {
     json!({"state": {"phase": phase, "lastTransitionTime": ago(seconds)}})
 }
 
-/// Whether an object exists and is not being deleted. Without the garbage collector, an object in foreground deletion
-/// stays for ever.
+/// Whether the object exists and is not terminating. Terminating objects count as deleted, because a foreground
+/// deletion never completes without the garbage collector.
 fn exists(world: &World, path: &str) -> bool {
     let answer = world.server(|server| server.handle(Timestamp::now(), &Request::get(path)));
     answer.code == 200 && answer.value()["metadata"]["deletionTimestamp"].is_null()

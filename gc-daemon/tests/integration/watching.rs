@@ -111,12 +111,13 @@ fn s2_definition_can_be_deleted_and_created_again() {
     // The daemon may collect listed objects before their watch is open. Wait for the watch, so that it reports the next
     // deletion.
     world.fence("thing");
-    // The server deletes the objects before the definition. Their watch reports this, which proves them absent.
+    // The server deletes the custom resources before their CRD. The watch reports these deletions, so the daemon must
+    // delete the dependents.
     world.delete("crd/things.example.com", "Background");
     world.becomes(&expect![[""]]);
 
-    // The definition is deleted and created again so fast that discovery does not notice. An object gets the same name
-    // as before.
+    // Delete and recreate the CRD and the owner so fast that discovery misses the gap. Only the dependent of the old
+    // owner must be deleted.
     world.server(define_things);
     world.load("thing/owner @ns\ncm/old @ns owners=[thing/owner]");
     world.until("the things are watched", |world| {
@@ -134,7 +135,7 @@ fn s2_definition_can_be_deleted_and_created_again() {
     "#]]);
     world.fence("thing");
 
-    // This time, the daemon notices that the definition is gone, and stops the watch.
+    // This time, wait until the daemon notices that the CRD is gone and stops the watch.
     world.delete("crd/things.example.com", "Background");
     world.until("the watch is given up", |world| world.daemon.log_count("is no longer served") > 0);
     world.server(define_things);
@@ -187,7 +188,7 @@ fn s3_unlistable_resource_does_not_stop_collection() {
     let degraded = (200, "ok, degraded: 1 kind not listed: things.example.com".into());
     world.until("it is degraded", |world| world.daemon.page("/readyz") == degraded);
     world.delete("cm/owner @ns", "Background");
-    // Every read of an owner returns 500, which does not prove that the owner is absent.
+    // Every read of a Thing returns 500. That does not prove an owner absent, so the dependents of Things must remain.
     world.becomes(&expect![[r#"
         cm/child @ns owners=[thing/owner]
         cm/dangling @ns owners=[thing/nobody~]
@@ -217,7 +218,7 @@ fn check_unavailable_group(aggregated_discovery: bool) {
     });
     world.server(|server| server.switches.groups_down.insert("example.com/v1".into()));
     world.front.cut_connections();
-    // A change of the definition triggers a discovery.
+    // Changing the CRD triggers a discovery.
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "b"}}}));
     // Wait past the grace period for resources that are missing from discovery.
     let (discovery, start) = (world.count(Method::Get, "/apis"), Instant::now());

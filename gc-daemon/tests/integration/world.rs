@@ -13,7 +13,7 @@ use crate::process::{DEADLINE, Daemon, eventually};
 /// The prefix of the daemon's user agent in the server's request log.
 pub const DAEMON: &str = "gc-daemon/";
 
-/// The API server and the daemon. The daemon is dropped first, so it ends first.
+/// The API server and the daemon under test. The field order ensures that the daemon is killed before the server stops.
 pub struct World {
     pub daemon: Daemon,
     pub front: Front,
@@ -22,7 +22,7 @@ pub struct World {
 }
 
 impl World {
-    /// Starts a server with these objects and a daemon, and waits until the daemon is ready.
+    /// Starts a server with the objects in `text`, starts a daemon, and waits until the daemon is ready.
     pub fn new(text: &str) -> World {
         World::with(text, &[], |_| {})
     }
@@ -66,7 +66,7 @@ impl World {
         self.server(|server| server.load(Timestamp::now(), text)).unwrap();
     }
 
-    /// Deletes an object, given as `KIND/NAME @NAMESPACE`, like a user.
+    /// Deletes an object, given as `KIND/NAME @NAMESPACE`, as a user would.
     pub fn delete(&self, object: &str, policy: &str) {
         self.server(|server| delete(server, object, policy));
     }
@@ -81,7 +81,7 @@ impl World {
         self.patch(object, &json!({"metadata": {"finalizers": null}}));
     }
 
-    /// Waits until the server has exactly these objects, except for events.
+    /// Waits until the server's objects, excluding Events, match `expected`.
     pub fn becomes(&self, expected: &Expect) {
         let wanted: String = expected.data().lines().map(str::trim).filter(|l| !l.is_empty()).collect();
         let start = std::time::Instant::now();
@@ -115,9 +115,8 @@ impl World {
         eventually(what, DEADLINE, || holds(self).then_some(()));
     }
 
-    /// Creates a dependent of an owner that does not exist, and waits until the daemon has deleted it. By then, the
-    /// daemon has processed all earlier events of this kind. Events of other kinds may come later, so pass the kind
-    /// that matters.
+    /// Waits until the daemon has processed all earlier watch events for `kind`, by creating an object with a missing
+    /// owner and waiting for its deletion. Events for other kinds may still be pending.
     pub fn fence(&self, kind: &str) {
         let number = self.fences.fetch_add(1, Ordering::Relaxed);
         let object = format!("{kind}/fence-{number} @fence");
@@ -135,7 +134,7 @@ impl World {
         self.until("the daemon is idle", |world| queues.iter().all(is_empty) && world.is_idle());
     }
 
-    /// Whether no attempt runs.
+    /// Whether no worker is processing an object.
     pub fn is_idle(&self) -> bool {
         let queues = ["attempt_to_delete", "attempt_to_orphan"];
         queues.iter().all(|queue| self.queue_metric(queue, "unfinished_work_seconds") == 0.0)
@@ -232,7 +231,7 @@ pub fn uid(server: &mut ApiServer, object: &str) -> String {
     read["metadata"]["uid"].as_str().unwrap_or_else(|| panic!("{object}: {read}")).to_owned()
 }
 
-/// An owner reference to this object, with `blockOwnerDeletion`.
+/// An owner reference to `owner`, with `blockOwnerDeletion` set.
 pub fn blocking_reference(server: &mut ApiServer, owner: &str) -> Value {
     let read = server.handle(Timestamp::now(), &Request::get(&path(owner))).value();
     let metadata = &read["metadata"];

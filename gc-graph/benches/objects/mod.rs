@@ -21,7 +21,7 @@ pub struct Object {
     owner: Option<([u8; 36], [u8; 24])>,
 }
 
-/// Creates this number of objects. Each owner comes before its dependents.
+/// Creates `count` objects. Each owner comes before its dependents.
 pub fn objects(count: usize) -> Vec<Object> {
     let mut random = Random(0x9e37_79b9_7f4a_7c15);
     let mut owner = None;
@@ -40,7 +40,8 @@ pub fn objects(count: usize) -> Vec<Object> {
     (0..count).map(object).collect()
 }
 
-/// Returns a deterministically shuffled copy, so that a benchmark still reads its input sequentially.
+/// Returns a deterministically shuffled copy. Copying, instead of shuffling indexes, lets the benchmark read its input
+/// sequentially.
 pub fn shuffled(objects: &[Object]) -> Vec<Object> {
     let mut random = Random(0x2545_f491_4f6c_dd1d);
     let mut shuffled = objects.to_vec();
@@ -50,7 +51,7 @@ pub fn shuffled(objects: &[Object]) -> Vec<Object> {
     shuffled
 }
 
-/// Makes all objects dependents of the first one.
+/// Returns all objects except the first, with the first object as their owner.
 pub fn under_one_owner(objects: &[Object]) -> Vec<Object> {
     let owner = (objects[0].uid, objects[0].name);
     objects[1..].iter().map(|object| Object { owner: Some(owner), ..object.clone() }).collect()

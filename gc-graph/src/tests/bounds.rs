@@ -4,7 +4,7 @@ use crate::Graph;
 use crate::fixture::Fixture;
 use crate::store::{Limits, reserve_one_eighth};
 
-/// Whether a graph with these limits accepts the last of these objects after all others.
+/// Adds `objects` in order to a graph with `limits`. Returns whether the last object was accepted.
 #[track_caller]
 fn fits(limits: Limits, objects: &str) -> bool {
     let mut fixture = Fixture::new();
@@ -48,8 +48,8 @@ fn g2_written_coordinates_fit_up_to_the_limit() {
 
 #[test]
 fn g2_texts_fit_up_to_the_limit() {
-    // Texts take whole units of 8 bytes, and long ones up to twice their length. The bound is 2 units for UID and name,
-    // and 2 for each 8 bytes.
+    // Strings are stored in units of 8 bytes, and long strings take up to twice their length. So `Store::fits` assumes
+    // 1 unit each for the UID and the name, plus 2 units per 8 bytes of text.
     let object = |name: &str| format!("cm/{name} @ns uid=12345678");
     let limits = Limits { text_units: 2 + 2 * 3, ..Limits::MAX };
     assert!(fits(limits, &object("n2345678")), "16 bytes");
@@ -89,7 +89,7 @@ fn g12_object_size_matches_the_documentation() {
     assert!((45.0..65.0).contains(&alias), "{alias} bytes for each alias");
 }
 
-/// Operators see this number in `/metrics`.
+/// The estimate must match the allocated memory, because operators see it in `/metrics`.
 #[test]
 fn g12_reported_memory_is_what_is_allocated() {
     let objects =

@@ -29,7 +29,7 @@ fn g3_virtual_owner_is_queued_once() {
     "#]]);
 }
 
-/// An update that does not change the references is not reported again.
+/// The invalid reference must not be reported again after an update that leaves the references unchanged.
 #[test]
 fn g4_an_owner_in_another_namespace_is_reported() {
     check(expect![[r#"
@@ -60,8 +60,8 @@ fn g4_reference_with_wrong_coordinates_is_checked() {
     "#]]);
 }
 
-/// kube-controller-manager checks only new UIDs, so its result depends on earlier observations. A change back to the
-/// correct coordinates needs no check.
+/// A reference must be checked again if its coordinates change, unless they now match the owner.
+/// kube-controller-manager checks only new UIDs, so its result depends on earlier observations.
 #[test]
 fn g4_changed_reference_with_same_uid_is_checked() {
     check(expect![[r#"
@@ -114,7 +114,7 @@ fn g5_kubernetes_72192_reference_to_another_version_is_checked() {
     "#]]);
 }
 
-/// Some servers show a Namespace also as a Project. If the node changed its kind with each event, all dependents would
+/// Some servers serve a Namespace also as a Project. If the node changed its kind with each event, all dependents would
 /// be checked each time.
 #[test]
 fn g5b_object_listed_under_two_kinds_keeps_its_kind() {
@@ -258,7 +258,7 @@ fn g8_deleted_dependent_queues_its_waiting_owner() {
     "#]]);
 }
 
-/// The caller chooses the next coordinate.
+/// The graph must not switch the node to another coordinate by itself: the caller chooses which to check next.
 #[test]
 fn g9_virtual_node_stays_while_others_name_it() {
     check(expect![[r#"

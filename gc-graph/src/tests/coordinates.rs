@@ -6,7 +6,7 @@ use super::check;
 use crate::fixture::Fixture;
 use crate::{Node, Uid};
 
-/// For example, `Ingress` was both in `extensions` and in `networking.k8s.io`.
+/// A server can serve one object in two API groups, as it did for `Ingress` in `extensions` and `networking.k8s.io`.
 #[test]
 fn g5b_object_in_two_groups_keeps_its_group() {
     check(expect![[r#"

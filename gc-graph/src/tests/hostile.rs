@@ -22,7 +22,7 @@ fn s9_a_malformed_object_blocks_its_owner_until_repaired() {
     "#]]);
 }
 
-/// Thousands of objects may name an owner in another namespace, each by a name of a megabyte.
+/// Reports must truncate names: thousands of objects may each have a cross-namespace reference with a 1 MB name.
 #[test]
 fn f3_reports_of_invalid_references_are_short() {
     let mut fixture = Fixture::new();
@@ -105,7 +105,7 @@ fn f2_repeated_references_are_found_in_constant_time() {
     assert!(edges_read() - before < 20 * count);
 }
 
-/// Users decide how long a chain of owners is. It must not overflow the stack.
+/// Users can create ownership chains of any length, so traversing a chain must not overflow the stack.
 #[test]
 fn deep_ownership_does_not_overflow_the_stack() {
     let depth = 200_000;

@@ -5,8 +5,8 @@ use expect_test::expect;
 use super::check;
 use crate::{Graph, Observation, SourceId};
 
-/// prometheus-operator#6298: the owner becomes absent under its last known coordinate. A dependent that is missing in
-/// the same list is not queued.
+/// prometheus-operator#6298: an owner that is missing from a relist becomes absent at its last known coordinate. A
+/// dependent that is missing from the same relist is not queued.
 #[test]
 fn s5_object_missing_in_new_list_is_deleted() {
     check(expect![[r#"

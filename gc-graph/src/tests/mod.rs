@@ -64,8 +64,8 @@ fn with_effects(change: &str, effects: &[Effect]) -> String {
     }
 }
 
-/// What [`print`] shows for an object whose owner references have the coordinates of their owners, and that is not being
-/// deleted.
+/// The expected output of [`print`] for `object` in the ordinary case: its owner references match their owners, and it
+/// is not being deleted.
 fn print_observed(object: &Object) -> String {
     let owner = |reference: &OwnerReference| {
         let controller = if reference.controller == Some(true) { "*" } else { "" };

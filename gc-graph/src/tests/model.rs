@@ -55,13 +55,13 @@ fn group(api_version: &str) -> &str {
     api_version.split_once('/').map_or("", |(group, _)| group)
 }
 
-/// Whether a reference in an object of this namespace names this coordinate.
+/// Whether `reference`, in a dependent in `namespace`, points to `coordinate`.
 fn names(reference: &OwnerReference, namespace: &str, coordinate: &Coordinate) -> bool {
     let seen_from = if coordinate.namespace.is_empty() { "" } else { namespace };
     reference.coordinate_in(seen_from) == *coordinate
 }
 
-/// The effects, in which each object is queued at most once, and the owners that the graph may queue later.
+/// The effects of one change (each object is queued at most once), and the owners whose queueing the graph may defer.
 #[derive(Default)]
 struct Effects(Vec<Effect>, BTreeSet<Uid>);
 

@@ -9,7 +9,7 @@ use crate::{Coordinate, Effect, Graph, Node, OwnerReference, SourceId, Uid};
 
 const CANONICAL: &str = "00000000-0000-4000-8000-00000000000";
 
-/// There are few different values, so that objects often refer to each other.
+/// Picks from a small set of UIDs, so that generated objects often refer to each other.
 fn uid() -> impl Strategy<Value = Uid> {
     select(vec!["a", "b", "c", "", "0", "1", "2"]).prop_map(|text| match text {
         "0" | "1" | "2" => Uid::new(&format!("{CANONICAL}{text}")),

@@ -347,7 +347,7 @@ fn g11_blocked_nodes_and_idle_blocking_dependents() {
     assert_eq!(print(WORLD, "d"), "blocked true, by an idle one false");
     assert_eq!(print(WORLD, "r"), "blocked true, by an idle one true");
     assert_eq!(print(WORLD, "p1"), "blocked false, by an idle one false");
-    // A node that is not in foreground deletion has no counts.
+    // The queries must also work for a node that is not in foreground deletion, and so has no cached counts.
     let without = "rs/r @ns\n pod/p @ns owners=[rs/r!]\n pod/q @ns owners=[rs/r]";
     assert_eq!(print(without, "r"), "blocked true, by an idle one true");
     let on_its_way = "rs/r @ns\n pod/p @ns owners=[rs/r!] finalizers=[x] deleting\n pod/q @ns owners=[rs/r]";

@@ -58,7 +58,7 @@ fn duplicates(timing: bool) -> u64 {
     MILLION
 }
 
-/// The queue has a million items at once.
+/// Adds a million items, then drains the queue.
 fn fill_and_drain(timing: bool) -> u64 {
     let queue = queue(timing);
     (0..MILLION).for_each(|number| queue.add(item(number)));

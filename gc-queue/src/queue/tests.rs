@@ -38,7 +38,7 @@ fn sleeping_getters<T>(state: &State<T>) -> (usize, usize) {
 /// client-go: `TestBasic`, `TestAddWhileProcessing`. Many threads add and process items, and none is lost.
 ///
 /// Each add first creates a new version of an item. A worker records the version that it finds. In the end, the last
-/// version of every item must have been found, and no item may be with two workers at once.
+/// version of every item must have been found, and no item may be processed by two workers at once.
 fn stress(queue: &Queue<usize>, retry_one_in: usize) {
     const ITEMS: usize = 50;
     let versions: Vec<AtomicU64> = (0..ITEMS).map(|_| AtomicU64::new(0)).collect();
@@ -302,7 +302,7 @@ fn kubernetes_101928_shut_down_during_a_drain_wins() {
         assert_eq!(drain.join().unwrap(), Drain::Interrupted);
     });
     assert_eq!(queue.lock().drainers, 0);
-    // A new drain waits again, because its caller has requested it after the shutdown.
+    // The earlier `shut_down` must not interrupt a drain that starts after it.
     let again = queue.shut_down_with_drain_timeout(Duration::ZERO);
     assert_eq!(again, Drain::TimedOut { ready: 0, processing: 1 });
 }
@@ -362,7 +362,7 @@ fn q1_drain_waits_for_items_added_while_processing() {
     });
 }
 
-/// In these reports, a worker that panicked never called `done`, so its item was never handed out again.
+/// Upstream bug: a worker that panicked never called `done`, so its item was never handed out again.
 #[test]
 fn kubernetes_52657_kube_batch_809_panic_ends_processing_and_retries_the_item() {
     let queue = manual();
@@ -379,7 +379,7 @@ fn kubernetes_52657_kube_batch_809_panic_ends_processing_and_retries_the_item() 
     assert_eq!(queue.try_get().as_deref(), Some(&"poison"));
 }
 
-/// The result of each way to end a guard: ready items, delayed items, requeues.
+/// For each way to end a guard, checks the numbers of ready items, delayed items and requeues.
 #[test]
 fn q1_guard_methods_finish_or_retry_the_item() {
     let after = |end: fn(Guard<'_, &'static str>)| {

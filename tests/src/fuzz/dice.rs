@@ -1,5 +1,5 @@
-//! Generates random values from the bytes of an input, so that structured inputs can be stored, mutated and reduced
-//! like any others.
+//! Derives pseudo-random values from the bytes of a fuzz input, so that structured inputs can be stored, mutated and
+//! shrunk as plain bytes.
 
 /// Reads values from the bytes. After the last byte, it reads zeros.
 #[derive(Debug)]

@@ -9,7 +9,7 @@ use super::{Memory, Target, ensure, ensure_one_line, outline};
 use crate::fuzz::wire::{WORDS, recorded};
 use crate::sim::{ApiServer, Request, Timestamp};
 
-/// An error response.
+/// Fuzzes the parsing of error responses.
 pub(super) const STATUS: Target = Target {
     name: "status",
     promise: "an error response becomes one short line, and proves an absence only if it names the object",
@@ -40,7 +40,8 @@ fn check_status(body: &[u8]) -> Result<String, String> {
     Ok(format!("{} {}", status.is_status, status.reason.len()))
 }
 
-/// The responses to discovery requests. Each line of the input is one response: `PATH CONTENT-TYPE-NUMBER CODE BODY`.
+/// Fuzzes the parsing of discovery responses. Each line of the input is one response: `PATH CONTENT-TYPE-NUMBER CODE
+/// BODY`.
 pub(super) const DISCOVERY: Target = Target {
     name: "discovery",
     promise: "discovery is deterministic, has one-line errors, and returns no more resources than the responses have",

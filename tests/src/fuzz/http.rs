@@ -16,7 +16,7 @@ use super::{ByteSource, Memory, Target, ensure, ensure_one_line, outline};
 /// This timeout is never reached, because the server closes each connection after its response.
 const WITHIN: Duration = Duration::from_secs(30);
 
-/// The response to a list request, with headers and chunks.
+/// Fuzzes the raw HTTP response to a list request, including headers and chunked encoding.
 pub(super) const ANSWER: Target = Target {
     name: "http",
     promise: "a list response that is truncated anywhere is an error, and never an incomplete list",
@@ -63,7 +63,7 @@ pub(super) const ANSWER: Target = Target {
     },
 };
 
-/// Returns what gc-client reads from this response.
+/// Serves `answer` as the raw HTTP response to a list request, and returns what gc-client decodes.
 fn ask(answer: &[u8]) -> Result<Listed, String> {
     thread_local! {
         static SERVER: OnceCell<Option<Server>> = const { OnceCell::new() };
@@ -96,7 +96,7 @@ impl Server {
         let serve_all = move || {
             for stream in listener.incoming().flatten() {
                 let answer = theirs.lock().unwrap_or_else(PoisonError::into_inner).clone();
-                // This fails if the client closes the connection early.
+                // Ignore errors: the client may close the connection early.
                 let _ = serve(stream, &answer);
             }
         };

@@ -7,7 +7,7 @@ use gc_client::wire::Format;
 use super::wire::{list, ways};
 use super::{ByteSource, Memory, Target, ensure};
 
-/// A list of three objects. The second has random metadata.
+/// Fuzzes the metadata of the second object in a list of three.
 pub(super) const MALFORMED: Target = Target {
     name: "malformed",
     promise: "random metadata of one object changes neither the other objects of its list nor the list itself",

@@ -88,7 +88,7 @@ pub fn outline(message: &str) -> String {
     outline
 }
 
-/// Returns an error with this message unless the condition holds.
+/// Returns the message from `words` as an error unless `holds` is true.
 ///
 /// # Errors
 ///

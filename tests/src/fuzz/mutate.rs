@@ -88,7 +88,7 @@ fn damage(random: &mut Random, bytes: &mut Vec<u8>, corpus: &[Vec<u8>], words: &
     }
 }
 
-/// How many copies of a piece of this length still fit into the input.
+/// How many copies of a `piece`-byte fragment can be added to `bytes` without exceeding `INPUT_BYTES_MAX`.
 fn room(bytes: &[u8], piece: usize) -> u32 {
     let left = INPUT_BYTES_MAX.saturating_sub(bytes.len());
     u32::try_from(left.checked_div(piece).unwrap_or_default()).unwrap_or_default()

@@ -14,7 +14,7 @@ use crate::simulation::random::Random;
 
 /// The maximum number of inputs that a target keeps in addition to its corpus.
 const KEPT_MAX: usize = 2_000;
-/// A case usually takes milliseconds of CPU time. After this time it counts as stuck.
+/// The CPU time after which a case counts as stuck. A case usually takes milliseconds.
 const CASE_WITHIN: Duration = Duration::from_secs(20);
 
 /// What to run.

@@ -80,7 +80,7 @@ impl<'b> Pieces<'b> {
         Pieces { bytes, first: size, then: size }
     }
 
-    /// Returns two pieces, split at this position.
+    /// Creates a reader that returns `bytes` in two chunks, split at offset `at`.
     fn cut_at(bytes: &'b [u8], at: usize) -> Pieces<'b> {
         Pieces { bytes, first: at, then: usize::MAX }
     }
@@ -126,7 +126,7 @@ pub(super) fn list(format: Format, reader: impl Read) -> Listed {
     (objects, end.map_err(|error| error.to_string()))
 }
 
-/// A list, or a page of a list.
+/// Fuzzes the decoding of a list response.
 pub(super) const LIST: Target = Target {
     name: "list",
     promise: "a list does not depend on how its bytes are split, and a list that is truncated or followed by more data is an error",
@@ -217,7 +217,7 @@ fn watch(format: Format, reader: impl Read) -> Watched {
     }
 }
 
-/// The events of a watch.
+/// Fuzzes the decoding of a watch stream.
 pub(super) const WATCH: Target = Target {
     name: "watch",
     promise: "events do not depend on how their bytes are split, and a truncated watch returns the first of them, in order",
@@ -262,7 +262,7 @@ fn watch_corpus() -> Vec<Vec<u8>> {
     corpus
 }
 
-/// One object, or a `Status` instead of it.
+/// Fuzzes the decoding of a response that contains one object or a `Status`.
 pub(super) const OBJECT: Target = Target {
     name: "object",
     promise: "an object or a Status does not depend on how its bytes are split, and is an error if it is truncated",

@@ -124,7 +124,7 @@ impl Registry {
             return;
         }
         let scope = Scope { resource: namespaces.clone(), version: "v1".into(), namespace: String::new() };
-        // The namespace existed a moment ago. An error means that it is already gone.
+        // Ignore errors: the update fails only if the namespace is already gone.
         let _ = self.update(actor, &scope, namespace, Part::Finalize, "", &|old| {
             let mut new = old.clone();
             object::set_top(&mut new, "spec", json!({}));

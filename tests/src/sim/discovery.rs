@@ -49,7 +49,7 @@ pub(crate) fn root(state: &State, switches: &Switches, core: bool, accept: &str)
             &json!({"kind": "APIVersions", "versions": versions, "serverAddressByClientCIDRs": []}),
         );
     }
-    // In legacy discovery, a server that is starting returns only the aggregator's group.
+    // In legacy discovery, a server that is starting lists only the kube-aggregator's API group.
     let is_named = |group: &str| !switches.is_starting || group == "apiregistration.k8s.io";
     let groups: Vec<Value> = groups
         .iter()

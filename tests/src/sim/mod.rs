@@ -75,7 +75,7 @@ const MAX_WATCHES: usize = 4_096;
 /// The capacity of the request log that tests can read. The oldest entries are evicted first.
 const REQUESTS_KEPT: usize = 100_000;
 
-/// Settings that change the behaviour of the server. The defaults are a healthy kube-apiserver, and a
+/// Settings that change the behaviour of the server. The defaults simulate a healthy kube-apiserver, and a
 /// kube-controller-manager without garbage collection.
 #[derive(Clone, Debug)]
 pub struct Switches {

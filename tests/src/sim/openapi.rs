@@ -51,8 +51,8 @@ pub(crate) fn document(state: &State, group: &str, version: &str) -> Result<Resp
     Ok(Response::json(200, &document))
 }
 
-/// kubectl looks for these query parameters of PATCH. Without `fieldValidation`, it would validate objects itself, with
-/// schemas that the simulator does not have.
+/// The OpenAPI operations of a kind. PATCH must advertise `fieldValidation`: otherwise kubectl validates objects
+/// client-side, with schemas that the simulator does not have.
 fn operations(kind: &Value) -> Value {
     let parameter = |name: &str| json!({ "name": name, "in": "query", "schema": { "type": "string" } });
     let responses = json!({ "200": { "description": "OK" } });

@@ -183,8 +183,9 @@ fn merge_set(present: &[Value], patch: &[Value]) -> Vec<Value> {
     in_order(merged, patch, present, |v| Some(v))
 }
 
-/// Sorts a merged list. Items of the patch keep the order of the patch and come before the other items, except where
-/// the server's list had them in the opposite order (`normalizeElementOrder` in apimachinery).
+/// Orders a merged list like `normalizeElementOrder` in apimachinery. Items in `patch` keep the patch's order, and the
+/// rest keep the order in `server`. When the two sequences are interleaved, the patch item goes first unless `server`
+/// has it after the other item.
 fn in_order(
     merged: Vec<Value>,
     patch: &[Value],

@@ -16,7 +16,7 @@ const MAGIC: &[u8] = b"k8s\0";
 enum Type {
     Text,
     Texts,
-    /// A number for which 0 is a real value. [`FIELDS`] omits fields in which 0 means unset.
+    /// A number that is written to JSON even if it is 0. [`FIELDS`] therefore omits fields in which 0 means unset.
     Number,
     Flag,
     TextMap,
@@ -187,7 +187,7 @@ fn envelope(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     Some((type_meta, raw))
 }
 
-/// Two string fields of a message; empty if they are missing.
+/// Decodes the string fields numbered `first` and `second`. A missing field yields an empty string.
 fn texts(bytes: &[u8], first: u64, second: u64) -> Option<(String, String)> {
     let mut out = (String::new(), String::new());
     for (tag, field) in fields(bytes)? {

@@ -349,7 +349,7 @@ fn prepare_for_update(resource: &Resource, part: Part, new: &mut Value, old: &Va
             *new = old.clone();
             object::set_top(new, "status", status);
             if !resource.custom {
-                // Status updates can change the metadata of built-in resources only.
+                // For built-in resources, unlike custom resources, a status update can also change the metadata.
                 object::set_top(new, "metadata", metadata);
             }
         }

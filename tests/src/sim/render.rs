@@ -49,7 +49,7 @@ pub(crate) fn negotiate(accept: &str, protobuf_allowed: bool) -> Result<Form, Ap
             (Some("PartialObjectMetadata"), _) => Shape::Partial,
             (Some("PartialObjectMetadataList"), _) => Shape::PartialList,
             (Some("Table"), false) => Shape::Table,
-            // Full objects in protobuf would need the schema of each kind.
+            // Skip unsupported forms, such as full objects in protobuf, which would need the schema of each kind.
             _ => continue,
         };
         return Ok(Form { protobuf, shape });
@@ -129,7 +129,8 @@ impl Form {
         Response::json(code, status)
     }
 
-    /// The object as JSON. In a watch, only the first table has column definitions (`columns`).
+    /// Renders `object` as JSON. `columns` selects whether a Table has column definitions, which a watch sends only
+    /// once.
     pub fn json_object(
         self,
         resource: &Resource,
@@ -315,9 +316,8 @@ fn age(object: &Value, now: Timestamp) -> String {
     }
 }
 
-/// Represents bytes that are not valid UTF-8, because the simulator stores objects as JSON, which cannot contain them.
-/// Protobuf responses contain invalid bytes instead of this character. JSON responses contain the character itself,
-/// where kube-apiserver writes U+FFFD.
+/// A placeholder for invalid UTF-8, which the simulator's JSON storage cannot hold. Protobuf responses replace it with
+/// invalid bytes. JSON responses keep the placeholder, whereas kube-apiserver would write U+FFFD.
 pub const INVALID_TEXT: char = '\u{10FFFF}';
 
 fn with_invalid_text(mut protobuf: Vec<u8>) -> Vec<u8> {

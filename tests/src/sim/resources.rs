@@ -29,7 +29,7 @@ pub(crate) struct Resource {
     pub versions: Vec<String>,
     /// The version in which objects are stored.
     pub storage_version: String,
-    /// The name of the store. Two groups serve events, but share one store.
+    /// The name of the store. Events in the core group and in `events.k8s.io` share one store.
     pub store: String,
     pub custom: bool,
     pub default_policy: DefaultPolicy,

@@ -1,4 +1,4 @@
-//! Stores the objects, their recent changes for watches and old lists, and a log of all writes.
+//! Stores the objects, their recent changes for watches and lists at earlier resourceVersions, and a log of all writes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -82,7 +82,7 @@ impl State {
         self.resources.iter().find(|r| r.qualified() == qualified)
     }
 
-    /// Whether this is a group of custom resources.
+    /// Whether `group` contains custom resources.
     pub fn is_custom(&self, group: &str) -> bool {
         self.resources.iter().any(|r| r.custom && r.group == group)
     }

@@ -1,4 +1,4 @@
-//! The collector in one thread. It does step by step what the threads of gc-daemon do.
+//! A single-threaded garbage collector, which runs the work of gc-daemon's threads one step at a time.
 //!
 //! The decisions (gc-core), the graph, the graph builder (`gc_core::watches`), the queues, the schedule of discovery
 //! and the list-and-watch logic are the real code. Only the code that runs them in threads is replaced.
@@ -222,7 +222,7 @@ impl Collector {
         self.answer.is_some()
     }
 
-    /// Whether discovery runs only at its regular interval.
+    /// Whether discovery is idle: no result is waiting to be applied, and nothing requires an early rerun.
     pub(super) fn is_discovery_quiet(&self) -> bool {
         let is_missing = self.builder.monitors().iter().any(|monitor| monitor.is_missing());
         self.answer.is_none() && self.schedule.is_quiet() && !is_missing
@@ -244,7 +244,7 @@ impl Collector {
         text!(link, "{} watches{text}", self.readers.len())
     }
 
-    /// Starts collection if the first lists have taken too long (S4).
+    /// Starts garbage collection if the wait for the initial lists has timed out (S4).
     pub(super) fn wake(&mut self, link: &mut Link) -> String {
         self.builder.first_lists_due(link.now, &mut self.out);
         self.carry_out(link)

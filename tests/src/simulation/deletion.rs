@@ -35,7 +35,8 @@ pub struct Consequences {
 }
 
 impl Deletion {
-    /// Creates objects, and lets the collector finish. `None` if no objects are left.
+    /// Builds a random cluster, waits until the collector is idle, and picks an object to delete. Returns `None` if no
+    /// objects are left.
     ///
     /// # Errors
     ///

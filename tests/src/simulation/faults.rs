@@ -17,7 +17,8 @@ use super::world::{Backup, World};
 const STARTING_MS_MAX: [u32; 4] = [1_000, 8_000, 8_000, 30_000];
 /// The minimum downtime of a restore: longer than a proof of absence is valid (gc-core's `PROOF_AGE_MAX`).
 const AWAY_MIN: Duration = Duration::from_millis(5_001);
-/// After more restores than this, the collector assumes that resourceVersions are not monotonic.
+/// The maximum number of restores in a run. After more, the collector would assume that the server's resourceVersions
+/// are not monotonic.
 const RESTORES_MAX: u32 = 3;
 
 /// The share of runs with frequent restores.
@@ -38,7 +39,7 @@ pub(super) fn usual_faults(chance: &mut Random) -> Vec<usize> {
 }
 
 /// Whether a run has frequent restores. Such a run has two servers, one of which lags after each backup. Watches on the
-/// current server detect the restore, while lagging watches never delivered the writes that it undoes.
+/// up-to-date server detect the restore, while lagging watches never delivered the writes that it undoes.
 pub(super) fn has_restores(seed: u64) -> bool {
     Random::apart(seed, 7).permille(RESTORE_WORLDS_PERMILLE)
 }
@@ -151,8 +152,8 @@ fn starts_for(chance: &mut Random) -> Duration {
     chance.millis(0, max)
 }
 
-/// The conversion webhook of a custom kind fails, the collector restarts and cannot list these objects, and a user
-/// deletes one of their owners with the policy Orphan.
+/// Orphans dependents that the collector cannot see. Breaks the conversion webhook of a custom kind, restarts the
+/// collector so that it fails to list the kind, and deletes an owner of such an object with the Orphan policy.
 pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let objects = &world.link.truth.objects;
     let mut hidden = Vec::new();
@@ -175,7 +176,8 @@ fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
     let link = &mut world.link;
     link.server.close_all_watches();
     link.down_until = link.now + for_so_long;
-    // Reads hang instead of failing in one outage in three. Drawing a random number here would change existing seeds.
+    // In a third of outages, reads hang instead of failing. This is derived from the duration, because drawing another
+    // random number would change the runs of existing seeds.
     link.keeps_reads = for_so_long.as_millis().is_multiple_of(3);
     link.late.clear();
     link.late_expiries.clear();
@@ -249,7 +251,7 @@ fn pause(world: &mut World<'_>, chance: &mut Random) -> String {
     let pause = if long { chance.millis(10_000, 120_000) } else { chance.millis(10, 10_000) };
     world.paused_until = world.link.now + pause;
     let mut text = format!("the collector is stopped for {} ms", pause.as_millis());
-    // The server may be restored in the meantime. Then the collector must not use what it has read before.
+    // Sometimes restore the server during the pause. The collector must then discard its earlier reads.
     if long && world.backup.is_some() && chance.permille(600) {
         text = format!("{text}; {}", restore(world, chance));
         world.paused_until = world.paused_until.max(world.link.down_until);
@@ -288,8 +290,8 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
             readers.any(|reader| reader.is_ahead_of(*version))
         }
     };
-    // A process that is paused between a list and its watch cannot detect a restore. Nor can it tell a response
-    // buffered during the pause from a slow response (SAFETY.md, "What remains").
+    // Skip the restore if the collector is paused between a list and its watch, or with a request in flight. It could
+    // not detect the restore, or that a buffered response is stale (SAFETY.md, "What remains").
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing = collector.workers.iter().all(|worker| worker.job.is_none());

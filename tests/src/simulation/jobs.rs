@@ -20,7 +20,7 @@ use crate::sim::{Request, Write};
 const WORLDS_PERMILLE: u32 = 100;
 /// The share of steps in the storm phase that change Jobs, in runs with Jobs.
 pub(super) const STEPS_PERMILLE: u32 = 200;
-/// Only a few names, so that they are reused.
+/// The pool of Job names. It is small, so that names are often reused.
 const NAMES: [&str; 3] = ["j0", "j1", "j2"];
 /// TTLs in seconds. Most expire within the storm phase, which lasts a minute or two.
 const TTLS: [i64; 8] = [0, 0, 1, 2, 5, 10, 30, 300];

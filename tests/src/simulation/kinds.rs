@@ -10,7 +10,7 @@ pub(super) struct Kind {
     pub versions: &'static [&'static str],
     pub kind: &'static str,
     pub plural: &'static str,
-    /// The name in a trace.
+    /// The short name used in traces.
     pub short: &'static str,
     pub namespaced: bool,
     pub custom: bool,

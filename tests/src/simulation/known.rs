@@ -1,4 +1,4 @@
-//! Known mistakes of garbage collectors, and how many seeds the simulation needs to find each of them.
+//! Known garbage collector bugs ("mistakes") that are injected to test the simulation, and the seeds that find them.
 //!
 //! Most mistakes are source edits, so that the shipped gc-core needs no switches for them. `cargo xtask simulate
 //! --mistakes` applies all edits to a copy of the workspace, where an environment variable enables one mistake.
@@ -152,7 +152,7 @@ const STATE: &str = "gc-core/src/state.rs";
 const GRAPH_BUILDER: &str = "gc-core/src/watches/graph_builder.rs";
 const MONITORS: &str = "gc-core/src/watches/monitors.rs";
 
-/// All known mistakes. If the simulation does not find them, it may also miss new ones.
+/// All injected bugs. The simulation must find each of them, as evidence that it would also find new bugs.
 pub const KNOWN: &[Known] = &[
     // The absent-owner cache is searched by UID only: if one dependent has a wrong namespace, the other dependents of
     // its owner are deleted (kubernetes/kubernetes#65200).
@@ -201,8 +201,8 @@ pub const KNOWN: &[Known] = &[
                 }",
         }],
     ),
-    // A cluster-scoped dependent names a namespaced owner, whose namespace is unknown. The owner counts as absent, for
-    // dependents in a namespace too (kubernetes/kubernetes#98040).
+    // A cluster-scoped dependent has an invalid reference to a namespaced owner. The owner is wrongly recorded as
+    // absent, even for its valid dependents (kubernetes/kubernetes#98040).
     core(
         "ImpossibleIsAbsent",
         570..30_000,
@@ -305,7 +305,7 @@ pub const KNOWN: &[Known] = &[
             },
         ],
     ),
-    // A single 404 proves the absence of an object that the graph contains (kubernetes/kubernetes#98471).
+    // A single 404 is accepted as proof that an object in the graph no longer exists (kubernetes/kubernetes#98471).
     core(
         "DeniedOnce",
         111..2_000,
@@ -397,7 +397,7 @@ pub const KNOWN: &[Known] = &[
         95..2_000,
         &[Check::FinalizerLeft, Check::NoRest, Check::NotCollected],
     ),
-    // Only one simulation in ten has jobs.
+    // Bugs in the TTL controller. Only one seed in ten has Jobs and can find them.
     client("ExpireByUid", Mistake::ExpireByUid, 247..2_000, &[Check::ExpiredTooEarly]),
     client("ExpireByName", Mistake::ExpireByName, 247..2_000, &[Check::ExpiredTooEarly]),
     client("ExpireAsObserved", Mistake::ExpireAsObserved, 1..2_000, &[Check::ExpiredTooEarly]),

@@ -47,7 +47,7 @@ pub(super) struct Replica {
 
 /// The servers, the expected state, and network faults.
 pub(super) struct Link {
-    /// The store of all replicas. It responds like the replica that was chosen last ([`Link::answer_as`]).
+    /// The simulated server behind all replicas. It responds as the replica last passed to [`Link::answer_as`].
     pub server: ApiServer,
     pub replicas: Vec<Replica>,
     /// The replica that serves each watch of the collector.
@@ -82,7 +82,8 @@ pub(super) struct Link {
     pub clock_ahead_ms: i64,
     /// Whether users create malformed objects.
     pub has_malformed: bool,
-    /// The UIDs of the objects that workers are processing. Users change them more often than others.
+    /// The UIDs of the objects that workers are processing. Simulated users prefer to change these objects, to provoke
+    /// races.
     pub processing: Vec<String>,
 }
 
@@ -173,7 +174,7 @@ impl Link {
         }
     }
 
-    /// Makes the simulated server respond like this replica.
+    /// Makes the simulated server respond like `replica`.
     fn answer_as(&mut self, replica: usize) {
         let Replica { starting_until, cache, .. } = self.replicas.get(replica).cloned().unwrap_or_default();
         self.server.switches.is_starting = self.now < starting_until;
@@ -213,7 +214,7 @@ impl Link {
         self.handle(request, None, None)
     }
 
-    /// Sends a request of an attempt.
+    /// Sends a request for a worker's delete or orphan attempt, possibly injecting a fault.
     pub(super) fn send(&mut self, request: &Request, cause: &Cause) -> Result<Reply, Violation> {
         self.requests += 1;
         let fault = self.draw(matches!(request, Request::Delete { .. } | Request::Patch { .. }));
@@ -325,7 +326,7 @@ impl Link {
         Ok(answer)
     }
 
-    /// Runs gc-client's discovery. Each request gets the next of these faults.
+    /// Runs gc-client's discovery. Each request gets the next entry of `faults`.
     fn ask_discovery(
         &mut self,
         faults: VecDeque<Option<Fault>>,
@@ -361,7 +362,7 @@ impl Link {
         }
     }
 
-    /// Sends a request of a reader.
+    /// Sends a reader's list or watch request, possibly injecting a fault.
     pub(super) fn get(&mut self, path: &str, accept: &str) -> Result<Response, Violation> {
         let fault = self.draw(false);
         self.get_through(path, accept, fault)
@@ -381,7 +382,7 @@ impl Link {
     pub(super) fn list(&mut self, path: &str, accept: &str) -> Result<Response, Violation> {
         let mut response = self.get(path, accept)?;
         if let (sim::Body::Bytes(bytes), true) = (&mut response.body, self.fault_permille > 0) {
-            // The connection breaks in the middle of the list.
+            // Sometimes truncate the body, as if the connection broke in the middle of the list.
             if self.faults.permille(self.fault_permille / 2) {
                 bytes.truncate(self.faults.below(bytes.len().max(1)));
             }
@@ -421,7 +422,8 @@ impl Link {
     pub(super) fn poll(&mut self, id: WatchId) -> Result<WatchPoll, Violation> {
         let now = self.timestamp();
         self.answer_as(self.watches.get(&id).copied().unwrap_or_default());
-        // A paused process may still find events in its socket that were sent before the end of the watch.
+        // Drop the last events of a timed-out watch only half of the time: a paused process may still find them in its
+        // socket buffer.
         self.server.switches.drops_events_at_end = self.faults.permille(500);
         let poll = self.server.poll_watch_decoded(now, id);
         self.truth.catch_up(&self.server, None)?;
@@ -527,7 +529,7 @@ fn expiry_to_wire(request: &Request, mistake: Option<Mistake>) -> sim::Request {
             });
             sim::Request::delete(&path(target)).json(&options)
         }
-        // The TTL controller sends no patches.
+        // `Patch` is listed only to make the match exhaustive: the TTL controller never patches.
         Request::Read(target) | Request::Patch { target, .. } => sim::Request::get(&path(target)),
     };
     wire.accepting("application/json").from_agent(EXPIRER)

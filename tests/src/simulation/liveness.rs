@@ -25,8 +25,7 @@ pub(super) fn check(collector: &Collector, link: &Link) -> Result<(), Violation>
     check_virtual(collector, &link.truth)
 }
 
-/// Checks that an object may still exist with these owner references. It needs an owner that exists, or one of these
-/// reasons:
+/// Checks that the collector was right to leave `object` in place. A dependent must have an existing owner, unless:
 ///
 /// - It has a finalizer of another controller, and is being deleted.
 /// - It is malformed (S9), so the collector does not change it.
@@ -73,7 +72,7 @@ fn check_expired(truth: &Truth, object: &Object) -> Result<(), Violation> {
     }
 }
 
-/// Whether it is impossible to know if the owner exists.
+/// Whether the owner cannot be looked up, because its kind is not served or the reference is unresolvable.
 fn is_unknown(owner: Owner) -> bool {
     matches!(owner, Owner::NotServed | Owner::AbsentUnserved | Owner::Unresolvable)
 }
@@ -149,7 +148,7 @@ fn differs(collector: &Collector, object: &Object) -> Option<String> {
         && node.is_in_foreground_deletion() == object.is_waiting()
         && node.is_orphaning() == object.is_orphaning();
     let references: Vec<OwnerReference> = node.owner_references().collect();
-    // The graph does not distinguish a missing flag from one that is false.
+    // Normalize `false` to unset, because the graph does not distinguish them.
     let expected: Vec<OwnerReference> = (meta.owner_references.iter())
         .map(|r| OwnerReference {
             controller: r.controller.filter(|is_set| *is_set),

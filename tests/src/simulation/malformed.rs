@@ -13,7 +13,7 @@ use crate::sim::{INVALID_TEXT, Request};
 const WORLDS_PERMILLE: u32 = 100;
 /// The share of user actions that create a malformed object, in runs that have such objects.
 pub(super) const ACTS_PERMILLE: u32 = 50;
-/// kube-apiserver accepts this number of short finalizers, but clients do not expect it.
+/// The number of finalizers that makes an object malformed: kube-apiserver accepts this many, but gc-client does not.
 const FINALIZERS: u32 = 64_000;
 
 /// Whether the run of a seed has malformed objects.

@@ -117,7 +117,7 @@ use world::World;
 /// Limits for a run. By default, the seed decides.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The maximum number of steps of the storm.
+    /// The maximum number of steps in the storm phase, in which users act and faults are injected.
     pub steps_max: u32,
     /// The maximum number of objects at the start.
     pub objects_max: u32,
@@ -125,7 +125,7 @@ pub struct Options {
     pub skip: BTreeSet<u32>,
     /// Whether requests can fail.
     pub has_faults: bool,
-    /// A mistake that the collector makes, to test that a check finds it.
+    /// A bug to inject into the collector, to test that a check finds it.
     pub mistake: Option<Mistake>,
     /// Checks to ignore, to test that other checks find the same mistake.
     pub ignored: BTreeSet<Check>,
@@ -147,12 +147,13 @@ impl Default for Options {
     }
 }
 
-/// A mistake of the code that connects gc-core to API servers. [`KNOWN`] also has mistakes of gc-core itself.
+/// A bug that can be injected into the code that connects gc-core to API servers. [`KNOWN`] also has bugs for gc-core.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
     /// A DELETE has only the UID as a precondition.
     DeleteWithoutVersion,
-    /// Any 404 proves that an object is absent, even for a path that is not served (kubernetes/kubernetes#104342).
+    /// Any 404 is accepted as proof that an object is absent, even for a path that is not served
+    /// (kubernetes/kubernetes#104342).
     Any404IsProof,
     /// A truncated list counts as complete.
     HalfListIsWhole,

@@ -38,7 +38,7 @@ impl Random {
         from + u32::try_from(self.next() % u64::from(span)).unwrap_or_default()
     }
 
-    /// Returns true with this probability, in thousandths.
+    /// Returns true with a probability of `share` / 1000.
     pub(crate) fn permille(&mut self, share: u32) -> bool {
         self.within(1, 1000) <= share
     }

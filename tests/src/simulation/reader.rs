@@ -109,14 +109,14 @@ impl Reader {
         }
     }
 
-    /// Whether its watch is open, and there is nothing to receive or deliver.
+    /// Whether the reader's watch is open, and there is nothing to receive or deliver.
     pub(super) fn is_quiet(&self, link: &Link) -> bool {
         let is_watching = matches!(&self.activity, Activity::Watching { polled, .. } if *polled == link.server.resource_version());
         is_watching && self.changes.is_empty() && self.has_listed_since_restore(link)
     }
 
-    /// Whether its watch is open. Then the reader notices a restore even if it happens while the collector is paused.
-    /// Between a list and the next watch, it would not.
+    /// Whether the reader's watch is open. Only an open watch lets the reader detect a restore that happens while the
+    /// collector is paused.
     pub(super) fn is_watching(&self) -> bool {
         matches!(self.activity, Activity::Watching { .. })
     }

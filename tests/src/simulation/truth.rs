@@ -1,7 +1,7 @@
 //! The expected state, derived from the server's history of writes, and the checks of the collector's writes.
 //!
-//! Nothing here depends on the collector's graph or watches. So an object that the collector has lost by mistake still
-//! counts.
+//! Nothing here depends on the collector's graph or watches. So the checks also cover objects that are wrongly missing
+//! from the graph.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::sim::{ApiServer, Write, object_meta};
 /// The user agent of the collector.
 pub(super) const COLLECTOR: &str = "gc";
 
-/// Collection starts when everything has been listed, or after this time (S4).
+/// The collector starts deleting when the initial lists are complete, or after this timeout (S4).
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
 
 /// A property that the simulation checks. Each variant describes its violation.
@@ -29,17 +29,18 @@ pub enum Check {
     LiveOwner,
     /// A dependent was deleted although its owner was deleted with the Orphan policy.
     OrphanDeleted,
-    /// An owner lost `orphan` while a dependent that the collector had observed still referenced it.
+    /// An owner's `orphan` finalizer was removed while a dependent still referenced the owner. The collector had
+    /// observed that reference.
     OrphanedTooEarly,
-    /// An owner lost `orphan` while a dependent that the collector had not observed yet still referenced it.
+    /// Like `OrphanedTooEarly`, but the collector had not observed the reference yet.
     OrphanedBeforeShown,
-    /// An owner lost `foregroundDeletion` although the collector knew a dependent that blocks it, or before the
-    /// collector had listed everything.
+    /// An owner's `foregroundDeletion` finalizer was removed although the collector knew of a blocking dependent, or
+    /// before the initial lists were complete.
     ForegroundTooEarly,
     /// The collector wrote to a malformed object (S9).
     MalformedWritten,
-    /// The collector removed or moved a finalizer of another controller, or removed one of its own from an object that
-    /// is not being deleted.
+    /// The collector removed or reordered another controller's finalizer, or removed a garbage collection finalizer
+    /// from an object that is not terminating.
     Finalizers,
     /// A reference to an existing owner was removed.
     ReferenceRemoved,
@@ -61,9 +62,9 @@ pub enum Check {
     NoRest,
     /// The graph differs from the objects on the server.
     Graph,
-    /// The graph has a virtual node for no reason.
+    /// The graph has leaked a virtual node (a placeholder for an owner that was not observed).
     VirtualLeft,
-    /// The collector sends too many requests although nothing happens.
+    /// The collector sends too many requests while the cluster is idle.
     Idle,
     /// The program panicked.
     Panic,
@@ -132,8 +133,8 @@ pub(super) fn short_uid(uid: &str) -> &str {
 /// The state of the owner in an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
-    /// The owner exists: an object with this name and UID, in a served version of this kind, and in the dependent's
-    /// namespace or, for a cluster-scoped kind, in none.
+    /// The owner exists: its kind is served, its name and UID match, and it is cluster-scoped or in the dependent's
+    /// namespace.
     Solid,
     /// The owner exists and is in foreground deletion.
     Waiting,
@@ -170,7 +171,7 @@ struct Reference {
     blocks_since: Option<(u64, u64)>,
 }
 
-/// An owner from which the collector has removed `orphan`.
+/// An owner whose `orphan` finalizer the collector has removed.
 #[derive(Clone, Debug)]
 struct Orphaned {
     life: u32,
@@ -184,7 +185,7 @@ struct Orphaned {
 /// The expected state. Each write on the server updates it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Truth {
-    /// By UID.
+    /// The existing objects, by UID.
     pub objects: BTreeMap<String, Object>,
     /// All objects that ever existed, in the order of their creation.
     pub past: Vec<Object>,
@@ -208,7 +209,7 @@ pub(super) struct Truth {
     orphaning_until: BTreeMap<String, u64>,
     orphaning_since: BTreeMap<String, u64>,
     orphaned: BTreeMap<String, Orphaned>,
-    /// By the UIDs of dependent and owner.
+    /// The owner references, keyed by (dependent UID, owner UID).
     references: BTreeMap<(String, String), Reference>,
     /// The newest resourceVersion of each object that the collector has observed since its last start or the last
     /// restore.
@@ -263,14 +264,14 @@ impl Truth {
         kind.custom || self.announced.contains(&kind.preferred())
     }
 
-    /// Records that the collector has observed this version of an object in a list or watch.
+    /// Records that the collector has observed the object `uid` at resourceVersion `version`, in a list or watch.
     pub(super) fn note_shown(&mut self, uid: &str, version: &str) {
         let version: u64 = version.parse().unwrap_or_default();
         let shown = self.shown.entry(uid.to_owned()).or_default();
         *shown = version.max(*shown);
     }
 
-    /// Whether the collector has observed this object in a list or watch.
+    /// Whether the collector has observed the object `uid` in a list or watch.
     pub(super) fn was_shown(&self, uid: &str) -> bool {
         self.shown.contains_key(uid)
     }
@@ -351,7 +352,8 @@ impl Truth {
         let namespace = if kind.namespaced { namespace } else { "" };
         match self.at(kind, namespace, &reference.name).filter(|owner| owner.meta.uid == reference.uid) {
             None if exact.is_some() => Owner::Absent,
-            // The referenced version is not served. The collector may keep the dependent if it never saw the owner.
+            // The owner is absent, but the referenced API version is not served. If the collector never saw the owner,
+            // it is allowed to keep the dependent.
             None => Owner::AbsentUnserved,
             Some(owner) if owner.is_waiting() => Owner::Waiting,
             Some(owner) if owner.is_orphaning() => Owner::Orphaning,
@@ -359,7 +361,7 @@ impl Truth {
         }
     }
 
-    /// The UID of the object with this name.
+    /// The UID of the object `namespace`/`name` of `resource`, if it exists.
     pub(super) fn uid_at(&self, resource: &ApiResource, namespace: &str, name: &str) -> Option<&str> {
         let kind = all_kinds().find(|k| k.group == resource.group && k.plural == resource.resource)?;
         self.at(kind, namespace, name).map(|object| object.meta.uid.as_str())
@@ -396,8 +398,8 @@ impl Truth {
         Ok(())
     }
 
-    /// Checks that only the two finalizers of garbage collection were added or removed, and that the others kept their
-    /// order.
+    /// Checks that only `orphan` and `foregroundDeletion` were added or removed, and that all other finalizers kept
+    /// their order.
     fn judge_finalizers(
         &self,
         before: &Object,
@@ -446,7 +448,7 @@ impl Truth {
             let owner = self.owner(&before.meta.namespace, reference);
             let is_right = match owner {
                 Owner::Absent | Owner::AbsentUnserved | Owner::Waiting => true,
-                // The owner was in foreground deletion when it was read, but its state has changed since.
+                // The deletion is still correct if the owner was in foreground deletion when the collector read it.
                 Owner::Solid | Owner::Orphaning => self.waited(&reference.uid, cause),
                 Owner::NotServed | Owner::Unresolvable => false,
             };
@@ -470,9 +472,8 @@ impl Truth {
         let is_right = match owner {
             Owner::Absent | Owner::AbsentUnserved | Owner::Waiting | Owner::Orphaning => true,
             Owner::Solid => {
-                // Like kube-controller-manager, the collector orphans dependents because of a watch event. If a user
-                // changes the policy while the watch is behind, the collector learns this too late. This is allowed,
-                // because it deletes nothing.
+                // If a user changes the deletion policy while the watch lags, the collector may still orphan the
+                // dependents, as kube-controller-manager would. This is allowed, because it deletes nothing.
                 self.waited(&reference.uid, cause) || self.orphaning_until.contains_key(&reference.uid)
             }
             // An Orphan deletion matches references by UID only.
@@ -503,8 +504,8 @@ impl Truth {
         self.began.get(step).copied().unwrap_or_default()
     }
 
-    /// Whether an owner was in foreground deletion at some time since the attempt began, or so shortly before that the
-    /// result of a read is still valid. After a restore of the server, earlier reads do not count.
+    /// Whether the owner `uid` was in foreground deletion during the attempt, or at most `WAITING_AGE_MAX` before it
+    /// began. Returns false if the server was restored from a backup during the attempt.
     fn waited(&self, uid: &str, cause: &Cause) -> bool {
         self.restored_at <= cause.since
             && self
@@ -541,7 +542,7 @@ impl Truth {
             self.past.push(after.clone());
         }
         if after.is_waiting() {
-            // A user has replaced the orphaning by a foreground deletion.
+            // A user has switched the deletion policy from Orphan to Foreground.
             self.orphaned.remove(&after.meta.uid);
         }
         if after.is_orphaning() {
@@ -587,7 +588,7 @@ impl Truth {
     ) -> Result<(), Violation> {
         let Some(owner) = self.objects.get(owner_uid) else { return Ok(()) };
         if precondition(patch, "resourceVersion").as_deref() != Some(&*owner.meta.resource_version) {
-            // The server will reject this patch.
+            // The server will reject this patch, so there is nothing to check.
             return Ok(());
         }
         for dependent in self.objects.values() {
@@ -613,7 +614,7 @@ impl Truth {
         reference: &Reference,
     ) -> Option<(Check, &'static str)> {
         let (step, version) = reference.blocks_since?;
-        // D3: a reference from another namespace is invalid.
+        // D3: a reference from another namespace is invalid, so it does not block the owner.
         let namespaces = [&*owner.meta.namespace, &*dependent.meta.namespace];
         if namespaces[0] != namespaces[1] && !namespaces.contains(&"") {
             return None;
@@ -637,11 +638,12 @@ impl Truth {
         reference: &Reference,
     ) -> Option<(Check, &'static str)> {
         let (step, version) = reference.since;
-        // No collector can reliably see a reference that is written after the owner's Orphan deletion began.
+        // Ignore references written after the owner's Orphan deletion began: no collector can reliably see them in
+        // time.
         if self.orphaning_since.get(&owner.meta.uid).is_none_or(|since| *since <= step) {
             return None;
         }
-        // A reference to a namespaced owner in another namespace can never be resolved.
+        // Ignore references to a namespaced owner in another namespace, because they can never be resolved.
         if !["", &dependent.meta.namespace].contains(&&*owner.meta.namespace) {
             return None;
         }
@@ -652,7 +654,7 @@ impl Truth {
         is_expected.then_some((Check::OrphanedBeforeShown, "names it, which no watch has shown"))
     }
 
-    /// Whether the collector has orphaned the dependents of the owner with this UID.
+    /// Whether the collector has orphaned the dependents of the owner `uid`.
     pub(super) fn was_orphaned(&self, uid: &str) -> bool {
         self.orphaned.get(uid).is_some_and(|o| o.since <= self.step)
     }

@@ -97,7 +97,7 @@ impl TtlController {
     /// The workers that can do a step now, and the time at which the next job is due.
     pub(super) fn moves(&self, link: &Link) -> (Vec<usize>, Duration) {
         let due = self.engine.next_due_ms().map_or(Duration::MAX, |due_ms| link.at_clock(due_ms));
-        // Reading the clock again has an effect only if it has jumped.
+        // Schedule a periodic wake-up only after a clock jump, because it has no effect otherwise.
         let has_jumped = self.last_clock_read.1 != link.clock_ahead_ms;
         let tick = if has_jumped { self.last_clock_read.0 + TICK } else { Duration::MAX };
         let wake = due.min(tick.max(link.now));
@@ -230,7 +230,7 @@ impl TtlController {
             Ok(read) => read,
             Err(error) => return Reply::Failed(error.to_string()),
         };
-        // The header `Date` has no fractions of a second.
+        // Round down to whole seconds, like the HTTP `Date` header.
         let server_time_ms = Some(link.server_ms() / 1_000 * 1_000);
         let server_time_ms = server_time_ms.filter(|_| link.mistake != Some(Mistake::ExpireByOwnClock));
         Reply::Fields(ObjectFields { meta, values, server_time_ms })

@@ -11,7 +11,7 @@ use crate::sim::{Request, Response};
 
 pub(super) const USER: &str = "user";
 pub(super) const NAMESPACES: [&str; 2] = ["a", "b"];
-/// Only a few names, so that they are reused.
+/// Object names. The pool is small, so that names are often reused.
 const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 /// Finalizers of other controllers.
 pub(super) const HOLDS: [&str; 2] = ["example.com/hold", "example.com/keep"];
@@ -176,7 +176,8 @@ pub(super) fn reference(link: &Link, chance: &mut Random, namespace: &str) -> Va
         None => {
             let kind = KINDS.get(chance.below(KINDS.len())).unwrap_or(&KINDS[0]);
             let name = chance.pick(&NAMES).copied().unwrap_or_default();
-            // Only three UIDs, so several dependents have the same absent owner, perhaps with different kinds or names.
+            // Draw from only three UIDs, so that dependents share absent owners, possibly under different kinds or
+            // names.
             (kind, name.into(), format!("00000000-0000-4000-8000-00000000000{}", chance.below(3)))
         }
     };

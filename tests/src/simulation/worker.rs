@@ -27,13 +27,13 @@ pub(super) struct Job {
     since: u64,
     attempt: Attempt,
     pub traffic: Traffic,
-    /// The owner that this attempt reads, or that another worker reads for it.
+    /// Whether this attempt is reading an owner, or waiting for another worker's read of it.
     owner: Owner,
-    /// Dependents that are being released at the same time.
+    /// The concurrent operations that each remove the owner reference from one dependent.
     pub releases: Vec<Release>,
 }
 
-/// Workers that need the same owner share one read, as in gc-daemon.
+/// An attempt's role in reading an owner. As in gc-daemon, workers that need the same owner share one read.
 #[derive(Debug)]
 enum Owner {
     None,
@@ -289,7 +289,7 @@ impl Job {
         Ok(())
     }
 
-    /// Runs the next step of one of the dependents that are being released.
+    /// Runs the next step of removing the owner reference from one of the dependents.
     fn release(
         &mut self,
         collector: &mut Collector,
@@ -332,8 +332,8 @@ impl Job {
     }
 }
 
-/// A DELETE must name the UID and the resourceVersion. A PATCH must name the UID, and the resourceVersion if the
-/// decision depends on it. Only the release of a dependent is correct at any version.
+/// Checks that every DELETE and PATCH has UID and resourceVersion preconditions. A patch that orphans a dependent needs
+/// only the UID, because it is correct at any resourceVersion.
 pub(super) fn check_preconditions(request: &Request, is_orphan: bool) -> Result<(), Violation> {
     let complain = |what: &str| Err(Violation::new(Check::Precondition, format!("{what}: {request:?}")));
     match request {
@@ -354,7 +354,7 @@ pub(super) fn check_preconditions(request: &Request, is_orphan: bool) -> Result<
     }
 }
 
-/// The UID or the resourceVersion that a patch requires.
+/// Extracts the precondition `field` (`uid` or `resourceVersion`) from a patch.
 pub(super) fn precondition(patch: &str, field: &str) -> Option<String> {
     let patch: serde_json::Value = serde_json::from_str(patch).unwrap_or_default();
     let path = format!("/metadata/{field}");

@@ -1,4 +1,4 @@
-//! The main loop. In each step it chooses one of the things that can happen next.
+//! The simulation's main loop. Each step runs one randomly chosen action from those that are currently possible.
 
 use std::time::Duration;
 
@@ -15,19 +15,20 @@ use super::worker::{self, Worker};
 use super::{Failure, Mistake, Options, Report, Trace, faults, liveness, users};
 use crate::sim::{ApiServer, Snapshot};
 
-/// The deadline for finishing all work after the last fault, in virtual time. An item that failed throughout the storm
-/// backs off for up to 1,000 s (client-go's limit), and a cascade may have several such items in a row.
+/// The deadline for finishing all work after the last fault, in virtual time. An item that failed throughout the fault
+/// injection phase backs off for up to 1,000 s (client-go's limit), and a cascade may have several such items in a row.
 const REST_WITHIN: Duration = Duration::from_secs(3_600);
-/// More steps than any run needs to finish its work. It detects endless loops in which no time passes.
+/// The step limit for finishing all work. It detects endless loops in which no virtual time passes.
 const REST_STEPS_MAX: u64 = 200_000;
-/// The interval of discovery, which needs two requests.
+/// The interval between discovery runs. Each run sends two requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
-/// The idle request budget per watch timeout: each of the 7 watches is reopened, after a probe if it received nothing.
+/// How many requests an idle collector may send per watch timeout. Each of the 7 watches needs one request to reopen,
+/// and one probe request if it received nothing.
 const IDLE_REQUESTS_PER_WATCH: u64 = 7 * 2;
-/// Small, so that lists span several pages.
+/// The page size of lists. It is small, so that lists span several pages.
 const PAGE_SIZE: u32 = 3;
-/// The range of durations, and the step limit, of the optional phase in which users pause while faults continue.
+/// The minimum and maximum duration of the optional phase with faults but no user actions.
 const WITHOUT_USERS_MS: (u32, u32) = (30_000, 240_000);
 const WITHOUT_USERS_STEPS_MAX: u32 = 3_000;
 /// The extra idle request budget per minute in runs with Jobs. It covers the Job watch, and the retried reads of
@@ -215,14 +216,14 @@ impl<'t> World<'t> {
     }
 
     fn storm_step(&mut self) -> Result<(), Violation> {
-        // While the collector is paused, users continue.
+        // Make user actions and faults likely while the collector is paused, so that its state becomes stale.
         let permille = if self.link.now < self.paused_until { 700 } else { self.disturbance_permille };
         let is_of_jobs = self.jobs.as_mut().is_some_and(|jobs| jobs.permille(jobs::STEPS_PERMILLE));
         if !is_of_jobs && !self.chance.permille(permille) {
             return self.any_move().map(drop);
         }
         // The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So users wait
-        // until every watch has checked the server.
+        // until every resource has begun a relist since the restore.
         let is_unsettled = self
             .collector
             .as_ref()
@@ -366,7 +367,7 @@ impl<'t> World<'t> {
         let (link, chance) = (&mut self.link, &mut self.chance);
         if let Move::Late(at) = chosen {
             let (request, cause) = link.late.swap_remove(at);
-            // Some requests never arrive.
+            // Drop 30% of the delayed requests, as if they were lost in transit.
             if chance.permille(700) {
                 let reply = link.arrive_late(&request, &cause)?;
                 let text =

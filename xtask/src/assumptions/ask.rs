@@ -1,4 +1,5 @@
-//! Single requests and watches, read without the collector's own decoders: these checks must not share its mistakes.
+//! Sends single requests and opens watches. Responses are parsed without the collector's decoders, so that a decoder
+//! bug cannot affect the checks.
 
 use std::fmt;
 use std::io::{ErrorKind, Read};
@@ -41,7 +42,7 @@ impl Reply {
         }
     }
 
-    /// The body of a success, or a failure that describes the other outcome.
+    /// Returns the body of a successful response, or else an error that is prefixed with `what`.
     pub fn expect(self, what: &str) -> Result<Value, Failure> {
         match self {
             Reply::Ok(value) => Ok(value),
@@ -49,7 +50,7 @@ impl Reply {
         }
     }
 
-    /// Converts the reply for a caller that waits until a request succeeds.
+    /// Converts the reply for a polling loop: `Done` on success, otherwise `NotYet`.
     pub fn poll(self) -> Result<Poll<Value>, Failure> {
         Ok(match self {
             Reply::Ok(value) => Poll::Done(value),
@@ -57,12 +58,12 @@ impl Reply {
         })
     }
 
-    /// Whether the server refused with one of these codes.
+    /// Whether the server rejected the request with one of the HTTP status codes in `codes`.
     pub fn is_refused_with(&self, codes: &[u16]) -> bool {
         matches!(self, Reply::Refused(status) if codes.contains(&status.code))
     }
 
-    /// Whether the collector would take this as proof that the object does not exist.
+    /// Whether the collector would accept this reply as proof that the object does not exist.
     pub fn proves_absent(&self, resource: &ApiResource, name: &str) -> bool {
         matches!(self, Reply::Refused(status) if status.proves_absent(resource, name))
     }
@@ -129,7 +130,7 @@ pub fn patch_as(api: &Api, path: &str, content_type: &str, body: &Value) -> Repl
     send(api, &Method::PATCH, path, content_type, body)
 }
 
-/// Sends a DELETE with preconditions; null for none.
+/// Sends a DELETE request. `preconditions` may be null.
 pub fn delete(api: &Api, path: &str, policy: Policy, preconditions: &Value) -> Reply {
     let options = json!({
         "apiVersion": "v1",
@@ -188,7 +189,7 @@ pub enum Next {
 }
 
 impl Watch {
-    /// Opens a watch with bookmarks, which begins at this resourceVersion and lasts for `timeout_s` seconds.
+    /// Opens a watch with bookmarks, which begins at resourceVersion `from` and lasts for `timeout_s` seconds.
     pub fn open(api: &Api, collection: &str, from: u64, timeout_s: u64) -> Result<Watch, Error> {
         let query = format!("watch=true&allowWatchBookmarks=true&resourceVersion={from}");
         let path = format!("{collection}?{query}&timeoutSeconds={timeout_s}");

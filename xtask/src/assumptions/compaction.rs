@@ -10,8 +10,8 @@ use crate::failure::{Doing, Failure};
 /// The HTTP/2 stream ID of the request, which is the first on its connection.
 const STREAM: u32 = 1;
 
-/// Compacts the history of etcd or kine up to this revision. Returns false if the request is rejected, for example
-/// because the revision is already compacted.
+/// Compacts the history of etcd or kine up to `revision`. Returns false if the request is rejected, for example because
+/// the revision is already compacted.
 pub fn compact(etcd: SocketAddr, revision: u64) -> Result<bool, Failure> {
     let doing = || format!("cannot compact the storage at {etcd}");
     let mut connection = TcpStream::connect(etcd).doing(doing)?;
@@ -46,7 +46,7 @@ fn request(revision: u64) -> Vec<u8> {
         ("content-type", "application/grpc"),
         ("te", "trailers"),
     ] {
-        // A literal that is not indexed (RFC 7541, 6.2.2).
+        // Encode the header as an HPACK literal without indexing (RFC 7541, 6.2.2).
         headers.push(0);
         for text in [name, value] {
             headers.push(text.len() as u8);

@@ -90,7 +90,7 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure>
     let kept = object(&resource, "kept", json!({ "finalizers": [FINALIZER] }));
     let kept = ask::create(&servers.first, &resource.path(NAMESPACE, ""), &kept).expect(&path)?;
 
-    // Deleting a CRD first deletes its objects. This object has a finalizer, so it blocks the CRD's deletion.
+    // Deleting a CRD first deletes its objects. `kept` has a finalizer, so it blocks the CRD's deletion.
     delete(&servers.first, &definition_path, Policy::Background, &Value::Null).expect(&definition_path)?;
     eventually("the object is being deleted", DEADLINE, || {
         let found = get(&servers.second, &path).expect("an object of a deleted definition")?;
@@ -148,7 +148,7 @@ pub fn established_definitions(servers: &Servers) -> Result<String, Failure> {
     let created = ask::create(&servers.first, &refused.path(NAMESPACE, ""), &light);
     ensure_refused(&created, &[404], "an object of a definition that is not established")?;
 
-    // A later conflict does not revoke the condition `Established`.
+    // A later name conflict must not revoke the `Established` condition.
     let singular = json!({ "spec": { "names": { "singular": "lamp" } } });
     patch(&servers.first, &path(&candles), &singular).expect("another singular")?;
     until(&candles, "NamesAccepted", "False")?;
@@ -183,7 +183,7 @@ pub fn aggregated_discovery_shrinks(servers: &Servers) -> Result<String, Failure
     Ok("a current version without resources".into())
 }
 
-/// Waits until discovery shows the extension's version in this state and with this number of resources.
+/// Waits until discovery reports the aggregated API with the given `freshness` and with `count` resources.
 fn wait_for_discovery(
     api: &Api,
     extension: &Extension,

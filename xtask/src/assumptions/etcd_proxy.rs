@@ -31,7 +31,7 @@ struct Shared {
     is_stopping: AtomicBool,
 }
 
-/// The streams of requests that the client has sent completely. All others are watches.
+/// The IDs of the HTTP/2 streams that the client has half-closed. All other streams are treated as watches.
 type SentRequests = Arc<Mutex<HashSet<u32>>>;
 
 impl EtcdProxy {
@@ -93,7 +93,7 @@ fn serve(client: TcpStream, etcd: SocketAddr, shared: &Arc<Shared>) -> io::Resul
     )
 }
 
-/// Closes both connections when one of them ends.
+/// Closes both connections after forwarding has ended in either direction.
 fn close_after(_: io::Result<()>, client: &TcpStream, server: &TcpStream) {
     for stream in [client, server] {
         stream.shutdown(Shutdown::Both).ok();

@@ -1,14 +1,14 @@
-//! Frames of HTTP/2 (RFC 9113, 4.1), as far as gRPC with etcd needs them.
+//! The subset of HTTP/2 framing (RFC 9113, 4.1) that gRPC with etcd needs.
 
-/// What a client sends before its first frame.
+/// The connection preface, which a client sends before its first frame.
 pub const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const FRAME_HEADER_BYTES: usize = 9;
 
-/// The type of a frame with a part of a body.
+/// The frame type that carries body data.
 pub const DATA: u8 = 0;
 /// The type of a frame with headers or trailers.
 pub const HEADERS: u8 = 1;
-/// The type of the first frame of each side.
+/// The frame type that carries connection settings. Each peer sends it first.
 pub const SETTINGS: u8 = 4;
 /// The flag of the last frame that a side sends on a stream.
 pub const END_STREAM: u8 = 1;

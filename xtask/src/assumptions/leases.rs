@@ -27,7 +27,7 @@ pub fn leases(servers: &Servers) -> Result<String, Failure> {
     }
     let repeated = put(&servers.second, &path, &lease).expect(&path)?;
     ensure(repeated == lease, || format!("{path} has changed without a change: {repeated}"))?;
-    // Simulate a former leader that keeps updating its Lease after it was deleted, and after it was recreated.
+    // Updates by a former leader must be rejected after its Lease was deleted, and also after it was recreated.
     delete(&servers.first, &path, Policy::Background, &Value::Null).expect(&path)?;
     ensure_refused(&put(&servers.second, &path, &lease), &[409], "an update of a deleted Lease")?;
     let new = one_wins(servers, &new, create)?;
@@ -41,7 +41,7 @@ pub fn leases(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{RACES} races of {CANDIDATES} instances"))
 }
 
-/// Races all candidates for this version of a Lease, and checks that exactly one wins. Returns the winner's Lease.
+/// Races all candidates to claim `lease`, and checks that exactly one wins. Returns the winner's Lease.
 ///
 /// Holder identities are unique to each race, because a no-op update succeeds without changing the resourceVersion.
 fn one_wins(

@@ -1,4 +1,4 @@
-//! `cargo xtask assumptions`: tries to break, on real servers, every fact that `docs/assumptions.md` lists.
+//! `cargo xtask assumptions`: tests every assumption in `docs/assumptions.md` against real API servers.
 //!
 //! All checks share two kube-apiservers with one etcd. Some run the whole time, while the second server starts, has a
 //! stale watch cache, loses etcd and stops.
@@ -35,7 +35,7 @@ const PAGE: &str = include_str!("../../../docs/assumptions.md");
 /// How many times etcd is paused, and for how long. kube-apiserver's timeouts for etcd are at least 2 s.
 const ETCD_PAUSES: (usize, Duration) = (3, Duration::from_millis(1500));
 
-/// A check that API servers give a guarantee, or that they do not give it.
+/// A check that confirms either a guarantee of the API server or a known lack of one.
 struct Check {
     /// The name used in `docs/assumptions.md`.
     name: &'static str,
@@ -138,7 +138,7 @@ fn check_all(rig: &mut Rig, chosen: &[&'static Check]) -> Result<usize, Failure>
     Ok(failed)
 }
 
-/// Takes the servers through all phases and runs the checks of each. Returns how many of these failed.
+/// Takes the servers through all phases and runs the checks of each. Returns the number of failed checks.
 fn go_through_phases(
     rig: &mut Rig,
     replica: &mut Replica,

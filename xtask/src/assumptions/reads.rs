@@ -111,8 +111,8 @@ fn list_in_pages(api: &Api, collection: &str, limit: usize) -> Option<Vec<Value>
     }
 }
 
-/// Creates, changes and deletes objects on one server, and reads them on the other one after each confirmed request.
-/// `look` returns the version of an object, 0 if it does not exist, or `None` if the server does not answer.
+/// Creates, changes and deletes objects on one server, and reads them on the other server after each acknowledged
+/// write. `look` returns the version of an object, 0 if it does not exist, or `None` if the server does not answer.
 fn each_change_shows(
     servers: &Servers,
     look: &dyn Fn(&Api, &ApiResource, &str) -> Option<u64>,

@@ -80,7 +80,7 @@ fn wait_for_restored_list(api: &Api, collection: &str, version_before: u64) -> R
     })
 }
 
-/// Whether the list has the first object and not the second.
+/// Whether `list` contains the object named `present`, but not the object named `absent`.
 fn shows(list: &Value, present: &str, absent: &str) -> bool {
     let has = |name| list["items"].as_array().into_iter().flatten().any(|item| meta(item, "name") == name);
     has(present) && !has(absent)

@@ -56,7 +56,7 @@ impl Servers {
         })
     }
 
-    /// Both servers, in alternating order.
+    /// Both servers. Their order is swapped when `round` is odd.
     pub fn in_alternating_order(&self, round: usize) -> [&Api; 2] {
         if round.is_multiple_of(2) { [&self.first, &self.second] } else { [&self.second, &self.first] }
     }
@@ -116,7 +116,7 @@ pub struct CreatedObject {
     pub value: Value,
 }
 
-/// Builds a minimal valid object of this resource. `metadata` may be null.
+/// Builds a minimal valid object of `resource`. `metadata` may be null.
 pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
     let mut object = json!({});
     if resource.resource == "customresourcedefinitions" {
@@ -170,7 +170,7 @@ pub fn prepare(api: &Api) -> Result<(), Failure> {
 /// The `Accept` header for aggregated discovery.
 pub const DISCOVERY: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
-/// How many of the [`DEFINITIONS`] are missing in an answer of aggregated discovery.
+/// How many of the [`DEFINITIONS`] CRDs are missing from an aggregated discovery response.
 pub fn missing_definitions(discovery: &Value) -> usize {
     let groups = discovery["items"].as_array().map_or(&[][..], Vec::as_slice);
     let has_things = |group: &&Value| {
@@ -183,12 +183,12 @@ pub fn missing_definitions(discovery: &Value) -> usize {
     DEFINITIONS - groups.iter().filter(has_things).count()
 }
 
-/// Fails with this message unless the condition holds.
+/// Fails with the message from `otherwise` if `condition` is false.
 pub fn ensure(condition: bool, otherwise: impl FnOnce() -> String) -> Result<(), Failure> {
     if condition { Ok(()) } else { Err(Failure::new(otherwise())) }
 }
 
-/// Fails unless the server refused with one of these codes.
+/// Checks that the server rejected the request with one of the HTTP status codes in `codes`.
 pub fn ensure_refused(reply: &Reply, codes: &[u16], what: &str) -> Result<(), Failure> {
     ensure(reply.is_refused_with(codes), || format!("{what}: {reply}"))
 }

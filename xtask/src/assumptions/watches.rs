@@ -29,7 +29,8 @@ pub fn watches(servers: &Servers) -> Result<String, Failure> {
     let last_change = AtomicU64::new(0);
     let follow = |watch_s| Follower::new(servers, &collection, watch_s).follow(&last_change);
     thread::scope(|scope| {
-        // A server sends a bookmark 2 s before a watch times out, so try timeouts with and without room for it.
+        // A server sends a bookmark 2 s before a watch times out. Test an 8 s timeout, which leaves time for that
+        // bookmark, and a 2 s timeout, which does not.
         let followers = [scope.spawn(|| follow(8)), scope.spawn(|| follow(2))];
         let changes = write(servers, &resource, &namespace);
         last_change.store(changes.versions.last().copied().unwrap_or(1), Ordering::Relaxed);
@@ -61,7 +62,7 @@ fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes 
     let mut changes = Changes::default();
     for round in 0.. {
         let is_over = servers.is_over();
-        // The last changes must be confirmed, and only the first server still runs.
+        // The final writes must succeed, so send them to the first server: the second has stopped by then.
         let api = if is_over { &servers.first } else { servers.in_alternating_order(round)[0] };
         let name = servers.fresh_name("watched");
         let path = resource.path(namespace, &name);
@@ -180,7 +181,7 @@ impl<'s> Follower<'s> {
         Ok(())
     }
 
-    /// Compares the recorded events with the confirmed changes.
+    /// Checks that the watches and lists have reported every acknowledged write.
     fn check(&self, changes: &Changes) -> Result<(), Failure> {
         let is_in_gap = |version| self.gaps.iter().any(|(from, to)| (from + 1..=*to).contains(version));
         let missing =
@@ -224,7 +225,7 @@ pub fn deleted_events(servers: &Servers) -> Result<String, Failure> {
     Ok("2 kinds, with and without finalizers".into())
 }
 
-/// Watches from this version until there is an event of this type for the object. Returns the object.
+/// Watches from resourceVersion `from` until an event of type `kind` arrives for the object `name`. Returns the object.
 fn event_of(api: &Api, collection: &str, from: u64, kind: &str, name: &str) -> Result<Value, Failure> {
     let mut watch = Watch::open(api, collection, from, 60)?;
     let deadline = Instant::now() + DEADLINE;
@@ -314,7 +315,7 @@ pub fn open_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
     Ok("silent for 3 s after a change".into())
 }
 
-/// Whether the watch delivers no event for this object during `wait`. Fails if the watch ends earlier.
+/// Whether the watch delivers no event for the object `name` during `wait`. Fails if the watch ends earlier.
 fn hides_object(watch: &mut Watch, name: &str, wait: Duration) -> Result<bool, Failure> {
     let deadline = Instant::now() + wait;
     while Instant::now() < deadline {
@@ -356,7 +357,8 @@ pub fn quiet_watch(servers: &Servers) -> Result<String, Failure> {
         match watch.next() {
             Next::Quiet => {}
             Next::Event(kind, _) if kind == "BOOKMARK" && !has_bookmark => {
-                // kine reports its progress every few seconds, so a server always has a bookmark to send.
+                // This check does not apply to kine: it sends progress notifications every few seconds, so the API
+                // server always has a bookmark to send.
                 if servers.storage == Storage::Kine {
                     return Ok(format!(
                         "not on kine: a bookmark after {} s",

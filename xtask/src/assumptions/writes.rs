@@ -92,7 +92,7 @@ fn is_untouched(servers: &Servers, made: &CreatedObject, current: &Value) -> Res
     ensure(changed.is_none(), || format!("{changed:?} of {} has changed", made.path))
 }
 
-/// A delete and a patch with the same preconditions, at the same moment on different servers: one must lose.
+/// Races a DELETE against a PATCH with the same preconditions, on different servers. At most one request may succeed.
 fn race(servers: &Servers, resource: &ApiResource, round: usize) -> Result<(), Failure> {
     let made = servers.create(resource, Value::Null)?;
     let [one, other] = servers.in_alternating_order(round);
@@ -197,7 +197,7 @@ fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> 
 }
 
 pub fn uids(servers: &Servers) -> Result<String, Failure> {
-    // A Lease can be created by PUT as well.
+    // Include Leases, because a PUT can create them, which might let a client choose the UID.
     let leases = kinds::namespaced("coordination.k8s.io", "v1", "leases", "Lease");
     for resource in [kinds::config_map(), widgets(), leases] {
         let made = servers.create(&resource, json!({ "uid": OTHER_UID }))?;
@@ -443,7 +443,7 @@ fn keeps_binary_text(servers: &Servers) -> Result<(), Failure> {
             owner_references: &[owner],
             ..EncodeMeta::default()
         };
-        // The field `data` with the key `k`.
+        // The protobuf encoding of the ConfigMap field `data: {k: BINARY}`.
         let data = [&[0x12, 8, 0x0A, 1, b'k', 0x12, 3][..], &BINARY].concat();
         let path = kinds::config_map().path(NAMESPACE, name);
         servers
@@ -529,7 +529,7 @@ pub fn dry_run(servers: &Servers) -> Result<String, Failure> {
     refused?;
     let after = get(&servers.first, &made.path).expect(&made.path)?;
     ensure(before == after, || format!("{before} has become {after}"))?;
-    // The server may keep calling the webhook briefly after its deletion.
+    // Retry, because the server may keep calling the webhook briefly after it was unregistered.
     eventually(&format!("{} can be deleted", made.path), DEADLINE, || {
         patch(&servers.first, &made.path, &json!({ "metadata": { "finalizers": [] } })).poll()
     })?;

@@ -18,10 +18,10 @@ use crate::kinds;
 
 /// Much shorter than the shortest cascade, but long enough that polling puts little load on the server.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// kube-controller-manager needs 20 s for its slowest cascade, and a minute with its default rate limit. The rest is a
-/// margin for busy machines.
+/// The timeout of a cascade, with a margin for busy machines. kube-controller-manager needs up to 20 s, or a minute
+/// with its default rate limit.
 const DEADLINE: Duration = Duration::from_secs(300);
-/// A new CRD is served within a second or two. The rest is a margin for slow machines.
+/// The timeout for a new CRD to be served. This usually takes a second or two.
 const SERVED_WITHIN: Duration = Duration::from_secs(30);
 
 /// How many objects are created and deleted before the first measurement.
@@ -35,7 +35,7 @@ struct Cascade {
     policy: Policy,
 }
 
-/// Measures the selected rows of this module.
+/// Runs the selected cascade benchmarks.
 pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     plan.print_progress("warm-up: plain DELETEs");
     plain(testbed, WARM_UP, false)?;
@@ -79,7 +79,7 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     Ok(())
 }
 
-/// The rows that get their results from the same cascade as this row.
+/// The report rows that are measured in the same cascade as `row`.
 fn rows_of(row: &'static str) -> &'static [&'static str] {
     match row {
         "background" => &["background", "requests-per-dependent", "plain-delete", "watched-delete"],

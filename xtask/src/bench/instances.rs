@@ -1,4 +1,4 @@
-//! Measures leader failover and the overhead of `--record` in the filled cluster.
+//! Measures leader failover and the overhead of `--record` in a cluster with many objects.
 
 use std::time::{Duration, Instant};
 
@@ -22,18 +22,18 @@ const LEASE_DURATION: Duration = Duration::from_secs(15);
 /// How long a new follower needs to observe a renewal, from which it computes the Lease's expiry. The leader renews the
 /// Lease every two seconds.
 const RENEWED_WITHIN: Duration = Duration::from_secs(5);
-/// How precisely the time of a deletion is measured.
+/// The maximum polling interval while a deletion is timed.
 const PRECISION: Duration = Duration::from_millis(5);
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The workload for measuring the deletion rate with and without a recording.
 const CASCADES: Shape = Shape { owners: 500, each: 20, blocking: false };
 
-/// Whether the plan selects any row of this module.
+/// Whether `plan` selects a failover or recording benchmark.
 pub fn is_selected(plan: &Plan) -> bool {
     plan.selects(&TAKEOVER) || plan.selects(&RECORD)
 }
 
-/// Measures the selected rows of this module. The cluster is filled already.
+/// Runs the selected failover and recording benchmarks. The cluster must already be populated.
 pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     for round in 1..=plan.rounds {
         if plan.selects(&TAKEOVER) {
@@ -74,7 +74,7 @@ fn takeover(testbed: &mut Testbed<'_>, is_crash: bool) -> Result<Duration, Failu
     let path = kinds::config_map().path(&namespace, "garbage");
     eventually_to(PRECISION, "the follower takes over", DEADLINE, || testbed.api().is_gone(&path))?;
     let took = Timestamp::now().duration_since(free_at);
-    // Releases the Lease for the next measurement.
+    // A graceful shutdown releases the Lease for the next measurement.
     follower.terminate(DEADLINE)?;
     Ok(took.try_into().unwrap_or_default())
 }
@@ -123,7 +123,8 @@ fn rate(testbed: &mut Testbed<'_>, running: &mut Running) -> Result<f64, Failure
     Ok(CASCADES.dependents() as f64 / began.elapsed().as_secs_f64())
 }
 
-/// The longest time, in seconds, that deletions have waited for a copy of the graph, according to the log.
+/// The longest time, in seconds, that deletions were paused while the recorder took a snapshot of the graph. The value
+/// is parsed from the log.
 fn longest_pause(running: &Running) -> Result<f64, Failure> {
     let log = running.log();
     let pauses = log.split("deletions have waited ").skip(1);

@@ -20,7 +20,7 @@ pub const CONNECTIONS: usize = 32;
 const PAGE: usize = 1_000;
 
 const JSON: &str = "application/json";
-/// Only the name, UID and resourceVersion of a created object are needed.
+/// An `Accept` header that requests only metadata, because the loader needs only names, UIDs and resourceVersions.
 const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 
 /// A client with many connections, for one user.
@@ -135,7 +135,7 @@ impl Loader {
         Ok(())
     }
 
-    /// Reads the list of a resource like a collector does, discards it, and returns how long that took.
+    /// Lists `resource` as a collector would, discards the items, and returns the elapsed time.
     pub fn list(&self, resource: ApiResource) -> Result<Duration, Failure> {
         let (_go_on, stop) = crossbeam_channel::bounded(0);
         let reflector = Reflector::new(self.client.clone(), resource, ReflectorOptions::default());

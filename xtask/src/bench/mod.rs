@@ -37,7 +37,7 @@ use crate::rig::{self, Binaries};
 
 /// Whether this program was built with optimization. Only the profile `dev` has debug assertions.
 const IS_OPTIMIZED: bool = !cfg!(debug_assertions);
-/// The programs that most rows compare.
+/// The two programs that most benchmarks compare.
 pub const CONTENDERS: [Contender; 2] = [Contender::Ours, Contender::Reference];
 const OBJECTS: usize = 105_000;
 const QUICK_OBJECTS: usize = 5_250;
@@ -77,7 +77,7 @@ impl Plan {
         })
     }
 
-    /// Whether one of these rows is selected.
+    /// Whether any of `rows` is selected.
     pub fn selects(&self, rows: &[&str]) -> bool {
         rows.iter().any(|row| self.rows.contains(row))
     }
@@ -150,15 +150,16 @@ fn median(samples: &[f64]) -> Option<f64> {
     Some(f64::midpoint(lower, upper))
 }
 
-/// Runs the measurements and prints the table. A short run fails if a ratio is below its floor.
+/// Runs the measurements and prints the table. With `--quick`, fails if gc-daemon misses a minimum ratio to
+/// kube-controller-manager (`Row::floor`).
 pub fn run(flags: &flags::Bench) -> Result<bool, Failure> {
     if flags.list {
         ROWS.iter().for_each(|row| println!("{:<24} {}", row.name, row.what));
         return Ok(true);
     }
     let plan = Plan::new(flags)?;
-    // A loader without optimization would take CPU time from the measured programs, and could not reach the server's
-    // limit.
+    // Rebuild with optimization. An unoptimized load generator would take CPU time from the measured programs, and
+    // could not saturate the server.
     if !IS_OPTIMIZED {
         return Err(run_optimized());
     }

@@ -28,7 +28,7 @@ pub fn conditions(kubernetes: &str, plan: &Plan) -> Result<String, Failure> {
 
 /// The Markdown table, with notes below it.
 pub fn table(plan: &Plan, results: &Results, conditions: &str) -> String {
-    // Goals apply to full runs. A `--quick` run is compared with the floors.
+    // A full run is compared with the goals, and a `--quick` run with the more lenient floors.
     let bound = if plan.is_quick { "floor" } else { "goal" };
     let head = ["row", "ours", "reference", "times as good", bound, ""].map(str::to_owned);
     let mut lines = vec![head];
@@ -116,7 +116,7 @@ pub fn below_floor(plan: &Plan, results: &Results) -> Vec<String> {
     let below = |row: &'static Row| {
         let floor = row.floor?;
         let (ours, reference) = (results.median(row.name, Contender::Ours)?, results.reference(row.name)?);
-        // A result of zero has no ratio. A throughput of zero is below every floor.
+        // `Row::ratio` returns `None` for a result of zero, but zero throughput must still fail the check.
         let ratio = if row.more_is_better && ours == 0.0 { 0.0 } else { row.ratio(ours, reference)? };
         let words =
             || format!("{}: {ratio:.2} times as good as kube-controller-manager, floor {floor}", row.name);

@@ -1,5 +1,5 @@
-//! The rows of the table. Each has a description of the measurement and a goal. Some have a floor, below which a short
-//! run fails.
+//! The benchmarks, one per row of the results table. Each row has a description and a goal. Some rows also have a
+//! *floor*: the minimum ratio to kube-controller-manager that a `--quick` run must reach.
 
 /// The unit of a figure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,8 +45,8 @@ pub struct Row {
     /// Whether a higher figure is better.
     pub more_is_better: bool,
     pub goal: Goal,
-    /// In a short run, gc-daemon must be at least this many times as good as kube-controller-manager. This is far below
-    /// the goal, because the machine may be noisy.
+    /// In a `--quick` run, gc-daemon must be at least this many times as good as kube-controller-manager. This is far
+    /// below the goal, because the machine may be noisy.
     pub floor: Option<f64>,
 }
 

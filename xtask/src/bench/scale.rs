@@ -21,7 +21,8 @@ pub fn is_of_kinds(row: &str) -> bool {
     KINDS_ROWS.contains(&row)
 }
 
-/// Measures thousands of kinds. gc-daemon uses a thread and a connection for each.
+/// Measures startup time, memory and threads with thousands of kinds. gc-daemon uses one thread and one connection per
+/// kind.
 pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     let mut empty = Vec::new();
     for who in CONTENDERS {
@@ -48,7 +49,7 @@ pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> R
     Ok(())
 }
 
-/// The custom resource with this number.
+/// The custom resource with the index `number`.
 pub fn resource(number: usize) -> ApiResource {
     let group = format!("group-{}.example.com", number % GROUPS);
     kinds::namespaced(&group, "v1", &format!("widgets{number}"), &format!("Widget{number}"))

@@ -1,4 +1,4 @@
-//! Measures a collector that has nothing to delete: memory, start, first sync, and requests while nothing changes.
+//! Measures a collector that has nothing to delete: its memory, startup time, initial sync and idle requests.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ const FILLED: [&str; 8] = [
     "idle",
 ];
 
-/// Measures the selected rows of this module.
+/// Runs the selected benchmarks of an idle collector.
 pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     let (wants_empty, wants_filled) = (plan.selects(&["memory-empty"]), plan.selects(&FILLED));
     if wants_empty || plan.selects(&["bytes-per-object"]) {

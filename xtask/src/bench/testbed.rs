@@ -76,7 +76,7 @@ impl<'b> Testbed<'b> {
         Testbed::with(binaries, daemon, dir, NO_AUDIT, Duty::Garbage)
     }
 
-    /// Starts the servers with this audit policy. `duty` says which controllers the collectors run.
+    /// Starts the servers with a custom audit policy. `duty` says which controllers the collectors run.
     pub fn with(
         binaries: Binaries,
         daemon: &'b Path,
@@ -112,7 +112,7 @@ impl<'b> Testbed<'b> {
         self.start_with(who, &[])
     }
 
-    /// Starts gc-daemon with these flags and waits until it is ready.
+    /// Starts gc-daemon with `flags` and waits until it is ready.
     pub fn start_ours(&mut self, flags: &[&str]) -> Result<Running, Failure> {
         self.start_with(Contender::Ours, flags)
     }

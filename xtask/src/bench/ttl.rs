@@ -22,7 +22,7 @@ use crate::rig::Audit;
 use crate::threads::in_parallel;
 use crate::ttl_kinds::{End, TtlKind};
 
-/// The rows of this module.
+/// The names of the TTL benchmarks.
 const ROWS: [&str; 6] = ["ttl-late", "ttl-late-p99", "ttl-late-max", "ttl-requests", "ttl-memory", "ttl-cpu"];
 const JOBS: usize = 2_000;
 const QUICK_JOBS: usize = 400;
@@ -60,7 +60,7 @@ pub fn is_ttl(row: &str) -> bool {
     ROWS.contains(&row)
 }
 
-/// Measures all rows of this module.
+/// Runs all TTL benchmarks.
 pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     for (round, who) in plan.turns() {
         plan.print_progress(&format!("{who}: TTLs, round {round}"));
@@ -79,7 +79,8 @@ fn turn(
     let namespace = testbed.fresh_name();
     let began = Instant::now();
     create(testbed, &namespace, count)?;
-    // Finishing the Jobs takes about as many requests as creating them, and must be done before the first deadline.
+    // All Jobs must be marked as finished before the first TTL expires. That takes about as many requests as creating
+    // them, so allow twice the creation time.
     let lead = LEAD + 2 * began.elapsed();
     let mut running = testbed.start_quiet(who)?;
     let (requests, cpu) = (RequestCounts::now(testbed.api())?, running.cpu()?);
@@ -119,8 +120,8 @@ fn create(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<(), Fa
     Ok(())
 }
 
-/// Finishes the Jobs. Their finish times are chosen so that the TTLs expire at the planned seconds. Then raises the
-/// TTLs of some Jobs. Returns the number of requests.
+/// Marks the Jobs as finished, with finish times that make their TTLs expire on schedule. Then extends the TTLs of some
+/// Jobs. Returns the number of requests sent.
 fn finish(testbed: &Testbed<'_>, namespace: &str, count: usize, base_s: i64) -> Result<usize, Failure> {
     let jobs = TtlKind::batch();
     let finishing: Vec<usize> = (0..count).filter(|n| job_kind(*n) != JobKind::Runs).collect();
@@ -138,8 +139,8 @@ fn finish(testbed: &Testbed<'_>, namespace: &str, count: usize, base_s: i64) -> 
     Ok(finishing.len() + raised.len())
 }
 
-/// Waits until all expired Jobs are deleted. Returns how many seconds after its deadline each was deleted, sorted, by
-/// the API server's clock.
+/// Waits until all expired Jobs are deleted. Returns the sorted delays from TTL expiry to deletion, in seconds, as
+/// measured by the API server's clock.
 fn lateness(
     testbed: &Testbed<'_>,
     namespace: &str,
@@ -251,7 +252,7 @@ fn job(n: usize) -> Value {
     job
 }
 
-/// The quantile `part` of sorted figures, for example the median for 0.5.
+/// Returns a quantile of `sorted`, for example the median if `part` is 0.5.
 fn quantile(sorted: &[f64], part: f64) -> f64 {
     let rank = (part * sorted.len() as f64).ceil() as usize;
     sorted.get(rank.clamp(1, sorted.len().max(1)) - 1).copied().unwrap_or(f64::NAN)

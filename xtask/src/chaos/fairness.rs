@@ -25,8 +25,8 @@ use crate::threads::in_parallel;
 
 /// The limit for the median duration of a cascade in the namespace that is not attacked.
 const CASCADE_MAX: Duration = Duration::from_secs(1);
-/// The maximum for a single sample. It is higher, because the attacker, the servers and the daemon share two cores
-/// here.
+/// The limit for the slowest cascade. It is higher than the limit for the median, because the attacker, the servers and
+/// gc-daemon share two cores.
 const LONGEST_CASCADE_MAX: Duration = Duration::from_secs(3);
 /// How much the daemon's memory may grow.
 const MEMORY_MAX: u64 = 64 << 20;
@@ -168,10 +168,10 @@ pub fn rewritten_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
         let unknown = kinds::namespaced("nowhere.example", "v1", "things", &format!("Thing{first}"));
         let mut references = absent_owner_references(&kinds::config_map(), first, OWNERS / 2);
         references.extend(absent_owner_references(&unknown, first + OWNERS / 2, OWNERS / 2));
-        // An empty entry turns off the tracking of managed fields, which would make the write even slower.
+        // An empty `managedFields` entry turns off field tracking, to keep the write cheap.
         let metadata =
             json!({ "metadata": { "name": name, "ownerReferences": references, "managedFields": [{}] } });
-        // The ConfigMap is deleted when all its owners are absent. Then it is created again.
+        // Recreate the ConfigMap if gc-daemon has deleted it because all its owners were absent.
         if matches!(api.merge_patch(&format!("{path}/{name}"), &metadata), Ok(None)) {
             api.create(&path, &metadata).ok();
         }

@@ -20,13 +20,13 @@ use crate::process::check_log;
 
 /// The size of each list.
 const BODY_BYTES: u64 = 300 << 20;
-/// The UID of the first object in the long list. All objects name it as their owner, because an object with an owner
-/// takes more memory in the graph. That the first object owns itself does no harm.
+/// The UID of the first object in the long list. Every object, including the first, references it as its owner, because
+/// owner references increase the graph's memory usage.
 const OWNER: &str = "00000000-0000-4000-8000-000000000000";
 /// The size of one object in the long list, similar to a real object with its managed fields.
 const OBJECT_BYTES: usize = 1_600;
-/// The list is read within seconds. The rest is a margin for slow machines, where collection starts without the list
-/// after 30 s.
+/// The timeout for reading the list, which usually takes seconds. On a slow machine, gc-daemon starts collecting after
+/// 30 s even if the list is incomplete.
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The maximum CPU time for reading a list.
 const LIST_CPU_MAX: Duration = Duration::from_secs(60);
@@ -118,7 +118,7 @@ impl Server {
         let accept = move || {
             for stream in listener.incoming().map_while(Result::ok) {
                 let server = accepting.clone();
-                // If the client closes the connection, only this thread ends.
+                // Ignore errors, because the client may close the connection at any time.
                 thread::Builder::new().spawn(move || server.serve(&stream).ok()).ok();
             }
         };
@@ -143,7 +143,7 @@ impl Server {
                 discovery(&mut writer, path)?;
                 continue;
             };
-            // Lists and watches end when the connection is closed.
+            // Lists and watches have no `Content-Length`, so closing the connection ends the response.
             writer.write_all(
                 b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n",
             )?;

@@ -67,7 +67,7 @@ const AUDIT_POLICY: &str = r#"{
     ]
 }"#;
 
-/// The number of objects in a scenario, and how long a process is paused.
+/// The default number of objects per scenario, and the default duration of a process pause.
 const SHORT: (usize, Duration) = (1_200, Duration::from_secs(4));
 /// The number of objects and the pause for runs with `--minutes`.
 const LONG: (usize, Duration) = (4_000, Duration::from_secs(60));

@@ -13,7 +13,7 @@ use rcgen::{
 use crate::failure::{Doing, Failure};
 use crate::rig::DAEMON_USER;
 
-/// Two certificate authorities for the API server and two for its clients, so that each can be replaced by the other.
+/// Two server CAs and two client CAs, so that tests can rotate between them.
 pub struct Pki {
     dir: PathBuf,
     servers: [Authority; 2],
@@ -47,7 +47,7 @@ impl Pki {
         ]
     }
 
-    /// The file that contains both authorities for server certificates.
+    /// The path of the bundle with both server CAs.
     pub fn both_authorities(&self) -> PathBuf {
         self.dir.join("servers.crt")
     }
@@ -57,17 +57,18 @@ impl Pki {
         self.servers[which].pem()
     }
 
-    /// The authority that signed the current server certificate.
+    /// The index of the CA that signed the current server certificate.
     pub fn server_authority(&self) -> usize {
         self.server.get()
     }
 
-    /// The authority whose client certificates the server accepts.
+    /// The index of the client CA that the server trusts.
     pub fn client_authority(&self) -> usize {
         self.client.get()
     }
 
-    /// Creates a server certificate that is signed by this authority. The server uses it after its next start.
+    /// Creates a server certificate that is signed by the CA with index `which`. The server uses it after its next
+    /// start.
     pub fn set_server(&self, which: usize) -> Result<(), Failure> {
         self.server.set(which);
         let mut params = CertificateParams::default();

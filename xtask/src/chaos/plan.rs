@@ -104,12 +104,12 @@ struct Maker<'r> {
 }
 
 impl Maker<'_> {
-    /// All objects are deleted with the root.
+    /// Adds a tree whose root is deleted with the Background policy. The whole tree must be deleted.
     fn background_tree(&mut self) {
         self.tree(Policy::Background, false);
     }
 
-    /// All objects are deleted with the root, starting at the leaves.
+    /// Adds a tree whose root is deleted with the Foreground policy. The whole tree must be deleted.
     fn foreground_tree(&mut self) {
         self.tree(Policy::Foreground, true);
     }
@@ -147,7 +147,7 @@ impl Maker<'_> {
         }
     }
 
-    /// One owner is deleted. Dependents that also have another owner stay.
+    /// Adds two owners, one of which is deleted. Dependents that also reference the other owner must survive.
     fn two_owners(&mut self) {
         let goes = self.add(Kind::ConfigMap, &[], None);
         self.family[goes].deleted =

@@ -235,7 +235,7 @@ impl Shared {
 impl Connection {
     fn take_budget(&self, mode: Mode, random: &mut Random) {
         let left = match mode {
-            // The budget may run out early in the handshake, or in the middle of a long list.
+            // Draw the byte budget from a logarithmic range, so that faults hit both TLS handshakes and long lists.
             Mode::Truncate | Mode::FallSilent => {
                 let magnitude = 6 + random.below(12);
                 random.below(1 << magnitude)

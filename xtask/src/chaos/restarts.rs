@@ -18,7 +18,7 @@ use crate::poll::{Poll, eventually};
 use crate::random::Random;
 use crate::rig::Rig;
 
-/// With this number of definitions, the server needs about six seconds until it serves all of them.
+/// The number of CRDs. After a start, the server needs about six seconds until it serves all of them.
 const DEFINITIONS: usize = 300;
 /// The number of owners that are deleted with each policy in a round. Each has a dependent of another kind.
 const OWNERS: usize = 6;
@@ -58,8 +58,8 @@ struct Scene {
     resources: Vec<ApiResource>,
 }
 
-/// Dependents of owners that were deleted with Orphan stay, and owners in foreground deletion stay as long as a
-/// blocking dependent exists.
+/// Checks that, despite restarts, orphaned dependents survive, and owners in foreground deletion wait for their
+/// blocking dependents.
 pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let start = Instant::now();
     let mut scene = Scene::new(setup)?;
@@ -100,8 +100,8 @@ impl Scene {
         for resource in &resources {
             api.create(&definitions, &simple_definition(resource))?;
         }
-        // Until the server has loaded the RBAC roles, it would reject gc-daemon's service account. As an administrator,
-        // gc-daemon sees the incomplete discovery responses from the start.
+        // Run gc-daemon as an administrator, so that it sees the earliest, incomplete discovery responses. Its service
+        // account would be rejected until the server has loaded the RBAC roles.
         let launcher = Launcher::new(Program::Daemon(setup.daemon.into()), rig.admin_kubeconfig(), setup.dir);
         let random = Random::new(setup.seed);
         let mut scene = Scene { collector: None, launcher, api, rig, random, resources };
@@ -118,7 +118,7 @@ impl Scene {
         for family in &orphaned {
             self.wait_until_gone(&family.owner)?;
         }
-        // A restart makes gc-daemon forget which owners were deleted with the Orphan policy.
+        // The orphaned dependents must survive a restart, which makes gc-daemon forget their owners' deletion policy.
         self.restart_daemon()?;
         self.settle(round)?;
         for family in &orphaned {
@@ -185,7 +185,7 @@ impl Scene {
         let path = kinds::custom_resource_definition().path("", &self.resources[0].to_string());
         for change in 0..CHANGES {
             let annotations = json!({ "change": change.to_string() });
-            // The server may not answer yet.
+            // Ignore errors, because the server may still be starting.
             self.api.merge_patch(&path, &json!({ "metadata": { "annotations": annotations } })).ok();
             sleep(CHANGE_INTERVAL)?;
         }
@@ -236,7 +236,7 @@ impl Scene {
         for resource in &self.resources {
             let path = resource.path("default", "none");
             eventually(&format!("{path} is served"), DEADLINE, || {
-                // Until the resource is served, the response is a 404 without a Status, which counts as an error.
+                // Retry on errors: until the resource is served, the server returns a 404 without a `Status` body.
                 Ok(self
                     .api
                     .get(&path)
@@ -261,7 +261,7 @@ impl Scene {
     fn wait_until_gone(&mut self, path: &str) -> Result<(), Failure> {
         let (api, what) = (&self.api, format!("{path} is deleted"));
         let gone = eventually_while_running(&mut self.collector, &what, DEADLINE, || {
-            // The API server may be restarting.
+            // Retry on errors, because the API server may be restarting.
             Ok(api.is_gone(path).unwrap_or_else(|failure| Poll::NotYet(failure.to_string())))
         });
         let log = self.collector.as_ref().map(Collector::log_tail).unwrap_or_default();

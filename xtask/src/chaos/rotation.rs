@@ -18,12 +18,12 @@ use crate::kinds;
 
 /// How long the server and gc-daemon have no matching credentials.
 const IN_BETWEEN: Duration = Duration::from_secs(4);
-/// The server accepts a revoked token for up to 10 s, from its cache.
+/// How long to wait after revoking a token. The server's cache may accept the token for up to 10 s.
 const REVOKED: Duration = Duration::from_secs(12);
-/// The time between the replacement of a certificate and of its key.
+/// The delay between replacing a certificate and replacing its key.
 const HALF_WAY: Duration = Duration::from_millis(500);
 
-/// The token is revoked. Its file then gets an invalid token, and later a valid one.
+/// Revokes gc-daemon's token. Then writes an invalid token to the token file, and later a valid token.
 pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     let file = run.setup.dir.join("token");
     let (secret, token) = new_token(run)?;

@@ -25,7 +25,7 @@ use crate::process::{Process, check_log};
 use crate::random::Random;
 use crate::rig::{Audit, Delete, Rig};
 
-/// The time for a killed server to become ready again, on a busy machine.
+/// The timeout for a killed server to become ready again, with a margin for busy machines.
 const READY_DEADLINE: Duration = Duration::from_secs(90);
 /// The users' creation rate. It keeps them busy for about as long as the faults of a short run last.
 const OBJECTS_PER_SECOND: f64 = 200.0;
@@ -182,7 +182,8 @@ impl ScenarioRun<'_, '_> {
     /// Checks that the result stays correct, and that gc-daemon is idle.
     fn rest(&mut self, namespace: &str, plan: &[Family], users: &Users<'_>) -> Result<(), Failure> {
         let api = self.setup.api.clone();
-        // Once a new canary is deleted, gc-daemon has processed all earlier events of its kind.
+        // Create one garbage object per kind. Its deletion shows that gc-daemon has processed the kind's earlier
+        // events.
         for kind in KINDS {
             self.collects(namespace, kind, RECOVERY)?;
         }

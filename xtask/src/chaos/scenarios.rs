@@ -36,7 +36,7 @@ pub const ALL: &[Scenario] = &[
     with_users("apiserver-killed", "the API server is down for 20 s", apiserver_killed),
     with_users("proxy-truncates", "connections are closed, truncated and paused", proxy_truncates),
     long("proxy-falls-silent", "connections end in the middle of a response, but stay open", |run| {
-        // gc-daemon notices a dead watch only when its next bookmark is overdue.
+        // Allow extra time, because gc-daemon notices a dead watch only when its next bookmark is overdue.
         run.recovers_within(Duration::from_secs(120));
         through_proxy(run)?;
         run.set_proxy(Mode::FallSilent)

@@ -37,11 +37,11 @@ const OBJECTS: (usize, Duration) = (2_000, Duration::from_secs(10));
 const NEW_KINDS: usize = 3;
 /// The allowed growth of resident memory. A leak of ten bytes per object reaches it in half an hour.
 const MEMORY_GROWTH_MAX: f64 = (1 << 20) as f64;
-/// The allowed growth of any other count, because retries and watches of removed kinds can last into the next round. A
-/// leak of one item every third round reaches it in half an hour.
+/// The allowed growth of each count, such as threads or open files. It is not zero, because retries and watches of
+/// removed kinds can last into the next round. A leak of one item every third round reaches it in half an hour.
 const COUNT_GROWTH_MAX: f64 = 10.0;
 
-/// Runs for the given time. Returns whether nothing has grown.
+/// Runs the soak test for `--minutes`. Returns true if no leak was found.
 pub fn run(flags: &flags::Soak) -> Result<bool, Failure> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let dir = RunDir::new("gc-soak")?;
@@ -135,7 +135,7 @@ const SIZES: [&str; 2] = ["gc_graph_nodes", "gc_cache_entries"];
 const LIMITED: [&str; 5] =
     ["absent_owners", "journal", "orphaned_owners", "unconfirmed_absences", "waiting_owners"];
 
-/// Defines kinds with names that have never been used, and creates a dependent of each.
+/// Creates CRDs with new names, and one dependent object of each new kind.
 fn define_new_kinds(api: &Api, namespace: &str, round: usize) -> Result<Vec<ApiResource>, Failure> {
     let owner = api.create_bare(&kinds::config_map(), namespace, &json!({ "name": "owner" }))?;
     let reference = kinds::reference_to(&kinds::config_map(), &owner, true);

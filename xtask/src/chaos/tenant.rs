@@ -19,8 +19,8 @@ use crate::threads::in_parallel;
 const WRITERS: usize = 4;
 const LASTS: Duration = Duration::from_secs(10);
 
-/// Each of 300 objects has all earlier ones as its owners. Finalizers keep all of them in foreground deletion, and the
-/// attacker changes them again and again. After each change, gc-daemon searches them for a cycle.
+/// Each of 300 objects has all earlier objects as its owners. Finalizers keep all of them in foreground deletion, and
+/// the attacker changes them again and again. After each change, gc-daemon searches them for a cycle.
 pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 300;
     let mut attack = Attack::start(setup, "fair-nested", false)?;
@@ -74,7 +74,7 @@ pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let mut attack = Attack::start(setup, "fair-huge", false)?;
     let path = kinds::config_map().path(attack.namespace, "");
     let mut owners = vec![attack.create("owner", &[])?];
-    // No resource has this kind, so the other owners cost no reads.
+    // The other owners have a kind that is not served, so gc-daemon sends no reads for them.
     let other = |i: usize| json!({ "apiVersion": "v1", "kind": "K", "name": "n", "uid": i.to_string() });
     owners.extend((1..OWNERS).map(other));
     for i in 0..OBJECTS {
@@ -112,7 +112,8 @@ fn name_again(
 ) -> Result<Figures, Failure> {
     const OBJECTS: usize = 50;
     const NAME_BYTES: usize = 30_000;
-    // Orphaning the dependents of a cluster-scoped owner takes several cluster-wide searches, a few seconds apart.
+    // Allow 30 s, because orphaning the dependents of a cluster-scoped owner takes several cluster-wide searches, a few
+    // seconds apart.
     const NAMED_FOR: Duration = Duration::from_secs(30);
     let mut attack = Attack::start(setup, namespace, false)?;
     let created = attack.api.create_bare(resource, owner_namespace, &json!({ "name": namespace }))?;
@@ -154,7 +155,7 @@ fn name_again(
 pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 750;
     const NAMES: usize = 40;
-    // gc-daemon starts afterwards, so that it finds all names at once.
+    // Create the objects before gc-daemon starts, so that its initial list contains all invalid names.
     setup.api.create_namespace("fair-impossible")?;
     in_parallel(ATTACKERS, OBJECTS, |i| {
         let names = (0..NAMES).map(|name| format!("/{i}-{name}"));

@@ -41,7 +41,7 @@ pub struct Users<'p> {
 }
 
 impl<'p> Users<'p> {
-    /// Creates users for these families in a namespace.
+    /// Creates users that will create and delete `families` in `namespace`.
     pub fn new(api: &Api, namespace: &str, families: &'p [Family], over: Duration) -> Users<'p> {
         let uids = families.iter().map(|_| Mutex::default()).collect();
         Users {
@@ -116,7 +116,7 @@ impl<'p> Users<'p> {
     }
 
     fn delete(&self, family: usize) -> Result<(), Failure> {
-        // Another thread may still be creating the family.
+        // Wait for the family's last object, because another thread may still be creating it.
         let members = &self.families[family];
         let start = Instant::now();
         while self.uid(family, members.len() - 1).is_none() {
@@ -144,7 +144,8 @@ impl<'p> Users<'p> {
         match owner {
             Owner::Member { index, blocks } => {
                 let member = &self.families[family][*index];
-                // An object that was deleted before its UID was read is absent, like one that never existed.
+                // If the owner was deleted before its UID could be read, use a made-up UID: the owner is absent either
+                // way.
                 let uid = self.uid(family, *index).filter(|uid| !uid.is_empty());
                 let uid = uid.as_deref().unwrap_or(ABSENT_OWNER_UID);
                 kinds::owner_reference(&member.kind.resource(), &member.name, uid, *blocks)

@@ -33,14 +33,15 @@ use crate::rig::{self, Audit, Rig};
 const CONTROLLERS: &str = "--controllers=*,-garbage-collector-controller,-namespace-controller,\
                            -node-lifecycle-controller,-taint-eviction-controller";
 
-/// The tests create Pods for half of the nodes' capacity, but at most 100. With this capacity, they create 100.
+/// The Pod capacity of the fake Node. The tests fill half of the capacity, up to 100 Pods, so they create 100 here.
 const ALLOCATABLE_PODS: &str = "250";
 
-/// The controllers start within seconds. The rest is a margin for slow machines.
+/// The startup timeout of kube-controller-manager, which usually needs a few seconds.
 const CONTROLLERS_DEADLINE: Duration = Duration::from_secs(90);
-/// The 11 tests take about five minutes. Most of this time, they wait to check that objects are not deleted.
+/// The timeout of the whole suite. The 11 tests take about five minutes, mostly waiting to confirm that objects
+/// survive.
 const SUITE_DEADLINE: Duration = Duration::from_secs(40 * 60);
-/// How often Pods are set to running.
+/// How often pending Pods are marked as `Running`.
 const PODS_INTERVAL: Duration = Duration::from_millis(500);
 /// The time between two progress lines.
 const PROGRESS: Duration = Duration::from_secs(15);
@@ -107,8 +108,8 @@ impl Suite {
         if outcome.tally.failed == 0 && !status.success() {
             return Err(Failure::new(format!("the suite ended with {status}\n{}", suite.log_tail())));
         }
-        // The tests check which objects are deleted. This checks the preconditions of the DELETE requests, but only for
-        // gc-daemon, because kube-controller-manager may use the UID alone.
+        // Kubernetes' tests do not check DELETE preconditions, so check them here. Skip kube-controller-manager, which
+        // may send only the UID.
         if flags.collector == CollectorKind::Daemon {
             let audit = Audit::read(&self.rig.audit_log(), 0)?;
             audit.check_preconditions()?;
@@ -140,7 +141,7 @@ impl Suite {
     }
 }
 
-/// Sets the status of pending Pods without a controller to running.
+/// Marks pending Pods that have no owner as `Running`, in place of a kubelet.
 fn run_pods(api: &Api) -> Result<(), Failure> {
     for pod in api.list("/api/v1/pods?fieldSelector=status.phase%3DPending")? {
         let metadata = &pod["metadata"];
@@ -163,8 +164,8 @@ fn count_finished_specs(log: &Path) -> usize {
     String::from_utf8_lossy(&log).lines().filter(|line| line.starts_with("• [")).count()
 }
 
-/// Creates a Node without a kubelet. An admission plugin taints new nodes as not ready. It runs only at creation, so a
-/// patch can remove the taint.
+/// Creates a Node without a kubelet. An admission plugin taints new nodes as not ready. The plugin runs only at
+/// creation, so a patch can remove the taint.
 fn create_ready_node(api: &Api) -> Result<(), Failure> {
     let node = json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": "conformance" } });
     api.create("/api/v1/nodes", &node)?;

@@ -10,7 +10,7 @@ use crate::suite::Tally;
 pub struct Outcome {
     /// One line for each selected spec, in the order in which they ran.
     pub lines: Vec<String>,
-    /// How many specs passed, and how many did not, for any reason. A setup or cleanup step that fails also counts.
+    /// The numbers of passed and failed specs. A failed setup or cleanup step also counts as a failure.
     pub tally: Tally,
 }
 
@@ -46,8 +46,8 @@ pub fn read(json: &str) -> Result<Outcome, Failure> {
     Ok(outcome)
 }
 
-/// The report also contains the specs that were not selected. They are skipped and have no duration. A spec that skips
-/// itself has a duration, and counts as failed.
+/// Whether a spec has run. Unselected specs are reported as skipped with no duration, whereas a spec that skips itself
+/// has a duration, and counts as failed.
 fn has_run(spec: &Value) -> bool {
     let is_left_out = spec["State"] == "skipped" || spec["State"] == "pending";
     !is_left_out || spec["RunTime"].as_f64().is_some_and(|time_ns| time_ns > 0.0)
@@ -64,7 +64,7 @@ fn name(spec: &Value) -> String {
 /// Failure messages are truncated to this length, because they often contain whole objects. The log has the full text.
 const REASON_CHARS: usize = 200;
 
-/// The state, and the beginning of the first line of the message.
+/// Describes why a spec failed: its state, and the truncated first line of its failure message.
 fn reason(spec: &Value) -> String {
     let state = spec["State"].as_str().unwrap_or("no state");
     let message = spec["Failure"]["Message"].as_str().unwrap_or_default();

@@ -12,7 +12,7 @@ use crate::differential::model::{
     IMPOSSIBLE_NAME, Identity, Kind, Object, Place, Reference, Snapshot, Step, Uid,
 };
 
-/// A sequence of steps that run without waiting for the collector, while it is being generated.
+/// A builder for a *burst*: a sequence of steps that run without waiting for the collector.
 pub struct Burst {
     /// The objects that may exist after the steps so far.
     objects: Snapshot,
@@ -45,12 +45,12 @@ enum Done {
     Reparented,
     /// The object was deleted, or may have no live owner left. The collector may be changing related objects.
     Doomed,
-    /// The object was changed in a way that allows no other step for related objects.
+    /// The change would race with other steps on related objects, so the burst must not contain any.
     Alone,
 }
 
 impl Burst {
-    /// Creates an empty burst that starts with these objects.
+    /// Creates an empty burst that starts with the objects in `now`.
     pub fn new(now: &Snapshot, circumstances: Circumstances) -> Burst {
         let mut burst = Burst {
             objects: now.clone(),
@@ -69,7 +69,7 @@ impl Burst {
         &self.objects
     }
 
-    /// The existing objects that others name as their owner.
+    /// The existing objects that are referenced as an owner.
     pub fn owners(&self) -> Vec<u32> {
         let owners: BTreeSet<u32> = self.edges.iter().map(|edge| edge.1).collect();
         owners.into_iter().filter(|owner| self.objects.contains_key(owner)).collect()
@@ -85,7 +85,8 @@ impl Burst {
 
     /// Whether a step can follow without making the result depend on timing.
     pub fn allows(&self, step: &Step) -> bool {
-        // The collectors differ here on purpose, see "level" in `intended`.
+        // Never add a reference to an owner in foreground deletion. The collectors differ here on purpose, see the
+        // script "level" in `intended`.
         if let Step::Create { owners, .. } | Step::Own { owners, .. } = step
             && owners.iter().filter_map(|reference| self.owner(reference)).any(Object::is_waiting)
         {
@@ -127,15 +128,15 @@ impl Burst {
             Step::Release { number, .. } => {
                 self.is_untouched(&self.around([*number])) && self.is_confluent(*number, false)
             }
-            // A new resourceVersion alone changes no decision.
+            // Always allowed: a change of only the resourceVersion does not affect what is deleted.
             Step::Touch { .. } => true,
             // These steps are never chosen at random. The generator inserts them at fixed positions.
             Step::Kill | Step::Undefine | Step::Define => false,
         }
     }
 
-    /// Deleting a namespace deletes several objects at once. If related objects may stay half-deleted, only one of them
-    /// may be in this namespace.
+    /// Whether the namespace `place` can be deleted without a race. If a group of related objects may get stuck during
+    /// deletion, at most one object of the group may be in that namespace.
     fn allows_end_of_namespace(&self, place: Place) -> bool {
         let inside = |number: &u32| self.objects.get(number).is_some_and(|o| o.identity.place == place);
         let mut numbers = self.objects.keys().copied().filter(inside);
@@ -166,7 +167,8 @@ impl Burst {
             return false;
         };
         let place = object.identity.place;
-        // The collectors differ here on purpose, see "undecidable" in `intended`.
+        // If an object has an unresolvable owner reference, only allow removing all its references. Otherwise the
+        // collectors differ on purpose, see the script "undecidable" in `intended`.
         if self.cannot_be_decided(place, &object.owners) && !owners.is_empty() {
             return false;
         }
@@ -286,13 +288,13 @@ impl Burst {
         around.iter().any(|number| self.done.get(number) == Some(&done))
     }
 
-    /// Whether any of these objects may get stuck during deletion. The final state then depends on how far the cascade
-    /// got.
+    /// Whether any object in `around` may get stuck during deletion. The final state then depends on how far the
+    /// cascade got.
     fn is_delicate(&self, around: &BTreeSet<u32>) -> bool {
         around.iter().filter_map(|number| self.objects.get(number)).any(|object| self.is_stuck(object))
     }
 
-    /// Whether one of these objects has a non-blocking owner reference, which causes a race after a restart. The
+    /// Whether any object in `around` has a non-blocking owner reference, which causes a race after a restart. The
     /// collector may then see an owner in foreground deletion before its dependents. As long as a blocking dependent
     /// exists, it processes only blocking dependents.
     fn has_loose_edges(&self, around: &BTreeSet<u32>) -> bool {
@@ -384,7 +386,7 @@ impl Burst {
             return false;
         }
         // A terminating object with an affected owner other than `root` causes a race. The collectors also differ here
-        // on purpose, see "flag" in `intended`.
+        // on purpose, see the script "flag" in `intended`.
         !(object.deleting && owners.iter().any(|edge| edge.1 != root))
     }
 }

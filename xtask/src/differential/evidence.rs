@@ -19,10 +19,10 @@ use crate::failure::Failure;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// A try shows nothing if kube-controller-manager runs discovery between the CRD change and the creation of the
-/// dependent. This happens about once in 30 tries, so all three tries fail about once in 27,000 runs.
+/// The number of tries. A try is inconclusive if kube-controller-manager runs discovery between the CRD change and the
+/// creation of the dependent. This affects about one try in 30, and all three tries once in 27,000 runs.
 const TRIES: u32 = 3;
-/// The API server applies a changed definition within seconds.
+/// The timeout for a CRD change to take effect, which usually takes seconds.
 const SERVED_DEADLINE: Duration = Duration::from_secs(30);
 /// How long to wait for a wrong deletion. kube-controller-manager deletes the dependent within milliseconds, unless it
 /// has already rerun discovery.
@@ -38,7 +38,7 @@ pub fn definitions() -> Vec<(ApiResource, Value)> {
     (0..TRIES).map(define).collect()
 }
 
-/// Runs the test. Returns `None` if both collectors behave as described above, else the difference.
+/// Runs the test. Returns a failure message if either collector deviates from the behavior in the module documentation.
 pub fn run(pair: &mut Pair) -> Result<Option<String>, Failure> {
     let mut reference_deleted = false;
     let mut failure = None;
@@ -94,7 +94,7 @@ fn serve_v1(api: &Api, v1: &ApiResource, served: bool) -> Result<(), Failure> {
     })
 }
 
-/// Kubernetes prefers `v2`, so collectors watch `v2`. `v1` is the storage version.
+/// Builds a CRD version. `v1` is the storage version, but collectors watch `v2`, which Kubernetes prefers.
 fn version(name: &str, served: bool) -> Value {
     let mut version = kinds::version(name, name == "v1");
     version["served"] = json!(served);

@@ -20,7 +20,7 @@ use crate::random::Random;
 const STEPS: std::ops::RangeInclusive<u64> = 10..=30;
 /// A history ends after this number of bursts, even if it has fewer steps than planned.
 const BURSTS_MAX: u32 = 14;
-/// With more objects, most of them would not be related to each other.
+/// The maximum number of objects. With more objects, most would be unrelated to each other.
 const OBJECTS_MAX: usize = 14;
 /// A burst ends after this number of rejected steps.
 const REJECTED_MAX: u32 = 30;
@@ -49,9 +49,8 @@ impl Class {
     }
 }
 
-/// The burst that deletes the definition. The burst before it removes the finalizers of other controllers, which would
-/// block that deletion. In the burst after it, objects get owners of the missing kind. The next burst creates the
-/// definition again.
+/// The number of the burst that deletes the CRD. Burst 3 removes other controllers' finalizers, which would block that
+/// deletion. Burst 5 adds owner references to the missing kind, and burst 6 recreates the CRD.
 const UNDEFINED_IN_BURST: u32 = 4;
 
 /// Generates one history.
@@ -67,8 +66,8 @@ pub struct Generator {
     /// All objects that have ever existed.
     identities: BTreeMap<u32, Identity>,
     next_nobody: u32,
-    /// Objects that were ever deleted with the policy Orphan. New owner references to them have different results in
-    /// the two collectors.
+    /// Objects that were ever deleted with the Orphan policy. They get no new dependents, because the two collectors
+    /// would treat such dependents differently.
     orphaned: BTreeSet<u32>,
     ended: BTreeSet<Place>,
     features: BTreeSet<Feature>,
@@ -90,7 +89,7 @@ enum Ending {
 pub enum Feature {
     /// The collector was killed while it had work to do.
     Kill,
-    /// An object named an owner whose kind was not served.
+    /// An object referenced an owner whose kind was not served.
     UnservedOwner,
     /// A definition was deleted while objects of its kind existed. Some of them were owners or dependents.
     UndefinedWithObjects,
@@ -100,9 +99,9 @@ pub enum Feature {
     HeldForLong,
     /// The owner references of an object changed after its own deletion, or the deletion of an owner, had begun.
     OwnedWhileDeleting,
-    /// An object named an owner in another namespace.
+    /// An object referenced an owner in another namespace.
     WrongNamespace,
-    /// An object named its owner by a version that collectors do not watch.
+    /// An owner reference used an API version that collectors do not watch.
     OtherVersion,
 }
 
@@ -194,7 +193,7 @@ impl Generator {
         (self.ending != Ending::Held && !releases.is_empty()).then_some(releases)
     }
 
-    /// Adds a kill in the middle of the burst. If the burst has only one step, the kill follows it.
+    /// In every second burst of a `Restarts` history, inserts a step that kills the collector halfway through.
     fn with_kill(&mut self, mut steps: Vec<Step>) -> Vec<Step> {
         if self.class == Class::Restarts && self.bursts.is_multiple_of(2) && !steps.is_empty() {
             self.features.insert(Feature::Kill);
@@ -316,8 +315,8 @@ impl Generator {
         }
     }
 
-    /// Whether the owner is in another namespace. Such references are generated as non-blocking, because of the
-    /// intended difference `foreign`.
+    /// Whether the owner is in another namespace. Such references are generated as non-blocking, because the collectors
+    /// would otherwise differ (see the script "foreign" in `intended`).
     fn is_foreign(&self, place: Place, reference: &Reference) -> bool {
         let Uid::Object(number) = reference.uid else { return false };
         let owner = self.identities.get(&number).map(|identity| identity.place);
@@ -337,7 +336,7 @@ impl Generator {
         let (number, object) = self.any(burst.objects(), |_| true)?;
         match dice {
             0..57 if self.random.below(2) == 0 => {
-                // Objects with dependents are more interesting.
+                // Prefer deleting owners, because that starts a cascade.
                 let owner = *self.pick(&burst.owners())?;
                 Some(self.delete(burst, owner))
             }
@@ -448,8 +447,8 @@ impl Generator {
         HOLDS.get(which).copied().unwrap_or_default().into()
     }
 
-    /// Up to three owners with different UIDs. If the object already names an owner, only the flags of this reference
-    /// change.
+    /// Generates up to three owner references with distinct UIDs. A reference that is already in `present` is reused,
+    /// with new `controller` and `blockOwnerDeletion` flags.
     fn references(
         &mut self,
         burst: &Burst,
@@ -563,8 +562,7 @@ impl Generator {
                 let resource = kind.resource();
                 Some(Reference { api_version: resource.api_version(), kind: resource.kind, ..right })
             }
-            // The owner is in another namespace, or is namespaced although the dependent is not. If the owner is
-            // cluster-scoped, the reference is correct.
+            // Reference an owner outside the dependent's namespace. This is invalid unless the owner is cluster-scoped.
             _ => (object.identity.place != place).then_some(right),
         }
     }
@@ -603,7 +601,7 @@ const WRONG_NAMESPACE: &str = "
     (wait)
     delete #1 Foreground";
 
-/// Dependents that name their owner by the version that is not watched.
+/// Dependents whose owner references use the API version that collectors do not watch.
 const OTHER_VERSION_OWNER: &str = "
     create widget/a#1 @one
     create cm/b#2 @one owners=[widget@v1beta1/a#1!]
@@ -621,7 +619,7 @@ const CUSTOM_RESOURCES: &str = "
     create widget/d#5 @one owners=[cm/d#4!]
     create secret/e#6 @one owners=[widget/d#5, cm/d#4]";
 
-/// Parses bursts and returns them in reverse order. A test checks that these texts are valid.
+/// Parses bursts and returns them in reverse order. Parse errors are ignored, because a test validates the scripts.
 fn of_text(text: &str) -> Vec<Vec<Step>> {
     let mut bursts = parse::bursts(text).unwrap_or_default();
     bursts.reverse();
@@ -637,9 +635,9 @@ fn is_deleting_around(object: &Object, now: &Snapshot) -> bool {
     object.deleting || object.owners.iter().any(is_deleting)
 }
 
-/// In more than half of the histories, the first bursts create a situation that random steps would rarely create.
-/// Usually it is a chain of blocking references whose top is deleted with the policy Foreground. Often, the object at
-/// the end of the chain has a finalizer, or the chain is closed to a cycle.
+/// Generates the first bursts. In more than half of the histories, they set up a situation that random steps rarely
+/// reach, usually a chain of blocking references whose root is deleted with the Foreground policy. The chain often ends
+/// in an object with a finalizer, or forms a cycle.
 fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     let shape = random.below(16);
     if let 10..12 = shape {

@@ -26,7 +26,7 @@ struct Script {
     ours: &'static str,
 }
 
-/// All intended differences that ordinary requests can show.
+/// All intended differences that can be reproduced with the steps of a history.
 const SCRIPTS: &[Script] = &[
     Script {
         name: "undecidable",

@@ -330,7 +330,7 @@ impl History {
     }
 }
 
-/// The lines that only one of the two texts has.
+/// The lines that occur in only one of `left` and `right`.
 fn diff(left: &str, right: &str) -> String {
     let only = |these: &str, those: &str, sign: char| -> String {
         let those: Vec<&str> = those.lines().collect();

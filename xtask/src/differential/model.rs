@@ -1,5 +1,5 @@
-//! Objects, owner references and steps, as data and as text. They are the same for both servers: an object is
-//! identified by its number in the order of creation, because UIDs differ.
+//! Objects, owner references and steps, as data and as text. Objects are identified by their order of creation, because
+//! their UIDs differ between the two servers.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write as _};
@@ -13,7 +13,7 @@ use crate::kinds;
 /// The API group of the custom resources in histories.
 pub const GROUP: &str = "gc-differential.example";
 
-/// A version of these custom resources that collectors do not watch, because the other version is preferred.
+/// A second API version of the custom resources. Collectors do not watch it, because `v1` is preferred.
 pub const OTHER_VERSION: &str = "v1beta1";
 
 /// Finalizers of other controllers. Only the steps of a history remove them.
@@ -110,7 +110,7 @@ pub fn full_name(kind_is_namespaced: bool, history: &str, name: &str) -> String 
     if kind_is_namespaced { name.into() } else { format!("{history}-{name}") }
 }
 
-/// The object to which a UID belongs.
+/// A server-independent stand-in for a UID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Uid {
     /// The n-th object that was created in the history.
@@ -120,7 +120,7 @@ pub enum Uid {
 }
 
 impl Uid {
-    /// A UID that no server creates.
+    /// A made-up UID for an owner that never existed.
     pub fn of_nobody(number: u32) -> String {
         format!("00000000-dead-4bad-8bad-{number:012}")
     }
@@ -152,7 +152,7 @@ impl Reference {
         }
     }
 
-    /// Uses the other served version in the reference, if the kind is a custom one.
+    /// Switches a reference to a custom resource to `OTHER_VERSION`. References to built-in kinds stay unchanged.
     pub fn by_other_version(self) -> Reference {
         if self.named_kind().is_some_and(Kind::is_custom) {
             return Reference { api_version: format!("{GROUP}/{OTHER_VERSION}"), ..self };
@@ -165,7 +165,7 @@ impl Reference {
         self.named_kind().is_some_and(|kind| kind.resource().api_version() != self.api_version)
     }
 
-    /// The kind in the reference, in any version, if it is one of [`Kind::ALL`].
+    /// The referenced kind, in any served version, or `None` if it is not in [`Kind::ALL`].
     pub fn named_kind(&self) -> Option<Kind> {
         Kind::ALL.into_iter().find(|kind| {
             let resource = kind.resource();
@@ -328,7 +328,7 @@ pub enum Step {
     EndNamespace { place: Place },
     /// Kills the collector. It starts again at the end of the burst.
     Kill,
-    /// Deletes the definition of [`Kind::Widget`] and so all widgets, and waits until the collector has noticed that.
+    /// Deletes the CRD of [`Kind::Widget`], and with it all widgets. Waits until the collector notices the removal.
     Undefine,
     /// Recreates the definition of widgets.
     Define,

@@ -15,9 +15,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// How long to wait until the objects no longer change.
 #[derive(Clone, Copy, Debug)]
 pub struct SettleTimes {
-    /// If the objects are as expected, they must be unchanged for this long.
+    /// How long the objects must stay in the expected state before the wait succeeds.
     pub quiet: Duration,
-    /// If the objects are not as expected, the wait ends after they were unchanged for this long.
+    /// How long the objects may stay unchanged in an unexpected state before the wait gives up.
     pub stale: Duration,
     /// The overall timeout.
     pub deadline: Duration,
@@ -67,12 +67,12 @@ impl Pair {
         format!("{}\n{}", self.left.logs(), self.right.logs())
     }
 
-    /// Creates the namespaces of these histories.
+    /// Creates the namespaces of `histories`.
     pub fn begin(&mut self, histories: &[String]) -> Result<(), Failure> {
         self.both(|side| histories.iter().try_for_each(|history| side.begin(history))).map(|_| ())
     }
 
-    /// Deletes the remaining objects of these histories.
+    /// Deletes the remaining objects of `histories`.
     pub fn end(&mut self, histories: &[String]) -> Result<(), Failure> {
         self.both(|side| {
             let left = side.snapshots()?;
@@ -120,7 +120,7 @@ impl Pair {
         Ok(refused)
     }
 
-    /// Waits until both sides have the same objects in these histories, nothing has changed for long enough, and both
+    /// Waits until both sides have the same objects in `histories`, nothing has changed for long enough, and both
     /// collectors are idle. At the deadline, it returns the objects as they are, and the caller compares them.
     pub fn settle(&mut self, histories: &[String], times: SettleTimes) -> Result<Settled, Failure> {
         let is_equal = |now: &Settled| histories.iter().all(|name| now.left(name) == now.right(name));

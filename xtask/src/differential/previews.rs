@@ -33,7 +33,7 @@ pub fn check(
     times: SettleTimes,
 ) -> Result<BTreeMap<String, String>, Failure> {
     let names: Vec<String> = seeds.iter().map(|(_, name)| name.clone()).collect();
-    // The preview assumes that the other controllers remove their finalizers.
+    // Remove other controllers' finalizers first, because the preview assumes that they will be removed.
     let settled = pair.settle(&names, times)?;
     let releases: Vec<_> = names.iter().map(|name| (name.clone(), releases(settled.left(name)))).collect();
     let mut wrong = pair.execute(&releases)?;
@@ -63,8 +63,8 @@ pub fn check(
             format!("preview of the deletion of #{number} ({policy:?}) among\n{before}says {predicted:?}, but this is left:\n{after}")
         })
     };
-    // kube-controller-manager retries an object with an unresolvable owner only after its back-off, even if the
-    // reference has since been removed.
+    // Use longer timeouts: kube-controller-manager retries an object with an unresolvable owner only after its
+    // back-off, even if the reference has since been removed.
     let times = SettleTimes { stale: BACK_OFF, deadline: 2 * BACK_OFF, ..times };
     let is_good = |now: &Settled| deletions.iter().all(|it| difference(it, now).is_none());
     let after = pair.settle_when(is_good, times)?;

@@ -18,14 +18,15 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;
 
-/// kube-controller-manager runs discovery every 30 s, and then has to list the new resources.
+/// The timeout for noticing a CRD change. kube-controller-manager runs discovery every 30 s, and then lists the new
+/// resources.
 const DISCOVERED_DEADLINE: Duration = Duration::from_secs(75);
 /// A patch is retried if it conflicts with a write by the collector. This many conflicts in a row indicate a bug.
 const CONFLICTS_MAX: u32 = 50;
 
 /// A server and its collector. The fields are dropped in this order, so the collector stops before its server.
 pub struct Side {
-    /// The name in messages.
+    /// The name of this side in error messages.
     pub name: &'static str,
     /// `None` after [`Step::Kill`].
     collector: Option<Collector>,
@@ -46,7 +47,7 @@ struct Known {
 }
 
 impl Side {
-    /// Creates all definitions and then starts the collector, so that it knows them from the start.
+    /// Creates all CRDs and then starts the collector, so that its first discovery finds them.
     pub fn start(
         name: &'static str,
         rig: Rig,
@@ -223,7 +224,7 @@ impl Side {
             Step::EndNamespace { place } => {
                 self.end_namespace(history, *place)?;
                 for kind in Kind::ALL.into_iter().filter(|kind| kind.is_namespaced()) {
-                    // The path of the collection, to delete all its objects.
+                    // A DELETE on the collection path deletes all objects of the kind in this namespace.
                     self.api
                         .delete(&kind.resource().path(&place.namespace(history), ""), Policy::Background)?;
                 }
@@ -306,7 +307,7 @@ impl Side {
 
     fn patch(&self, history: &str, number: u32, mut metadata: Value) -> Result<(), Failure> {
         let Some((path, uid)) = self.find(history, number) else { return Ok(()) };
-        // If another object has this name now, the server returns 409.
+        // The UID acts as a precondition, so that a new object with the same name is not patched.
         metadata["uid"] = json!(uid);
         unless_conflict(self.api.merge_patch(&path, &json!({ "metadata": metadata })).map(|_| ()))
     }

@@ -90,7 +90,7 @@ impl State {
         self.finalizers.iter().any(|name| name == finalizer)
     }
 
-    /// Whether exactly these objects are the owners, in this order.
+    /// Whether the object's owners are exactly `owners`, in the same order.
     pub fn is_owned_by(&self, owners: &[&Object]) -> bool {
         self.owners.iter().eq(owners.iter().map(|owner| &owner.uid))
     }

@@ -17,7 +17,7 @@ use crate::rig::Audit;
 /// A finalizer that only the tests remove.
 pub const HOLD: &str = "article.example/hold";
 
-/// A few objects are collected within milliseconds. The rest is a margin for slow machines and back-off.
+/// The timeout of each wait. Collection usually takes milliseconds, but slow machines and back-off need a margin.
 pub const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The environment of a scenario.
@@ -93,13 +93,13 @@ impl<'s> World<'s> {
 
 /// Creates, reads and changes objects.
 impl World<'_> {
-    /// Prepares a ConfigMap.
+    /// Returns a builder for a ConfigMap.
     pub fn config_map(&mut self, name: &str) -> Draft<'_> {
         self.object(&kinds::config_map(), name)
     }
 
-    /// Prepares an object. The name of a cluster-scoped object begins with the namespace, so that scenarios do not
-    /// conflict.
+    /// Returns a builder for an object. Names of cluster-scoped objects are prefixed with the scenario's namespace, so
+    /// that scenarios do not conflict.
     pub fn object(&mut self, resource: &ApiResource, name: &str) -> Draft<'_> {
         let (namespace, name) = if resource.namespaced {
             (self.namespace.clone(), name.to_owned())
@@ -115,7 +115,7 @@ impl World<'_> {
         self.api.define(resource, definition)
     }
 
-    /// Removes an object after the scenario. This is for cluster-scoped objects that were created without
+    /// Registers `path` for deletion after the scenario. Use it for cluster-scoped objects that were not created with
     /// [`World::object`].
     pub fn remove_at_the_end(&mut self, path: String) {
         self.leftovers.push(path);
@@ -136,7 +136,7 @@ impl World<'_> {
 
     /// Removes the finalizer [`HOLD`] from an object, and keeps all others.
     pub fn release(&self, object: &Object) -> Result<(), Failure> {
-        // A collector may remove its own finalizer between the read and the write. Then the server returns 409.
+        // Retry on a conflict, because the collector may remove its own finalizer between the read and the write.
         poll::eventually(&format!("{object} is released"), DEADLINE, || {
             let Some(state) = self.state(object)? else {
                 return Err(Failure::new(format!("{object} was gone before its finalizer was removed")));
@@ -189,7 +189,7 @@ impl World<'_> {
         })
     }
 
-    /// Waits until all these objects are deleted.
+    /// Waits until all `objects` are deleted.
     pub fn all_gone(&mut self, objects: &[&Object]) -> Result<(), Failure> {
         for object in objects {
             self.eventually(&format!("{object} is gone"), |api| {
@@ -201,14 +201,14 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits until the collector has processed all earlier events, and checks that these objects exist and are not
-    /// being deleted.
+    /// Waits until the collector has processed all earlier events, and checks that `objects` exist and are not being
+    /// deleted.
     pub fn all_stay(&mut self, objects: &[&Object]) -> Result<(), Failure> {
         self.settle()?;
         self.exist(objects)
     }
 
-    /// Checks that these objects exist now and are not being deleted.
+    /// Checks that `objects` exist now and are not being deleted.
     pub fn exist(&self, objects: &[&Object]) -> Result<(), Failure> {
         for object in objects {
             match self.state(object)? {
@@ -238,7 +238,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits for a Kubernetes event about the object with this reason, and returns its message.
+    /// Waits for a Kubernetes Event about `object` with the given `reason`, and returns its message.
     pub fn event(&mut self, object: &Object, reason: &str) -> Result<String, Failure> {
         // Events about cluster-scoped objects are in the namespace `default`.
         let namespace = if object.namespace.is_empty() { "default" } else { &object.namespace };
@@ -254,7 +254,7 @@ impl World<'_> {
 
 /// Starts and stops the collector.
 impl World<'_> {
-    /// Starts a collector and waits until it is ready. This is for scenarios with a collector of their own.
+    /// Starts a collector and waits until it is ready. Only for scenarios that do not use the shared collector.
     pub fn start_collector(&mut self) -> Result<(), Failure> {
         if self.collector.is_some() {
             return Err(Failure::new("a collector runs already"));
@@ -280,7 +280,7 @@ impl World<'_> {
         started
     }
 
-    /// Starts one of several instances with these flags, and waits until it is ready. The caller stops it.
+    /// Starts an additional collector with `flags`, and waits until it is ready. The caller must stop it.
     pub fn start_instance(&mut self, flags: &[&str]) -> Result<Collector, Failure> {
         self.launcher.start_with(flags)
     }
@@ -293,8 +293,7 @@ impl World<'_> {
         started
     }
 
-    /// Starts a collector with these options for the shell's `ulimit`, for example `-n 256`. Does not wait until it is
-    /// ready.
+    /// Starts a collector under the resource limits in `ulimit`, for example `-n 256`. Does not wait until it is ready.
     pub fn spawn_collector_with_ulimit(&mut self, ulimit: &str) -> Result<(), Failure> {
         if self.collector.is_some() {
             return Err(Failure::new("a collector runs already"));
@@ -332,8 +331,8 @@ impl World<'_> {
 }
 
 impl Drop for World<'_> {
-    /// Cleans up after the scenario. Errors are ignored: on the rig, the deletion of a namespace never completes, and a
-    /// failed scenario may have left objects in any state.
+    /// Cleans up after the scenario. Errors are ignored: without a namespace controller, namespace deletion never
+    /// completes, and a failed scenario may have left objects in any state.
     fn drop(&mut self) {
         for path in &self.leftovers {
             self.api.merge_patch(path, &json!({ "metadata": { "finalizers": null } })).ok();

@@ -58,7 +58,7 @@ impl Audit {
                 line.split(START).skip(1).map(|rest| serde_json::from_str(&format!("{START}{rest}")));
             let events = events.filter_map(Result::<Value, _>::ok);
             for event in events.filter(|event| event["user"]["username"] == DAEMON_USER) {
-                // A watch is logged twice, when it begins and when it ends.
+                // Deduplicate by audit ID, because a watch is logged both when it begins and when it ends.
                 let id = event["auditID"].as_str().unwrap_or_default().to_owned();
                 audit.requests += usize::from(seen.insert(id));
                 if event["verb"] == "delete" || event["verb"] == "deletecollection" {

@@ -26,7 +26,7 @@ const KINE_VERSION: &str = "v0.17.6";
 const QUEUE_GO: &str = include_str!("../../rig/queue/main.go");
 const E2E_GO: &str = include_str!("../../rig/e2e/main_test.go");
 
-/// A build from scratch takes about ten minutes on two cores.
+/// The build timeout. A build from scratch takes about ten minutes on two cores.
 const BUILD_DEADLINE: Duration = Duration::from_secs(60 * 60);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
 
@@ -59,7 +59,7 @@ impl FromStr for Release {
     }
 }
 
-/// A program of the rig.
+/// A program that is built from Go sources for the test cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Program {
     Etcd,
@@ -93,7 +93,7 @@ impl Program {
     }
 }
 
-/// The programs of one Kubernetes release, and its storage.
+/// The binaries of one Kubernetes release, and the selected storage backend.
 #[derive(Clone, Debug)]
 pub struct Binaries {
     /// For example `v1.36.3`.

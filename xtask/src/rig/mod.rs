@@ -39,7 +39,7 @@ const AUDIT_POLICY: &str = r#"{
 /// The user name of gc-daemon. `deploy/rbac.yaml` gives permissions to this service account.
 pub const DAEMON_USER: &str = "system:serviceaccount:kube-system:gc-daemon";
 
-/// The server is ready in 3 s on two idle cores. Builds on the same cores make it slower.
+/// The readiness timeout. The server needs 3 s on two idle cores, but longer while builds are running.
 const READY_DEADLINE: Duration = Duration::from_secs(90);
 
 /// Options of the servers.
@@ -72,7 +72,7 @@ impl Rig {
         Rig::start_with(binaries, Extras::default())
     }
 
-    /// Starts the servers with these options.
+    /// Like `start`, with the options in `extras`.
     pub fn start_with(binaries: Binaries, extras: Extras) -> Result<Rig, Failure> {
         let (dir, ports) = (RunDir::new("gc-rig")?, free_ports::<3>()?);
         let started = start_servers(&binaries, &extras, &dir, ports);
@@ -257,7 +257,7 @@ fn start_etcd(binary: &Path, dir: &RunDir, client_port: u16, peer_port: u16) -> 
     etcd.args(["--listen-client-urls", &etcd_url, "--advertise-client-urls", &etcd_url]);
     etcd.args(["--listen-peer-urls", &peer_url, "--initial-advertise-peer-urls", &peer_url]);
     etcd.args(["--initial-cluster", &format!("default={peer_url}")]);
-    // The data is temporary, and waiting for the disk would take most of the time.
+    // Disable fsync, which would dominate the run time. The data is temporary anyway.
     etcd.args(["--unsafe-no-fsync", "--log-level", "warn"]);
     Process::start("etcd", etcd, &dir.file("etcd.log"))
 }
@@ -293,7 +293,8 @@ fn start_apiserver(
     // kube-apiserver creates its certificate here.
     apiserver.arg("--cert-dir").arg(dir.file("certificates"));
     apiserver.arg("--token-auth-file").arg(dir.file("tokens.csv")).args(["--authorization-mode", "RBAC"]);
-    // This plugin requires default service accounts, which no controller creates here.
+    // Disable the ServiceAccount admission plugin: it requires default service accounts, which no controller creates
+    // here.
     apiserver.args(["--disable-admission-plugins", "ServiceAccount"]);
     apiserver.args(["--service-account-issuer", "https://kubernetes.default.svc"]);
     apiserver.arg("--service-account-key-file").arg(dir.file("service-account.pub"));
@@ -302,8 +303,8 @@ fn start_apiserver(
     Process::start(name, apiserver, &dir.file(&format!("{name}.log")))
 }
 
-/// Writes the tokens of both users. They differ between runs, so that an old kubeconfig cannot delete objects of this
-/// run.
+/// Writes the tokens of the administrator and of gc-daemon. Each run has new tokens, so that a stale kubeconfig cannot
+/// be used to delete this run's objects.
 fn write_tokens(dir: &RunDir) -> Result<(), Failure> {
     let [admin, daemon] = [token(dir, "admin"), token(dir, "daemon")];
     let lines = format!(
@@ -318,7 +319,7 @@ fn token(dir: &RunDir, user: &str) -> String {
     format!("{user}-of-{run}")
 }
 
-/// kube-apiserver does not start without a key to sign the tokens of service accounts.
+/// Generates the service account signing key, which kube-apiserver needs to start.
 fn write_service_account_key(dir: &RunDir) -> Result<(), Failure> {
     let key = rcgen::KeyPair::generate().doing(|| "cannot generate the service-account key".into())?;
     fs::write(dir.file("service-account.key"), key.serialize_pem())
@@ -349,7 +350,7 @@ fn wait_until_ready(dir: &RunDir, extras: &Extras, apiserver: &mut Process) -> R
     })?;
     let config = Config::load(Some(&dir.file("admin.kubeconfig")), None)?;
     let api = Api::connect(&config)?;
-    // The server creates these namespaces in the background, after it is ready.
+    // Also wait for the system namespaces, which the server creates in the background after it becomes ready.
     for path in ["/readyz", "/api/v1/namespaces/kube-system", "/api/v1/namespaces/default"] {
         eventually(&format!("kube-apiserver answers {path}"), READY_DEADLINE, || {
             apiserver.check_alive()?;

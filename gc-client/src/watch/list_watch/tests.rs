@@ -86,12 +86,13 @@ fn next(list_watch: &mut ListWatch, text: &mut String) {
     };
 }
 
-/// Runs the script in the expected trace, which has the outcome of a request before each colon.
+/// Replays `expected` as a script, and compares the resulting trace with it. In each line, the text before the colon is
+/// the outcome of a request.
 fn check(expected: &Expect) {
     with(&ReflectorOptions { seed: 1, ..ReflectorOptions::default() }).check(expected);
 }
 
-/// Scripts for a reflector with these options.
+/// Creates a script runner for a reflector with `options`.
 fn with(options: &ReflectorOptions) -> Scripted {
     Scripted(ListWatch::new(&pods(), options))
 }
@@ -107,7 +108,7 @@ impl Scripted {
             if line != "start" {
                 apply(&mut self.0, line, &mut trace);
             }
-            // An event does not end a watch.
+            // A watch stays open after an event, so no new request follows a `saw` line.
             if !line.starts_with("saw") {
                 next(&mut self.0, &mut trace);
             }
@@ -291,7 +292,8 @@ fn kube_rs_577_backoff_grows_up_to_a_limit() {
     "#]]);
 }
 
-/// Found by simulation: the server was restored between two pages, and the list mixed objects from both states.
+/// The list must restart if the server is restored from a backup between two pages. Otherwise it mixes objects from
+/// both states, as the simulation found.
 #[test]
 fn s7_restore_between_pages_restarts_list() {
     check(&expect![[r#"
@@ -386,7 +388,7 @@ fn s7_restored_server_is_listed_again() {
         ended 7: ended, probing, probe
         probed 31: went back to 31, list ""
     "#]]);
-    // Non-numeric resourceVersions cannot be compared.
+    // Non-numeric resourceVersions cannot be compared, so they must not be reported as a restore.
     check(&expect![[r#"
         start: list ""
         page x/2: watch x/2

@@ -1,5 +1,5 @@
-//! Splits a stream of JSON into values, so that serde_json reads each of them from memory. From a stream it reads byte
-//! by byte, which takes ten times as long.
+//! Splits a JSON stream into values, so that serde_json can parse each value from a slice. serde_json's own stream
+//! reader works byte by byte, and is ten times slower.
 
 use std::io::Read;
 
@@ -95,7 +95,7 @@ struct ValueEnd {
 }
 
 impl ValueEnd {
-    /// Returns how many of the next bytes belong to the value, if it ends among them.
+    /// Scans the next chunk. Returns the offset in `bytes` at which the value ends, or `None` if the value continues.
     fn find(&mut self, bytes: &[u8]) -> Option<usize> {
         let mut at = 0;
         while let Some(byte) = bytes.get(at) {

@@ -23,7 +23,8 @@ const fn held(bound: Bound) -> Bound {
     Bound { holds: true, ..bound }
 }
 
-/// Uses custom resources, which get JSON patches, and lets time pass, so that every proof has expired.
+/// Changes `bound` to use custom resources, which get JSON patches, and to advance time, so that cached proofs of
+/// absence expire between steps.
 const fn custom(bound: Bound) -> Bound {
     Bound { custom: true, time: Time::Passes, ..bound }
 }

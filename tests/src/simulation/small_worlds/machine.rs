@@ -19,8 +19,8 @@ use super::super::worker::{check_preconditions, show_reply, show_request};
 use super::Time;
 use super::server::{Contents, GONE, NAMESPACE, Server, bit_of, name};
 
-/// The duration of a step with `Time::Passes`. It exceeds the lifetime of every proof, and every delay before a second
-/// read.
+/// The duration of a step with `Time::Passes`. It exceeds the lifetime of every proof of absence, and every delay
+/// before a second read.
 const TICK: Duration = Duration::from_secs(10);
 
 /// The items that a step has added to the queues, one bit per item.
@@ -35,11 +35,11 @@ pub(super) struct Due {
 /// A change of the graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Change {
-    /// An object with this content was observed.
+    /// An object was observed. The fields are the object's index and the number of its version ("content").
     Seen(usize, u8),
-    /// An object was deleted. This was its last content.
+    /// An object was deleted. The fields are the object's index and its last content number.
     Gone(usize, u8),
-    /// A relist returned the object with this content, or omitted the object if the content is [`GONE`].
+    /// A relist returned the object with the given content number, or omitted the object if the number is [`GONE`].
     Listed(usize, u8),
     Found(usize),
 }
@@ -68,7 +68,7 @@ enum Doing {
     Release(OrphanAttempt, Vec<(ReleaseAttempt, Request)>),
 }
 
-/// See the [module](self).
+/// The memoized state transitions of the collector. See the [module](self).
 pub(super) struct CollectorTable {
     pub server: Server,
     time: Time,
@@ -146,7 +146,7 @@ impl CollectorTable {
         state.ok_or_else(|| Violation::new(Check::Panic, "no such state"))
     }
 
-    /// Returns a copy of a state for the next step, with the number of steps and the time.
+    /// Clones state `number` for the next step. Also returns the step count and the virtual time of that step.
     fn take(&self, number: u32) -> Result<(State, u32, Duration), Violation> {
         let state = self.state(number)?.clone();
         let steps = self.states.get(number as usize).map_or(0, |(_, steps)| steps + 1);
@@ -425,7 +425,7 @@ fn orphan(mut attempt: OrphanAttempt, state: &mut State, now: Duration, reply: O
         OrphanStep::Call(request) => Ended::Goes(Box::new(Doing::Orphan(attempt, request))),
         OrphanStep::Done(outcome) => Ended::Done(outcome),
         OrphanStep::Search(_) => {
-            // Only dependents in the graph matter in these worlds.
+            // Answer the server-side search with no results: these worlds consider only dependents in the graph.
             attempt.searched(FoundDependents::default());
             orphan(attempt, state, now, None)
         }
@@ -442,7 +442,7 @@ fn orphan(mut attempt: OrphanAttempt, state: &mut State, now: Duration, reply: O
     }
 }
 
-/// Processes the reply for one of the dependents that are being released.
+/// Passes a reply to `releases[which]`, the attempt that orphans one dependent.
 fn release(
     mut attempt: OrphanAttempt,
     mut releases: Vec<(ReleaseAttempt, Request)>,
@@ -466,8 +466,7 @@ fn releasing(
     if releases.is_empty() {
         return orphan(attempt, state, now, None);
     }
-    // The order in the graph depends on the order of watch events. Sort the releases, so that equal attempts are
-    // recognised.
+    // Sort by UID, so that equivalent attempts compare equal whatever the order of watch events was.
     releases.sort_by_cached_key(|(release, _)| release.uid().clone());
     Ended::Goes(Box::new(Doing::Release(attempt, releases)))
 }

@@ -99,7 +99,7 @@ pub struct Bound {
     pub custom: bool,
     /// How time passes.
     pub time: Time,
-    /// Whether watches can be lost.
+    /// Whether watches can break and be replaced by a relist.
     pub relists: bool,
     /// Whether every object is read before it is deleted, instead of deciding from the graph (D15).
     pub reads: bool,
@@ -108,7 +108,7 @@ pub struct Bound {
 /// The size of a search.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// The number of ownership graphs, counting each choice of the object with the other controller's finalizer.
+    /// The number of worlds: combinations of an ownership graph and the object, if any, with a third-party finalizer.
     pub worlds: u64,
     /// The number of states in these worlds.
     pub states: u64,

@@ -1,4 +1,4 @@
-//! Tries every sequence of steps in one world, and checks each step and each final state.
+//! Explores every interleaving of steps in one small cluster (a *world*), and checks each step and each final state.
 
 use hashbrown::HashMap;
 
@@ -21,12 +21,12 @@ const EVENTS_MAX: usize = 10;
 struct Node {
     /// The objects on the server.
     contents: Contents,
-    /// The collector's graph and caches.
+    /// The ID of the collector's state, which consists of its graph and caches.
     state: u32,
     /// The events of each object that the graph has not received yet.
     events: [Events; OBJECTS_MAX],
-    /// The items in the two queues, and the owners whose absence was not reported to the graph yet. Each item is one
-    /// bit.
+    /// Bit sets of the items in the delete queue, the items in the orphan queue, and the owners that were found absent
+    /// but not yet reported to the graph.
     delete: u8,
     orphan: u8,
     found: u8,
@@ -42,8 +42,8 @@ struct Node {
     workers: [Option<Job>; WORKERS],
 }
 
-/// The contents of an object in the events that were not received yet, the oldest first. If `ends` is true, the last
-/// event is the deletion, with the object's last content.
+/// The undelivered watch events of one object, oldest first, each stored as a content number. If `ends` is true, the
+/// last event is a `DELETED` event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Events {
     contents: [u8; EVENTS_MAX],
@@ -57,7 +57,8 @@ struct Job {
     item: u8,
     is_orphan: bool,
     attempt: u32,
-    /// The owners that were in foreground deletion at some time since the attempt began, or in a read just before.
+    /// A bit set of the owners that have been in foreground deletion since the attempt began, or that the collector had
+    /// cached as such at that time.
     waited: u8,
 }
 
@@ -66,7 +67,7 @@ struct Job {
 enum Move {
     User(Act),
     Deliver(usize),
-    /// The watch of an object was lost. A list replaces the events that were not received.
+    /// The watch for one object breaks, and a relist replaces its undelivered events.
     Relist(usize),
     Find(usize),
     Start {
@@ -282,7 +283,7 @@ impl<'w> Search<'w> {
         }
         let waiting = self.waiting(contents);
         next.workers.iter_mut().flatten().for_each(|job| job.waited |= waiting);
-        // A user has replaced the orphaning by a foreground deletion.
+        // An owner no longer counts as deleted with the Orphan policy once a user has switched it to Foreground.
         next.orphaned &= !waiting;
         next.was_waiting |= waiting;
         let present = self.machine.server.present(contents);
@@ -297,7 +298,7 @@ impl<'w> Search<'w> {
         present.filter(|(_, content)| content.is_waiting()).fold(0, |bits, (object, _)| bits | bit(object))
     }
 
-    /// Records the owners from which a write of the collector has removed `orphan`.
+    /// Records the owners whose `orphan` finalizer the collector has just removed.
     fn note_orphaned(&self, next: &mut Node, after: Contents) {
         for (object, content) in self.machine.server.present(next.contents) {
             let stays = after.get(object).and_then(|&number| self.machine.server.content(object, number));
@@ -350,7 +351,7 @@ impl Events {
         true
     }
 
-    /// Replaces the events by a list, which shows only the current state.
+    /// Simulates a relist: drops the pending events, and returns only the object's latest state.
     fn list(&mut self, object: usize) -> Change {
         let Events { contents, len, ends } = std::mem::take(self);
         let last = usize::from(len).checked_sub(1).and_then(|last| contents.get(last)).copied();

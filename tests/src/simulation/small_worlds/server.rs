@@ -28,7 +28,7 @@ pub(super) const GONE: u8 = u8::MAX;
 /// A resourceVersion that no object has.
 const STALE: &str = "1";
 
-/// The content number of each object.
+/// For each object, the number that identifies its current `Content`, or `GONE`.
 pub(super) type Contents = [u8; OBJECTS_MAX];
 
 /// One version of an object.
@@ -225,7 +225,7 @@ impl Server {
         (reply, to)
     }
 
-    /// The resourceVersion of an object with these contents; empty if it does not exist.
+    /// The resourceVersion of `object` in the state `contents`, or an empty string if the object does not exist.
     fn version(&self, object: usize, contents: Contents) -> String {
         let content = contents.get(object).and_then(|&number| self.content(object, number));
         content.map(|content| content.meta.resource_version.clone()).unwrap_or_default()

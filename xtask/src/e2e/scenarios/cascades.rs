@@ -1,4 +1,4 @@
-//! The limit on mass deletion (R5).
+//! Tests `--cascade-limit`, which holds large cascading deletions until they are confirmed (R5).
 
 use serde_json::json;
 
@@ -42,13 +42,14 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&cascade)?;
     let release = release_in_log(world, &second)?;
     annotate_lease(world, &release)?;
-    // The parent's own cascade also exceeds the limit, but the release of the owner's cascade covers it.
+    // `parent` alone has more dependents than the limit, but releasing the cascade of `owner` must cover them too.
     world.all_gone(&cascade)?;
     keeps_annotation(world, &release)?;
     second.terminate(DEADLINE)
 }
 
-/// R5e: objects restored from a backup still reference their owners' old UIDs. Their deletion is held until a release.
+/// R5e: objects restored from a backup still reference their owners' old UIDs. Their deletion is held until an
+/// administrator confirms it.
 pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
     let flags = [&FLAGS[..], &["--cascade-limit=restored=3"]].concat();
     let instance = world.start_instance(&flags)?;
@@ -63,7 +64,7 @@ pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
     let restored: Vec<&Object> = restored.iter().collect();
     one_is_held(world, &instance)?;
     let release = release_in_log(world, &instance)?;
-    // The garbage that `World::all_stay` creates would be held, too.
+    // Do not use `World::all_stay`: it waits for new garbage to be deleted, and that deletion would be held too.
     world.exist(&restored)?;
     annotate_lease(world, &release)?;
     world.all_gone(&restored)?;

@@ -8,14 +8,14 @@ use crate::e2e::world::{DEADLINE, HOLD, World};
 use crate::failure::{Doing, Failure};
 use crate::kinds;
 
-/// The scenario of `cargo xtask demo`, which prints six lines.
+/// Runs the scenario of `cargo xtask demo` against the real server.
 pub fn experiment(world: &mut World<'_>) -> Result<(), Failure> {
     let (client, namespace) = (world.api().client(), world.namespace());
     gc_tests::experiment::run(client, namespace, DEADLINE, &mut std::io::stdout())
         .doing(|| "the experiment".into())
 }
 
-/// The deletion begins at the top: first the Deployment, then the ReplicaSet, then the Pod.
+/// Background deletion proceeds top-down: first the Deployment, then the ReplicaSet, then the Pod.
 pub fn background(world: &mut World<'_>) -> Result<(), Failure> {
     let bystander = Chain::create(world, "bystander")?;
     let chain = Chain::create(world, "chain")?;

@@ -15,8 +15,8 @@ use crate::ttl_kinds::TtlKind;
 
 const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
 
-/// S5: the API server stores this Job, but cannot encode its watch events as JSON, because a field is nested too
-/// deeply. Other Jobs must still expire.
+/// S5: the API server stores a Job, but cannot encode its watch events as JSON, because a field is nested too deeply.
+/// Other Jobs must still expire.
 pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
     let batch = TtlKind::batch();
     world.start_collector()?;
@@ -76,7 +76,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
     let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
     in_parallel(16, PAGE_SIZE - 1, create)?;
-    // Each `~` becomes a byte that is not valid UTF-8. The second name comes first in a list.
+    // Each `~` becomes a byte that is not valid UTF-8. The long name sorts before `c~`, so it ends the page in the
+    // second round.
     for (round, name) in ["c~".to_owned(), "b".repeat(7_000)].iter().enumerate() {
         let meta =
             EncodeMeta { api_version: "policy/v1", kind: &budgets.kind, name, ..EncodeMeta::default() };
@@ -100,7 +101,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// S11: the API server stores this object, but cannot decode it again, because it is nested too deeply.
+/// S11: collection must continue despite an object that is nested so deeply that the API server can store it, but not
+/// decode it.
 pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
     // The object will be undeletable, so its CRD is not registered for cleanup.

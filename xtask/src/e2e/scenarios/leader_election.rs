@@ -17,7 +17,8 @@ const ELECTION: [&str; 4] = [
     "--leader-elect-renew-deadline=4s",
     "--leader-elect-retry-period=1s",
 ];
-/// A leader releases its Lease on shutdown. Without the release, a takeover would take at least 5 s.
+/// The takeover deadline after a graceful shutdown. If the leader failed to release its Lease, the takeover would take
+/// at least 5 s.
 const TAKEN_OVER_AFTER_RELEASE: Duration = Duration::from_secs(4);
 /// The Lease duration plus a margin for a busy machine.
 const TAKEN_OVER_AFTER_CRASH: Duration = Duration::from_secs(10);

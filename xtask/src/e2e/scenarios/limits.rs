@@ -7,7 +7,7 @@ use crate::kinds::{self, simple_definition};
 use crate::poll::Poll;
 
 const GROUP: &str = "gc-e2e-many.example";
-/// Together with the built-in kinds, this makes more than 300 kinds.
+/// The number of CRDs. Together with the built-in kinds, the collector has more than 300 kinds to watch.
 const DEFINITIONS: usize = 260;
 
 /// Each watched kind needs a connection, so 256 file descriptors are not enough.

@@ -27,8 +27,8 @@ struct Metadata {
     finalizers: Vec<String>,
 }
 
-/// Creates one object of each form for each kind. Tests them with a running collector, and again with a collector that
-/// starts later.
+/// Malformed objects must not stop garbage collection, either before or after a restart of the collector. Covers each
+/// entry of `FORMS` for three kinds.
 pub fn do_not_stop_collection(world: &mut World<'_>) -> Result<(), Failure> {
     let resources = [kinds::config_map(), kinds::role(), kinds::cluster_role()];
     world.start_collector()?;
@@ -40,7 +40,7 @@ pub fn do_not_stop_collection(world: &mut World<'_>) -> Result<(), Failure> {
     }
     all.push(create_with_invalid_name(world)?);
     for Malformed { object, owner } in &all {
-        // An owner waits only for dependents that the collector has seen.
+        // Wait until the collector has seen the dependent, or it would not block the owner's deletion.
         world.event(object, "MalformedObject")?;
         world.delete(owner, Policy::Foreground)?;
     }
@@ -112,7 +112,7 @@ fn create(
     Ok(Malformed { object: create_in_protobuf(world, resource, name, &metadata)?, owner })
 }
 
-/// Creates a Role whose name is not valid UTF-8. The API server accepts almost any name for a Role.
+/// Creates a Role whose name is not valid UTF-8. This is possible because the API server barely validates Role names.
 fn create_with_invalid_name(world: &mut World<'_>) -> Result<Malformed, Failure> {
     let owner = world.config_map("owner-of-invalid-name").create()?;
     let reference = [&owner.api_version, &owner.kind, &owner.name, &owner.uid].map(String::from);

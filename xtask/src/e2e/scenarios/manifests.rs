@@ -1,4 +1,4 @@
-//! The manifests in `deploy/`. No controller acts on them here, so this checks only what the API server checks.
+//! Checks that the API server accepts the manifests in `deploy/`. No controller runs here, so they start no Pods.
 
 use std::fs;
 

@@ -69,7 +69,7 @@ pub const ALL: &[Scenario] = &[
     own("job_that_ends_watches", hostile::job_that_ends_watches),
     // kube-controller-manager may delete the dependents that this scenario expects to survive.
     own("unreadable_owners", hostile::unreadable_owners).not_for_reference(),
-    // kube-controller-manager multiplexes all watches over one connection.
+    // kube-controller-manager does not hit the limit, because it multiplexes all watches over one connection.
     own("few_open_files", limits::few_open_files).not_for_reference(),
     own("namespace_contents", namespaces::contents),
     own("orphan_1000_killed_half_way", survival::orphan_thousand),
@@ -77,7 +77,7 @@ pub const ALL: &[Scenario] = &[
     own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner).not_for_reference(),
     // kube-controller-manager does not report its leader status in `/readyz`.
     own("leader_election", leader_election::takes_over).not_for_reference(),
-    // kube-controller-manager allows everybody to read its metrics here.
+    // In this test setup, kube-controller-manager lets anyone read its metrics.
     own("live_page", secure_port::hides_objects).not_for_reference(),
     own("secure_port", secure_port::checks_permissions).not_for_reference(),
     // kube-controller-manager has no limit for cascades.

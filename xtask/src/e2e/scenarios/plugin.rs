@@ -53,7 +53,7 @@ fn check(
     let plugins = program.parent().map(Path::to_owned).into_iter().chain([workspace().join("deploy")]);
     let path = std::env::join_paths(plugins.chain(std::env::split_paths(&path)));
     let mut kubectl = Command::new("kubectl");
-    // kubectl passes on only what follows the name of the plugin.
+    // Put the flags after `gc`, because kubectl forwards only the arguments that follow the plugin's name.
     kubectl.env("PATH", path.doing(|| "PATH".into())?).env("KUBECONFIG", world.kubeconfig());
     let (plugin, arguments) = command.split_once("gc ").unwrap_or_default();
     kubectl.args(plugin.split_whitespace()).args(["gc", "--namespace", world.namespace(), "--context", "it"]);

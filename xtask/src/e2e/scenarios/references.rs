@@ -16,7 +16,7 @@ pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<(), Failure> 
     let second = world.second_namespace()?;
     let owner = world.config_map("owner").in_namespace(&second).create()?;
     let neighbour = world.config_map("neighbour").in_namespace(&second).owner(&owner).create()?;
-    // The finalizer blocks the deletion until the test has found the event by the object's UID.
+    // The finalizer keeps the dependent in existence until the test has found its warning Event.
     let stranger = world.config_map("stranger").owner(&owner).held().create()?;
     world.event(&stranger, "OwnerRefInvalidNamespace")?;
     world.becomes(&stranger, "is being deleted", |state| state.being_deleted)?;
@@ -58,7 +58,7 @@ pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<(), Failure> {
 /// just begun retries nine times in this window.
 fn no_loop(world: &mut World<'_>) -> Result<(), Failure> {
     const WINDOW: Duration = Duration::from_millis(2_600);
-    // Other users of the cluster may cause some retries.
+    // Tolerate a few retries for unrelated objects in the cluster.
     const ALLOWED: f64 = 3.0;
     let before = world.metric(RETRIES, ATTEMPT_TO_DELETE)?;
     thread::sleep(WINDOW);

@@ -10,14 +10,14 @@ use crate::ttl_kinds::TtlKind;
 /// Every DELETE must have UID and resourceVersion preconditions, or it could hit an object that was replaced or changed
 /// after the check (D11). The audit log contains all DELETE requests, even if the server refused them.
 pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure> {
-    // This causes some deletions, in case this scenario runs alone.
+    // Cause some deletions, so that the audit log is not empty if this scenario runs alone.
     world.start_collector()?;
     for (policy, name) in [(Policy::Background, "background"), (Policy::Foreground, "foreground")] {
         let chain = Chain::create(world, name)?;
         world.delete(&chain.deployment, policy)?;
         world.all_gone(&[&chain.deployment, &chain.replica_set, &chain.pod])?;
     }
-    // This deletion is caused by a TTL and not by an owner.
+    // Also cover a deletion by the TTL controller.
     ttl::expires(world, &TtlKind::batch(), "job")?;
     let audit = world.audit()?;
     audit.check_preconditions()?;

@@ -11,7 +11,7 @@ use crate::poll::Poll;
 use crate::rig::free_ports;
 use crate::{kinds, kubeconfig};
 
-/// Both accounts can get a token, but only one of them has the role from `deploy/rbac.yaml`.
+/// Two service accounts. Only one is bound to the role from `deploy/rbac.yaml`.
 const ACCOUNTS: &str = "
 apiVersion: v1
 kind: ServiceAccount
@@ -47,7 +47,7 @@ pub fn checks_permissions(world: &mut World<'_>) -> Result<(), Failure> {
         (&prometheus, "/debug/journal", 403),
     ] {
         let client = client(world, port, token)?;
-        // A new role binding takes a moment to become effective.
+        // Retry, because a new role binding takes a moment to become effective.
         world.eventually(&format!("{path} answers {expected}"), |_| {
             let answer = client.send(&Request::get(path, ""))?;
             let text = || format!("{}: {}", answer.code, String::from_utf8_lossy(&answer.body));
@@ -57,7 +57,7 @@ pub fn checks_permissions(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A tenant may open the live page, and list the ConfigMaps of one namespace.
+/// Manifests for a tenant who may open the live page (gc-daemon's web UI) and list the ConfigMaps of one namespace.
 const TENANT: &str = "
 apiVersion: v1
 kind: ServiceAccount
@@ -107,7 +107,7 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     let [port] = free_ports::<1>()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
-    // The journal records an owner's real name, so a tenant could try to learn it by referencing the owner's UID.
+    // A tenant must not learn a private owner's real name from the journal by referencing the owner's UID.
     let guessed = Object { name: "guessed".into(), ..gone[0].clone() };
     let probe = world.config_map("probe").owner(&guessed).create()?;
     world.all_gone(&[&probe])?;

@@ -1,4 +1,4 @@
-//! The collector is killed during its work, and a new one continues.
+//! Kills the collector in the middle of its work. A new collector process must complete that work.
 
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ pub fn orphan_thousand(world: &mut World<'_>) -> Result<(), Failure> {
     for number in 0..DEPENDENTS {
         world.config_map(&format!("child-{number}")).blocking_owner(&owner).create()?;
     }
-    // With few workers, this takes long enough to kill the collector in the middle.
+    // With few workers, orphaning is slow enough that the collector can be killed halfway through.
     world.start_slow_collector()?;
     world.delete(&owner, Policy::Orphan)?;
     world.eventually("some dependents have lost their owner", |api| {

@@ -1,4 +1,4 @@
-//! Parts of the API fail while the rest works.
+//! Garbage collection must continue while parts of the API fail.
 
 use serde_json::json;
 
@@ -12,8 +12,8 @@ use crate::poll::Poll;
 
 const NO_WEBHOOK: &str = "https://127.0.0.1:1/convert";
 
-/// A definition gets a second version, which the server prefers, and a conversion webhook that does not respond. Its
-/// objects are stored in the first version, which is no longer served, so they cannot be listed.
+/// Collection must continue while one kind cannot be listed. Its objects are stored in a version that is no longer
+/// served, and the conversion webhook for the new version does not respond.
 pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-broken.example", "v1", "gadgets", "Gadget");
     world.start_collector()?;
@@ -28,8 +28,8 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     world.api().merge_patch(&path, &broken)?;
     let preferred = "/apis/gc-e2e-broken.example/v2/gadgets";
     world.eventually("lists of the preferred version fail", |api| {
-        // At first, the response is a 404. Then it is a 429 (the storage is initializing) or a 500, depending on the
-        // server's version.
+        // Match the message, because the status varies: first 404, then 429 (storage is initializing) or 500, depending
+        // on the server's version.
         Ok(match api.get(preferred) {
             Err(failure) if failure.to_string().contains("conversion webhook") => Poll::Done(()),
             other => Poll::NotYet(format!("{other:?}")),

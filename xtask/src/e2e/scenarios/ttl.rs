@@ -19,7 +19,7 @@ pub fn batch(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&later])
 }
 
-/// The definition is created, deleted and created again while the collector runs (T4).
+/// T4: Volcano Jobs must expire even if their CRD is created, deleted and recreated while the collector runs.
 pub fn volcano(world: &mut World<'_>) -> Result<(), Failure> {
     let volcano = TtlKind::volcano();
     let definition = volcano_definition()?;
@@ -43,7 +43,7 @@ pub fn custom_kind(world: &mut World<'_>) -> Result<(), Failure> {
     patch(world, &owner.path, &tasks.ttl(0))?;
     // This object has no TTL and has failed, so it gets the default TTL of its profile.
     let broken = finished(world, &tasks, "broken", None, End::Failure)?;
-    // With the policy Background, the owner is deleted before its blocking dependent.
+    // The profile uses the Background policy, so the owner must disappear although its blocking dependent still exists.
     world.all_gone(&[&owner, &broken])?;
     world.release(&child)?;
     world.all_gone(&[&child])?;
@@ -94,7 +94,7 @@ fn finished(
     Ok(object)
 }
 
-/// Writes the status, because no controller of this kind runs.
+/// Marks `object` as finished by patching its status, because no controller for its kind is running.
 fn finish(world: &World<'_>, kind: &TtlKind, object: &Object, end: End) -> Result<(), Failure> {
     patch(world, &format!("{}/status", object.path), &kind.status(end, Timestamp::now().as_second())?)
 }
