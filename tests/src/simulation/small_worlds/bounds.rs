@@ -39,30 +39,30 @@ const fn counts(worlds: u64, states: u64, steps: u64, at_rest: u64) -> Counts {
 
 /// The bounds of `cargo test`.
 pub const BOUNDS: [(Bound, Counts); 4] = [
-    (held(bound(1, 2, 1)), counts(18, 7_308, 16_018, 151)),
-    (reading(held(bound(1, 2, 1))), counts(18, 7_412, 16_256, 151)),
-    (bound(3, 1, 1), counts(7, 4_424, 10_823, 84)),
-    (reading(bound(3, 1, 1)), counts(7, 4_654, 11_452, 82)),
+    (held(bound(1, 2, 1)), counts(18, 7_764, 17_038, 151)),
+    (reading(held(bound(1, 2, 1))), counts(18, 7_868, 17_276, 151)),
+    (bound(3, 1, 1), counts(7, 4_540, 11_129, 84)),
+    (reading(bound(3, 1, 1)), counts(7, 4_770, 11_758, 82)),
 ];
 
 /// The additional bounds of `cargo xtask simulate --small-worlds`.
 pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
-    (custom(held(bound(1, 2, 1))), counts(18, 23_075, 56_624, 169)),
-    (reading(custom(held(bound(1, 2, 1)))), counts(18, 21_651, 52_810, 169)),
-    (relisted(held(bound(1, 2, 2))), counts(18, 114_636, 364_286, 735)),
-    (reading(relisted(held(bound(1, 2, 2)))), counts(18, 115_252, 366_372, 735)),
-    (bound(2, 1, 2), counts(7, 38_230, 99_685, 286)),
-    (reading(bound(2, 1, 2)), counts(7, 38_735, 101_662, 259)),
-    (bound(2, 2, 1), counts(40, 51_081, 123_038, 444)),
-    (reading(bound(2, 2, 1)), counts(40, 51_946, 125_445, 416)),
-    (custom(bound(2, 1, 2)), counts(7, 100_988, 266_432, 321)),
-    (reading(custom(bound(2, 1, 2))), counts(7, 96_663, 256_697, 286)),
-    (relisted(bound(2, 2, 1)), counts(40, 65_537, 193_143, 868)),
-    (reading(relisted(bound(2, 2, 1))), counts(40, 65_380, 192_424, 819)),
-    (relisted(custom(bound(2, 1, 2))), counts(7, 124_724, 406_081, 673)),
-    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 117_723, 387_620, 600)),
-    (bound(3, 2, 1), counts(58, 191_754, 544_944, 872)),
-    (reading(bound(3, 2, 1)), counts(58, 194_501, 552_643, 815)),
+    (custom(held(bound(1, 2, 1))), counts(18, 24_489, 59_834, 169)),
+    (reading(custom(held(bound(1, 2, 1)))), counts(18, 22_945, 55_732, 169)),
+    (relisted(held(bound(1, 2, 2))), counts(18, 129_382, 409_264, 735)),
+    (reading(relisted(held(bound(1, 2, 2)))), counts(18, 129_998, 411_350, 735)),
+    (bound(2, 1, 2), counts(7, 46_492, 122_226, 286)),
+    (reading(bound(2, 1, 2)), counts(7, 46_898, 123_970, 259)),
+    (bound(2, 2, 1), counts(40, 53_763, 130_106, 444)),
+    (reading(bound(2, 2, 1)), counts(40, 54_696, 132_709, 416)),
+    (custom(bound(2, 1, 2)), counts(7, 124_855, 335_478, 321)),
+    (reading(custom(bound(2, 1, 2))), counts(7, 120_039, 324_566, 286)),
+    (relisted(bound(2, 2, 1)), counts(40, 70_229, 207_879, 868)),
+    (reading(relisted(bound(2, 2, 1))), counts(40, 70_176, 207_512, 819)),
+    (relisted(custom(bound(2, 1, 2))), counts(7, 163_252, 539_005, 673)),
+    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 155_943, 519_720, 600)),
+    (bound(3, 2, 1), counts(58, 208_275, 600_056, 872)),
+    (reading(bound(3, 2, 1)), counts(58, 211_250, 608_471, 815)),
 ];
 
 /// The additional bounds of `cargo xtask simulate --small-worlds all`.
