@@ -15,7 +15,7 @@ pub(crate) fn with_advice(mut error: clap::Error, program: &str) -> clap::Error 
     let is_preview = context(ContextKind::Usage).contains(&format!("{program} preview"));
     let advice = match wrong.as_str() {
         "too many" => "name one object, as TYPE/NAME",
-        "delete" => "kubectl gc deletes no objects; to see what a deletion takes along, use preview delete",
+        "delete" => "kubectl gc deletes no objects; to see what a deletion would remove, use preview delete",
         "get" | "describe" | "explain" => "use why or tree",
         "--for" => "leave it out; this command waits until the object is gone",
         "-l" | "--selector" | "--field-selector" => "name the object; this command has no selectors",

@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::{ArgGroup, Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use jiff::SignedDuration;
 
-/// Find out why objects are not deleted, and what a deletion takes along.
+/// Find out why objects are not deleted, and what a deletion would remove.
 ///
-/// Only `release` and `adopt` change anything, and only after a question.
+/// Only `release` and `adopt` change anything, and they ask for confirmation first.
 ///
 /// The exit status is 0 if there is nothing to do, 1 after an error, 2 if something was found, and 3 if a change was
 /// refused or a plan has changed.
@@ -93,7 +93,7 @@ pub(crate) enum Format {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Say why an object is not deleted: what holds it, and what to do. Or say why it was deleted.
+    /// Say why an object is not deleted: what blocks it, and what to do. Or say why it was deleted.
     Why {
         /// The object, as TYPE/NAME or TYPE NAME.
         #[arg(required = true, num_args = 1..=2, value_name = "TYPE/NAME")]
@@ -113,7 +113,7 @@ pub(crate) enum Command {
         #[command(subcommand)]
         command: Preview,
     },
-    /// Show all objects that are being deleted, grouped by what holds them, the oldest first.
+    /// Show all objects that are being deleted, grouped by what blocks them, the oldest first.
     Stuck,
     /// Show owner references that lead to no object.
     Orphans,
@@ -126,7 +126,7 @@ pub(crate) enum Command {
         #[arg(short, long, value_name = "FILE", hide = true)]
         filename: Vec<PathBuf>,
     },
-    /// Wait until an object is gone, and show what holds it whenever this changes.
+    /// Wait until an object is gone, and show what blocks it whenever this changes.
     Wait {
         /// The object, as TYPE/NAME or TYPE NAME.
         #[arg(required = true, num_args = 1..=2, value_name = "TYPE/NAME")]
@@ -183,7 +183,7 @@ fn parse_duration(text: &str) -> Result<Duration, String> {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Preview {
-    /// Show what kubectl delete would take along, what would stay, and what would delay it.
+    /// Show what kubectl delete would remove, what would stay, and what would delay it.
     Delete {
         /// The objects, as TYPE/NAME... or TYPE NAME...
         #[arg(required = true, value_name = "TYPE/NAME")]
@@ -191,7 +191,7 @@ pub(crate) enum Preview {
         /// What happens to the dependents, as with kubectl delete.
         #[arg(long, value_enum, default_value_t = Cascade::Background)]
         cascade: Cascade,
-        /// Fail with exit status 3 if the plan is not the one with this digest, which -o json prints.
+        /// Exit with status 3 if the preview has another digest. Get the digest from an earlier run with -o json.
         #[arg(long, value_name = "DIGEST")]
         expect: Option<String>,
     },

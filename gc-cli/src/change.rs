@@ -243,7 +243,9 @@ fn add_owner(
     let found = cluster.target(&[owner.to_owned()])?;
     let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
     if read.being_deleted {
-        return Err(Failure::Refused(format!("{found} is being deleted, and would take {target} along")));
+        return Err(Failure::Refused(format!(
+            "{found} is being deleted, and {target} would be deleted with it"
+        )));
     }
     let api_version = found.resource.api_version();
     let owner = Owner {

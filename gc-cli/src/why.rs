@@ -263,7 +263,7 @@ pub(crate) fn words_for_health(health: &Health) -> String {
     match health {
         Health::Working(evidence) => format!("works on it: {evidence}"),
         Health::Running(evidence) => format!("runs: {evidence}"),
-        Health::Stopped(evidence) => format!("does not run: {evidence}"),
+        Health::Stopped(evidence) => format!("is not running: {evidence}"),
         Health::Missing(evidence) => format!("was not found: {evidence}"),
         Health::Unknown(evidence) => format!("may or may not run: {evidence}"),
     }

@@ -45,7 +45,7 @@ fn x1_namespace_after_cert_manager_was_uninstalled() {
         >
         > Finalizer finalizer.acme.cert-manager.io on challenge.acme.cert-manager.io/web-1, challenge.acme.cert-manager.io/web-2
         >   Holds        namespace/shop
-        >   Controller   cert-manager, which does not run: it has no pod, and the Lease kube-system/cert-manager-controller was last renewed 3d ago
+        >   Controller   cert-manager, which is not running: it has no pod, and the Lease kube-system/cert-manager-controller was last renewed 3d ago
         >   Fix          install cert-manager again with its webhook, and delete all Challenges before you uninstall it
         >   If removed   the DNS record or the Ingress for the challenge stays
         > exit status 2
@@ -223,7 +223,7 @@ fn x1_snapshot_that_was_never_ready() {
         > volumesnapshot.snapshot.storage.k8s.io/daily has been terminating for 3d and is stuck. Somebody has to act.
         >
         > Finalizer snapshot.storage.kubernetes.io/volumesnapshot-bound-protection on volumesnapshot.snapshot.storage.k8s.io/daily
-        >   Controller   snapshot-controller, which does not run: it has no pod, and the Lease kube-system/snapshot-controller-leader was last renewed 2d ago
+        >   Controller   snapshot-controller, which is not running: it has no pod, and the Lease kube-system/snapshot-controller-leader was last renewed 2d ago
         >   Fix          look at the events of the VolumeSnapshotContent, and start the CSI snapshotter
         >   If removed   the snapshot may stay in the storage system
         >   Event        SnapshotContentMissing: VolumeSnapshotContent is missing (30m ago)

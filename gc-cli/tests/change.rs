@@ -157,7 +157,7 @@ fn x6_adopt_refuses_terminating_and_unreachable_owners() {
         node/a
         cm/child @shop
         $ adopt cm/child --owner cm/owner
-        > error: configmap/owner is being deleted, and would take configmap/child along
+        > error: configmap/owner is being deleted, and configmap/child would be deleted with it
         > exit status 3
         > owners [], finalizers null
         $ adopt cm/child --owner cm/elsewhere

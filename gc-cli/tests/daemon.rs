@@ -180,7 +180,7 @@ fn x7_plugin_has_the_name_of_its_file() {
         kubectl cascade __complete -- delete
         error: unrecognized subcommand 'delete'
 
-          tip: kubectl cascade deletes no objects; to see what a deletion takes along, use preview delete
+          tip: kubectl cascade deletes no objects; to see what a deletion would remove, use preview delete
 
         Usage: kubectl cascade [OPTIONS] <COMMAND>
 

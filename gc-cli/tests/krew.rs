@@ -25,7 +25,7 @@ fn x7_krew_manifest_describes_each_archive() {
           shortDescription: Find out why objects are not deleted
           description: |
             Says why an object or a namespace is still terminating, which controller has
-            to act, and what a deletion would take along. It works on any cluster and
+            to act, and what a deletion would remove. It works on any cluster and
             needs no more than your own permissions.
           platforms:
           - uri: https://ADDRESS/kubectl-gc-linux-amd64.tar.gz

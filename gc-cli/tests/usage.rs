@@ -20,7 +20,7 @@ fn r7_unknown_commands_get_advice() {
         $ delete pod/web-1
         > error: unrecognized subcommand 'delete'
         >
-        >   tip: kubectl gc deletes no objects; to see what a deletion takes along, use preview delete
+        >   tip: kubectl gc deletes no objects; to see what a deletion would remove, use preview delete
         >
         > Usage: kubectl gc [OPTIONS] <COMMAND>
         >

@@ -36,7 +36,7 @@ fn x1_foreground_deletion_without_a_garbage_collector() {
         >
         > Not deleted yet: replicaset.apps/web-1
         >   Holds        deployment.apps/web
-        >   Controller   the garbage collector, which does not run: the Lease kube-system/kube-controller-manager was last renewed 3h ago
+        >   Controller   the garbage collector, which is not running: the Lease kube-system/kube-controller-manager was last renewed 3h ago
         >   Fix          start it
         > exit status 2
     "#]]);
@@ -54,7 +54,7 @@ fn x1_pod_on_a_node_that_is_not_ready() {
         > pod/web has been terminating for 3d and is stuck. Somebody has to act.
         >
         > Containers of pod/web have not stopped
-        >   Controller   the kubelet of its node, which does not run: node a is not ready
+        >   Controller   the kubelet of its node, which is not running: node a is not ready
         >   Fix          restart the node; if it is gone for good, delete the Node object
         >   If forced    the containers may keep running, and may write to the same volume as new ones
         > exit status 2
@@ -131,7 +131,7 @@ fn x1_empty_namespace_without_a_controller() {
         >
         > Not deleted yet: configmap/a
         >   Holds        namespace/shop
-        >   Controller   the namespace controller, which does not run: the Lease kube-system/kube-controller-manager was last renewed 120m ago
+        >   Controller   the namespace controller, which is not running: the Lease kube-system/kube-controller-manager was last renewed 120m ago
         >   Fix          start it
         > exit status 2
     "#]]);

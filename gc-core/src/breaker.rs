@@ -22,6 +22,9 @@ const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 /// The interval between probe requests to a broken resource.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a namespace waits after a failed request before it may send its own probe. A tenant with many failing
+/// objects could take all the shared probes.
+const NAMESPACE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// After this many errors in a row, a resource counts as broken. Otherwise all objects of a large cascade would be
 /// tried again and again.
 const FAILURES_MAX: u32 = 50;
@@ -197,10 +200,11 @@ impl CircuitBreaker {
         }
         // Limit each broken resource to a share of the free workers, so that some remain for healthy resources.
         let is_below_share = |divisor: usize| occupied == 0 || in_flight < free / divisor;
+        let has_failed =
+            circuit.unanswered.get(namespace).is_some_and(|at| now < *at + NAMESPACE_PROBE_INTERVAL);
         if circuit.probe_at <= now && is_below_share(8) {
             circuit.probe_at = now + PROBE_INTERVAL;
-        } else if now < circuit.busy_until || !is_below_share(2) || circuit.unanswered.contains_key(namespace)
-        {
+        } else if now < circuit.busy_until || !is_below_share(2) || has_failed {
             let (delay, should_warn) = circuit.postpone(now);
             return Admission::Postpone { delay, should_warn };
         }

@@ -28,8 +28,8 @@ pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
 /// Only this many owners of an object are checked. Only a hostile object has more.
 const OWNERS_MAX: usize = 16;
-/// How long the count of a cascade is valid. During this time, the counted number of objects may be deleted without a
-/// recount.
+/// How long the size of an allowed cascade is cached. Until it expires, that many objects may be deleted without
+/// counting again.
 const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
 /// Owners with a longer UID are exempt from cascade limits. Real UIDs have 36 bytes, so such an owner never existed and
 /// cannot have been deleted by mistake.

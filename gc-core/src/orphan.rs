@@ -28,7 +28,7 @@ const RELEASES_MAX: usize = 1_000;
 const ROUNDS_MAX: u32 = 10;
 /// After this many rounds, the search on the server starts even if the graph has new dependents.
 const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
-/// For how many rounds new dependents are still released after a complete search. Without a limit, anybody who keeps
+/// The maximum number of rounds that release dependents after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
 /// The maximum number of owners that are read before a dependent is released. With more owners, only the graph is

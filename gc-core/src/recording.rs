@@ -48,7 +48,7 @@ const NAMED_OWNERS_MAX: usize = 10;
 pub struct Line {
     /// The time of the state's clock.
     pub at: Duration,
-    /// What has changed the state.
+    /// The recorded call, or a part of the initial snapshot.
     pub what: Entry,
 }
 

@@ -284,3 +284,18 @@ fn f1_reset_clears_errors_of_the_previous_server() {
     breaker.reset();
     assert_eq!(breaker.admit(&pods, ms(2)), Admission::Send);
 }
+
+#[test]
+fn f2_tenant_cannot_take_all_probes() {
+    let (mut breaker, tenant) = (CircuitBreaker::new(WORKERS), resource("pods"));
+    let other = Target { namespace: "other".into(), ..tenant.clone() };
+    assert_eq!(breaker.admit(&other, ms(0)), Admission::Send);
+    breaker.finish(&other, ms(0), ms(1_000), RequestEnd::Failed);
+    let other_may_send = |second: &u64| {
+        let now = ms(second * 1_000);
+        assert_eq!(breaker.admit(&tenant, now), Admission::Send);
+        breaker.finish(&tenant, now, now, RequestEnd::Failed);
+        breaker.admit(&other, now) == Admission::Send
+    };
+    assert_eq!((2..60).find(other_may_send), Some(31));
+}

@@ -10,6 +10,8 @@ use crate::threads::lock;
 
 /// The minimum retry delay for an attempt that gets no slot in `LongAttempts`.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
+/// A waiting flow loses its place if its retry is this late, because its object may be gone.
+const RETRY_LATE_MAX: Duration = Duration::from_secs(3);
 /// The spacing between retries of postponed long attempts. Each retry scans all owner references of its object, of
 /// which there may be tens of thousands.
 const LONG_ATTEMPT_STEP: Duration = Duration::from_millis(10);
@@ -80,6 +82,8 @@ pub struct LongAttempts {
 #[derive(Debug, Default)]
 struct Running {
     flows: Vec<u64>,
+    /// The flows that wait for a slot, oldest first, each with the time of its next retry.
+    waiting: Vec<(u64, Duration)>,
     postponed: Postponed,
 }
 
@@ -102,13 +106,26 @@ impl LongAttempts {
     ///
     /// Returns the retry delay if `flow` already has a long attempt, or if all slots are taken.
     pub fn begin(&self, flow: u64, now: Duration) -> Result<LongAttempt<'_>, Duration> {
-        let mut running = lock(&self.running);
-        if self.max <= running.flows.len() || running.flows.contains(&flow) {
-            let returns_at = running.postponed.next(now + LONG_ATTEMPT_DELAY, LONG_ATTEMPT_STEP);
-            return Err(returns_at.saturating_sub(now));
+        let Running { flows, waiting, postponed } = &mut *lock(&self.running);
+        let retry_at = now + LONG_ATTEMPT_DELAY;
+        let mut postpone = || Err(postponed.next(retry_at, LONG_ATTEMPT_STEP).saturating_sub(now));
+        if flows.contains(&flow) {
+            return postpone();
         }
-        running.flows.push(flow);
-        Ok(LongAttempt { attempts: self, flow })
+        waiting.retain(|(_, at)| now < *at + RETRY_LATE_MAX);
+        let place = waiting.iter().position(|(it, _)| *it == flow).unwrap_or(waiting.len());
+        if flows.len() + place < self.max {
+            waiting.retain(|(it, _)| *it != flow);
+            flows.push(flow);
+            return Ok(LongAttempt { attempts: self, flow });
+        }
+        // One item of each waiting flow retries soon, so that its slot does not stay idle.
+        match waiting.get_mut(place) {
+            Some((_, at)) if now < *at => return postpone(),
+            Some((_, at)) => *at = retry_at,
+            None => waiting.push((flow, retry_at)),
+        }
+        Err(LONG_ATTEMPT_DELAY)
     }
 }
 
@@ -156,7 +173,7 @@ mod tests {
             drop(reading);
             let all: Vec<_> = (0..3).map(|_| receiver.recv()).collect();
             // All threads must now return. `Turn::Read` is valid too, for a thread that started after the read ended.
-            assert!(all.iter().all(Result::is_ok), "{all:?}");
+            assert!(all.iter().all(|it| *it == Ok(true)), "{all:?}");
         });
         assert!(lock(&reads.in_flight).is_empty());
         assert!(matches!(reads.begin(&owner("a")), Turn::Read(_)));
@@ -180,6 +197,17 @@ mod tests {
         drop(first);
         let running: Vec<_> = (0..10).filter_map(|flow| attempts.begin(flow, now).ok()).collect();
         assert_eq!(running.len(), 5);
+    }
+
+    #[test]
+    fn f2_waiting_namespace_gets_the_next_slot() {
+        let (attempts, at) = (LongAttempts::new(4), Duration::from_secs);
+        let first = attempts.begin(1, at(0));
+        assert_eq!(attempts.begin(2, at(0)).err(), Some(at(1)));
+        drop(first);
+        assert!(attempts.begin(1, at(0)).is_err() && attempts.begin(2, at(1)).is_ok());
+        // Flow 1 never returns, and loses its place.
+        assert!(attempts.begin(3, at(2)).is_err() && attempts.begin(3, at(4)).is_ok());
     }
 
     #[test]

@@ -145,7 +145,7 @@ impl Schedule {
             }
             next.owners.push(search.owner);
             next.attempt_bytes += bytes;
-            // Search the union of the owners' resources. They differ if a new kind was discovered in the meantime.
+            // Merge the lists of resources to search. They differ if a new kind was discovered in the meantime.
             if next.resources != search.resources {
                 let new = search.resources.into_iter().filter(|resource| !next.resources.contains(resource));
                 let new: Vec<_> = new.collect();

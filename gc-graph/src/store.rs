@@ -817,7 +817,6 @@ fn canonical_number(text: &str) -> Option<u64> {
     if canonical { text.parse().ok() } else { None }
 }
 
-/// Memory use.
 impl Store {
     pub(crate) fn memory_bytes(&self) -> usize {
         self.nodes.memory_bytes()

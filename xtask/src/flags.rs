@@ -33,7 +33,7 @@ pub enum Command {
     Differential(Differential),
     /// Run Kubernetes' own tests of garbage collection against gc-daemon
     Conformance(Conformance),
-    /// Run gc-daemon's logic, users and simulated API servers in one thread, where a seed chooses every event
+    /// Test gc-daemon's logic in a deterministic, seeded simulation of users and API servers
     Simulate(Simulate),
     /// Delete thousands of objects on a real API server while gc-daemon, servers and connections fail
     Chaos(Chaos),
@@ -341,7 +341,7 @@ pub struct Differential {
     /// Print each history with its result, not only those that fail
     #[arg(long)]
     pub print: bool,
-    /// After each history, delete one object, and check that `kubectl gc preview delete` has said what goes with it
+    /// After each history, delete one object, and check that `kubectl gc preview delete` predicted the result
     #[arg(long)]
     pub previews: bool,
     /// Also run `gc-daemon --dry-run` beside kube-controller-manager, and check that it announces the same deletions

@@ -1,6 +1,6 @@
 //! Owners of one kind that are deleted together (R5f), because their CustomResourceDefinition was deleted, or
-//! because they are missing from a relist. Each owner may have only a few dependents, so all their dependents
-//! count as one cascade.
+//! because they are missing from a relist. All their dependents count as one cascade. Counted per owner, a mass
+//! deletion could stay below the limit.
 
 use std::fmt;
 use std::time::Duration;

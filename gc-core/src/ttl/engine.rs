@@ -6,7 +6,7 @@ use std::num::NonZero;
 use std::sync::Arc;
 
 use gc_graph::Uid;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use crate::api::MetaRef;
@@ -124,7 +124,8 @@ pub struct Engine {
     jobs: HashMap<Uid, Entry>,
     /// All jobs that are not in flight.
     schedule: Schedule,
-    in_flight: usize,
+    /// The jobs whose attempts are running, including jobs that were removed since.
+    in_flight: HashSet<Uid>,
     reported: ReportHistory,
     /// The latest time that was passed to the engine.
     now_ms: i64,
@@ -200,7 +201,7 @@ impl Engine {
             profile,
             jobs: HashMap::new(),
             schedule: Schedule::default(),
-            in_flight: 0,
+            in_flight: HashSet::new(),
             reported: ReportHistory::default(),
             now_ms: i64::MIN,
             paused_until_ms: i64::MIN,
@@ -257,9 +258,12 @@ impl Engine {
             } else {
                 [meta.namespace, "/", meta.name].concat().into()
             };
-            self.schedule.insert(meta.namespace, at_ms, uid.clone());
-            let new = Entry { key, due_ms, at_ms, finished_s, stage, ..Entry::default() };
-            self.jobs.insert(uid, Entry { is_listed: true, ..new });
+            // A job that was removed during its attempt must not get a second attempt at the same time.
+            let was_observed = self.in_flight.contains(&uid);
+            let mut new =
+                Entry { key, due_ms, finished_s, was_observed, is_listed: true, ..Entry::default() };
+            new.schedule(&uid, if was_observed { Stage::InFlight } else { stage }, at_ms, &mut self.schedule);
+            self.jobs.insert(uid, new);
             return;
         };
         let moved_from = (job.finished_s != 0 && job.finished_s < finished_s).then_some(job.finished_s);
@@ -307,9 +311,7 @@ impl Engine {
 
     /// Ends a list that is complete only for `namespaces`, and forgets the unlisted jobs in those namespaces (S11).
     pub fn end_list_by_namespace(&mut self, namespaces: &BTreeSet<String>) {
-        self.remove_all(|job| {
-            !job.is_listed && job.key.split_once('/').is_some_and(|(it, _)| namespaces.contains(it))
-        });
+        self.remove_all(|job| !job.is_listed && namespaces.contains(job.namespace()));
     }
 
     /// Forgets all jobs, because the profile's kind is no longer served (T4). Running attempts are not cancelled.
@@ -325,7 +327,7 @@ impl Engine {
     /// When the next job is due, in Unix milliseconds. The time is in the past if a job is already due. `None` if no
     /// job waits, or if the maximum number of attempts is running.
     pub fn next_due_ms(&self) -> Option<i64> {
-        if self.limits.in_flight_max <= self.in_flight {
+        if self.limits.in_flight_max <= self.in_flight.len() {
             return None;
         }
         self.schedule.next_ms().map(|at_ms| at_ms.max(self.paused_until_ms))
@@ -336,7 +338,7 @@ impl Engine {
     /// ([`Outcome::Failed`]); until then, the job is not returned again.
     pub fn take_due(&mut self, now_ms: i64, max: usize, due: &mut Vec<Job>) {
         self.set_now(now_ms);
-        let room = self.limits.in_flight_max.saturating_sub(self.in_flight).min(max);
+        let room = self.limits.in_flight_max.saturating_sub(self.in_flight.len()).min(max);
         for _ in 0..room {
             if now_ms < self.paused_until_ms {
                 return;
@@ -345,7 +347,7 @@ impl Engine {
             let Some(job) = self.jobs.get_mut(&uid) else { return };
             job.schedule(&uid, Stage::InFlight, now_ms, &mut self.schedule);
             job.was_observed = false;
-            self.in_flight += 1;
+            self.in_flight.insert(uid.clone());
             due.push(job.job(&uid));
         }
     }
@@ -353,14 +355,14 @@ impl Engine {
     /// Processes the outcome of an attempt for a job that [`Engine::take_due`] returned.
     pub fn finish(&mut self, now_ms: i64, job: &Job, outcome: &Outcome, reports: &mut Vec<Report>) {
         self.set_now(now_ms);
-        self.in_flight = self.in_flight.saturating_sub(1);
+        self.in_flight.remove(&job.uid);
         self.report_outcome(job, outcome, reports);
         if let Outcome::Busy { retry_after, .. } = outcome {
             let wait_ms = i64::try_from(retry_after.as_millis()).unwrap_or(RETRY_MAX_MS);
             self.paused_until_ms = self.paused_until_ms.max(now_ms.saturating_add(wait_ms));
         }
         let uid = &job.uid;
-        // Ignore the outcome if the job was removed, or removed and added again, during the attempt.
+        // Ignore the outcome if the job was removed during the attempt.
         let Some(job) = self.jobs.get_mut(uid).filter(|job| job.stage == Stage::InFlight) else { return };
         match after_attempt(now_ms, job, outcome) {
             Some((stage, at_ms)) => job.schedule(uid, stage, at_ms, &mut self.schedule),

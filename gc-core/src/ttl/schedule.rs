@@ -16,6 +16,8 @@ pub(crate) struct Schedule {
     turns: BTreeMap<Turn, String>,
     /// The number of turns so far.
     turns_given: u64,
+    /// When `take` last returned a job.
+    last_job_ms: Option<i64>,
 }
 
 /// The time of a turn, and a sequence number that breaks ties.
@@ -32,7 +34,9 @@ struct Namespace {
 
 impl Schedule {
     pub(crate) fn insert(&mut self, namespace: &str, at_ms: i64, uid: Uid) {
-        let new = || Namespace { jobs: BTreeSet::new(), next_turn: None, last_job_ms: i64::MIN };
+        // A new namespace joins at the end of the line, however old its job is.
+        let last_job_ms = self.last_job_ms.unwrap_or(i64::MIN);
+        let new = || Namespace { jobs: BTreeSet::new(), next_turn: None, last_job_ms };
         self.namespaces.entry_ref(namespace).or_insert_with(new).jobs.insert((at_ms, uid));
         self.update_turn(namespace);
     }
@@ -54,6 +58,7 @@ impl Schedule {
     pub(crate) fn take(&mut self, now_ms: i64) -> Option<Uid> {
         let first = self.turns.first_entry().filter(|turn| turn.key().0 <= now_ms)?;
         let namespace = first.remove();
+        self.last_job_ms = Some(now_ms);
         let in_namespace = self.namespaces.get_mut(&namespace)?;
         (in_namespace.next_turn, in_namespace.last_job_ms) = (None, now_ms);
         let (_, uid) = in_namespace.jobs.pop_first()?;
@@ -63,6 +68,7 @@ impl Schedule {
 
     /// Forgets when each namespace last had a turn. These times are invalid after the clock was set back.
     pub(crate) fn forget_turns(&mut self) {
+        self.last_job_ms = None;
         self.namespaces.values_mut().for_each(|namespace| namespace.last_job_ms = i64::MIN);
         let namespaces: Vec<String> = self.namespaces.keys().cloned().collect();
         namespaces.iter().for_each(|namespace| self.update_turn(namespace));
@@ -86,5 +92,21 @@ impl Schedule {
         let turn = (at_ms, self.turns_given);
         in_namespace.next_turn = Some(turn);
         self.turns.insert(turn, name.unwrap_or_else(|| namespace.into()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn f2_old_due_times_do_not_starve_others() {
+        let mut schedule = Schedule::default();
+        schedule.insert("other", 50, Uid::new("other"));
+        let taken = ["old-1", "old-2"].map(|job| {
+            schedule.insert("tenant", 1, Uid::new(job));
+            schedule.take(100).unwrap().to_string()
+        });
+        assert_eq!(taken, ["old-1", "other"]);
     }
 }

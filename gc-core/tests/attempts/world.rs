@@ -261,7 +261,7 @@ impl World {
         World::build(text, Options { decides_from_graph: false, ..options })
     }
 
-    /// Uses the graph's proofs instead of reads (D15), like the daemon.
+    /// Creates a world that, like gc-daemon, skips reads when the graph is enough to decide (D15).
     pub fn deciding_from_graph(text: &str) -> World {
         World::build(text, Options::default())
     }

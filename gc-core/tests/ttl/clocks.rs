@@ -137,7 +137,7 @@ fn t6_wrong_date_postpones_by_at_most_a_minute() {
         until 12:01:10
         > 12:01:10 ns/pi: read -> u v1; delete u v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 60000 }
         ---
-        // A permanent difference costs one read per minute.
+        // Permanent clock skew costs one read per minute.
         server -150
         both job/pi @ns uid=u Complete=12:00:00 ttl=10
         until 12:03:00

@@ -197,9 +197,9 @@ fn t2_job_missing_in_a_list_is_not_retried() {
         after #1 seen job/a @ns uid=a Complete=12:00:00 ttl=10
         until 12:00:11
         > 12:00:10 ns/a: read -> Failed("timed out"); = Failed("timed out")
-        > 12:00:10 ns/a: read -> a v1; delete a v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 0 }
+        > 12:00:10.200 ns/a: read -> a v1; delete a v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 200 }
         show
-        > 12:00:11 ns/a Confirming, due 12:00:10, looked at 12:01:10
+        > 12:00:11 ns/a Confirming, due 12:00:10, looked at 12:01:10.200
     "#]]);
 }
 
@@ -222,6 +222,26 @@ fn t2_old_attempt_does_not_affect_a_recreated_job() {
     .assert_eq(&shown);
     world.engine().finish(noon_ms, &new[0], &Outcome::BeingDeleted, &mut Vec::new());
     assert_eq!(world.engine().jobs().count(), 0);
+}
+
+/// The daemon's queue would merge two attempts for one job, and the engine would wait for the second outcome for ever.
+#[test]
+fn t2_toggled_ttl_starts_no_second_attempt() {
+    let (mut world, mut due) = (World::new(profiles(), Limits::default()), Vec::new());
+    let noon_ms = super::world::time_ms("12:00:00").unwrap();
+    for ttl in [" ttl=0", "", " ttl=0"] {
+        world.run(&format!("both job/a @ns uid=a Complete=12:00:00{ttl}"));
+        world.engine().take_due(noon_ms, 1, &mut due);
+    }
+    assert_eq!(due.len(), 1);
+    world.engine().finish(
+        noon_ms,
+        &due[0],
+        &Outcome::NotWaiting(gc_core::ttl::Verdict::NoTtl),
+        &mut Vec::new(),
+    );
+    world.engine().take_due(noon_ms + 60_000, 1, &mut due);
+    assert_eq!(due.len(), 2);
 }
 
 #[test]

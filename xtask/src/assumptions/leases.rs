@@ -12,7 +12,6 @@ use crate::kinds;
 
 /// How many instances claim a Lease at the same moment. Each server gets half of the requests.
 const CANDIDATES: usize = 6;
-/// The number of races.
 const RACES: usize = 25;
 
 pub fn leases(servers: &Servers) -> Result<String, Failure> {

@@ -104,7 +104,7 @@ impl Plan {
 #[derive(Debug, Default)]
 pub struct Results {
     samples: BTreeMap<(&'static str, Contender), Vec<f64>>,
-    /// Plain DELETE requests per second, in each round.
+    /// The API server's deletion rate without a collector, in requests per second. One value per round.
     pub limits: Vec<f64>,
     /// Plain DELETE requests per second while a collector watches, in each round.
     pub watched_limits: Vec<f64>,
