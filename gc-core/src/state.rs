@@ -154,8 +154,10 @@ impl State {
         owners.take(max).map(|owner| owner.coordinate()).collect()
     }
 
-    /// Returns up to `max` of the owners that have waited for a long time. Each owner is returned once.
+    /// Returns up to `max` of the owners that have waited for a long time. Each owner is returned once. Call it
+    /// regularly, because it also forgets owners that have left the graph.
     pub fn take_long_waits(&mut self, max: usize) -> Vec<Coordinate> {
+        self.watches.retain_owners(&self.graph);
         let long = self.watches.take_long_waits(max);
         long.iter().filter_map(|owner| self.graph.get(owner).map(Node::coordinate)).collect()
     }

@@ -22,11 +22,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gc_graph::{SourceId, Uid, group_of};
+use gc_graph::{Graph, SourceId, Uid, group_of};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::ApiResource;
+use crate::tables::shrink;
 use crate::watches::expected::Defines;
 
 /// The assumed maximum time for a new watch to replay the events since its starting resourceVersion, and for the
@@ -41,9 +42,6 @@ const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
 const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
 /// An owner that has waited this long gets a warning.
 const LONG_WAIT: Duration = Duration::from_secs(10);
-/// The maximum number of waiting owners that are tracked. An untracked owner waits until all watches are caught up at
-/// the same time.
-const OWNERS_MAX: usize = 10_000;
 /// The maximum number of kinds that a warning names.
 const NAMED_KINDS_MAX: usize = 5;
 
@@ -55,6 +53,7 @@ pub struct WatchProgress {
     missing_kinds: Vec<String>,
     /// The kind that could not be listed when an owner's dependents were last searched.
     failed_kind: Option<String>,
+    /// Limited only by the size of the graph. A tenant could fill a fixed limit, and untracked owners never time out.
     owners: HashMap<Uid, Waiting>,
 }
 
@@ -305,9 +304,13 @@ impl WatchProgress {
 
     fn remember(&mut self, owner: &Uid, mut waiting: Waiting, wait: &Wait) {
         waiting.check_again_at = waiting.checked_at + wait.delay;
-        if self.owners.len() < OWNERS_MAX || self.owners.contains_key(owner) {
-            self.owners.insert(owner.clone(), waiting);
-        }
+        self.owners.insert(owner.clone(), waiting);
+    }
+
+    /// Forgets the owners that have left the graph without a deletion event, for example in a relist (F3).
+    pub(crate) fn retain_owners(&mut self, graph: &Graph) {
+        self.owners.retain(|owner, _| graph.get(owner).is_some());
+        shrink(&mut self.owners);
     }
 
     /// Some of the kinds that block owners deleted with the Orphan policy, as `resource.group`.
@@ -640,15 +643,17 @@ mod tests {
     }
 
     #[test]
-    fn f3_number_of_waiting_owners_is_limited() {
+    fn f3_waiting_owners_are_limited_by_the_graph() {
         let mut progress = open();
         progress.close(PODS, false, s(100));
-        for n in 0..=OWNERS_MAX {
+        for n in 0..20_000 {
             assert_eq!(foreground(&mut progress, &format!("u{n}"), s(100)), Some(1_000));
         }
-        assert_eq!(progress.owners.len(), OWNERS_MAX);
+        assert_eq!(progress.owners.len(), 20_000);
         progress.forget(&Uid::new("u0"));
-        assert_eq!(progress.owners.len(), OWNERS_MAX - 1);
+        assert_eq!(progress.owners.len(), 19_999);
+        progress.retain_owners(&Graph::new());
+        assert_eq!(progress.owners.capacity(), 0);
     }
 
     #[test]
