@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use gc_client::{Error, MetaRef};
 use gc_core::{ApiResource, DependentSearch, FoundDependents, OrphanAttempt};
-use gc_graph::{Coordinate, Uid};
+use gc_graph::{Coordinate, Graph, Uid};
 use gc_queue::Queue;
 use hashbrown::HashMap;
 use log::warn;
@@ -53,9 +53,11 @@ const LARGE_BYTES_MAX: usize = 16 << 20;
 /// is returned even beyond this limit.
 const DEPENDENTS_MAX: usize = 10_000;
 
-/// How long a search result stays valid. An older result may lack new dependents, so the search is repeated. This can
-/// happen after a leader change, for example.
-const RESULT_VALID_FOR: Duration = Duration::from_secs(5);
+/// Results expire if no worker takes any owner for this long, for example after a change of leader. The time in a busy
+/// queue does not count: all results would expire there, and no owner would ever finish.
+const RESULT_VALID_FOR: Duration = Duration::from_secs(30);
+/// An attempt up to this size may wait for a worker while its namespace is searched again.
+const SMALL_ATTEMPT_BYTES: usize = 4 << 10;
 
 /// The retry delay for the owners of a search whose thread could not be started or panicked.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -85,6 +87,11 @@ struct Schedule {
     /// When each recently searched namespace was last searched. Namespaces that are not in this map have priority, so
     /// that one tenant's repeated searches cannot starve them (F2).
     recent: HashMap<String, Instant>,
+    /// The owners with a large result that no worker has taken yet, by namespace. These namespaces are not searched, so
+    /// that such results cannot pile up (F3).
+    large_results: HashMap<String, Vec<Uid>>,
+    /// When a worker last took an owner from the queue.
+    taken_at: Option<Instant>,
 }
 
 /// A search that has started.
@@ -168,6 +175,10 @@ impl Schedule {
     /// Picks the next search that may start now, and marks it as running.
     fn start(&mut self, now: Instant) -> Option<Search> {
         self.recent.retain(|_, at| now.saturating_duration_since(*at) < REPEATED_WITHIN);
+        self.large_results.retain(|_, owners| {
+            owners.retain(|uid| self.owners.get(uid).is_some_and(|owner| owner.searched_at.is_some()));
+            !owners.is_empty()
+        });
         let started = |is_repeated, within| {
             let is_counted = |search: &&RunningSearch| {
                 search.is_repeated == is_repeated && now.saturating_duration_since(search.started_at) < within
@@ -178,7 +189,9 @@ impl Schedule {
         let may_repeat = started(true, REPEATED_COUNTS_FOR) < REPEATED_MAX;
         let can_start = |Search { namespace, .. }: &Search| {
             let is_allowed = if self.recent.contains_key(namespace) { may_repeat } else { may_start };
-            is_allowed && self.running.iter().all(|running| running.namespace != *namespace)
+            is_allowed
+                && !self.large_results.contains_key(namespace)
+                && self.running.iter().all(|running| running.namespace != *namespace)
         };
         let files_max = open_files::for_searches(open_files::limit()) as usize;
         if SEARCHES_MAX.min(files_max / LISTS_IN_PARALLEL) <= self.running.len() {
@@ -200,6 +213,9 @@ impl Schedule {
             let Some(owner) = self.owners.get_mut(uid) else { continue };
             match found.remove(uid) {
                 Some(found) => {
+                    if !found.dependents.is_empty() || SMALL_ATTEMPT_BYTES < owner.attempt.memory_bytes() {
+                        self.large_results.entry_ref(&search.namespace).or_default().push(uid.clone());
+                    }
                     owner.attempt.searched(found);
                     owner.searched_at = Some(now);
                 }
@@ -210,13 +226,18 @@ impl Schedule {
 
     /// Returns the owner's search status, and removes the owner if its search has ended.
     fn take(&mut self, uid: &Uid, now: Instant) -> Owner {
-        let Some(owner) = self.owners.get(uid) else { return Owner::New };
-        let Some(searched_at) = owner.searched_at else { return Owner::Waits };
-        match self.owners.remove(uid) {
-            Some(owner) if now.saturating_duration_since(searched_at) <= RESULT_VALID_FOR => {
-                Owner::Searched(Box::new(owner.attempt))
-            }
-            _ => Owner::New,
+        self.drop_expired(now);
+        self.taken_at = Some(now);
+        if self.owners.get(uid).is_some_and(|owner| owner.searched_at.is_none()) {
+            return Owner::Waits;
+        }
+        self.owners.remove(uid).map_or(Owner::New, |owner| Owner::Searched(Box::new(owner.attempt)))
+    }
+
+    fn drop_expired(&mut self, now: Instant) {
+        let is_old = |at: Instant| RESULT_VALID_FOR < now.saturating_duration_since(at);
+        if self.taken_at.is_none_or(is_old) {
+            self.owners.retain(|_, owner| !owner.searched_at.is_some_and(is_old));
         }
     }
 }
@@ -253,11 +274,11 @@ impl Searches {
         }
     }
 
-    /// Drops expired search results (F3).
-    pub fn drop_old_results(&self) {
-        let now = Instant::now();
-        let is_old = |at: Instant| RESULT_VALID_FOR < now.saturating_duration_since(at);
-        lock(&self.waiting.0).owners.retain(|_, owner| !owner.searched_at.is_some_and(is_old));
+    /// Drops the results that have expired, or whose owners have left the graph (F3).
+    pub fn drop_old_results(&self, graph: &Graph) {
+        let mut schedule = lock(&self.waiting.0);
+        schedule.drop_expired(Instant::now());
+        schedule.owners.retain(|uid, owner| owner.searched_at.is_none() || graph.get(uid).is_some());
     }
 }
 
@@ -455,6 +476,22 @@ mod tests {
         schedule.end(&search, &mut nothing(&search), now);
         let later = now + RESULT_VALID_FOR + Duration::from_millis(1);
         assert!(matches!(schedule.take(&Uid::new("o"), later), Owner::New));
+    }
+
+    #[test]
+    fn o3_results_stay_valid_in_a_busy_queue() {
+        let (mut schedule, start, owner) = (Schedule::default(), Instant::now(), Uid::new("owner"));
+        let after = |seconds| start + Duration::from_secs(seconds);
+        join(&mut schedule, "ns", "owner");
+        let search = schedule.start(start).unwrap();
+        let dependent = gc_graph::OwnerReference::default().coordinate_in("ns");
+        let found = FoundDependents { dependents: vec![dependent], ..FoundDependents::default() };
+        schedule.end(&search, &mut [(owner.clone(), found)].into(), start);
+        join(&mut schedule, "ns", "next");
+        (1..600).for_each(|second| _ = schedule.take(&Uid::new("other"), after(second)));
+        assert!(schedule.start(after(600)).is_none(), "results with dependents must not pile up");
+        assert!(matches!(schedule.take(&owner, after(600)), Owner::Searched(_)));
+        assert!(schedule.start(after(600)).is_some());
     }
 
     #[test]

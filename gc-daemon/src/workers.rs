@@ -194,7 +194,7 @@ impl Shared {
                 queue.retain(|uid| state.graph().get(uid).is_some());
             }
         }
-        self.searches.drop_old_results();
+        self.searches.drop_old_results(lock(&self.sources.state).graph());
     }
 
     /// Tells the workers to exit after their current request.
