@@ -377,6 +377,12 @@ impl DeleteAttempt {
         }
         self.decisions += 1;
         if DECISIONS_MAX < self.decisions {
+            let is_orphaned = |it| state.is_orphaned(it, &item.target.namespace);
+            if self.is_before_release && live.owner_references.iter().all(is_orphaned) {
+                // There is no other owner, so the caller may patch any version. Otherwise a busy object would never
+                // be released.
+                return forget(Why::OwnerAlive);
+            }
             return retry(format!("{} not deleted: another client keeps changing it", item.target));
         }
         self.evidence = self.request_evidence;

@@ -287,6 +287,12 @@ impl OrphanAttempt {
         let Some(FoundDependents { dependents, malformed, failed, has_more }) = self.found.take() else {
             return Some(OrphanStep::Search(state.dependent_search(owner)));
         };
+        if !dependents.is_empty()
+            && state.graph().get(&self.uid).is_some_and(|it| !it.is_virtual() && !it.is_orphaning())
+        {
+            // The user has changed the policy during the search.
+            return Some(done(Why::BeingDeleted));
+        }
         let is_complete = malformed.is_none() && failed.is_none() && !has_more;
         if !self.ignores_new_dependents() {
             let dependents: Vec<Coordinate> =

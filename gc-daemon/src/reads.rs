@@ -123,6 +123,8 @@ impl LongAttempts {
         match waiting.get_mut(place) {
             Some((_, at)) if now < *at => return postpone(),
             Some((_, at)) => *at = retry_at,
+            // While all slots are idle, new reservations could keep them idle for ever.
+            None if flows.is_empty() => {}
             None => waiting.push((flow, retry_at)),
         }
         Err(LONG_ATTEMPT_DELAY)
@@ -204,9 +206,10 @@ mod tests {
         let (attempts, at) = (LongAttempts::new(4), Duration::from_secs);
         let first = attempts.begin(1, at(0));
         assert_eq!(attempts.begin(2, at(0)).err(), Some(at(1)));
+        assert!(attempts.begin(4, at(0)).is_err());
         drop(first);
         assert!(attempts.begin(1, at(0)).is_err() && attempts.begin(2, at(1)).is_ok());
-        // Flow 1 never returns, and loses its place.
+        // Flow 4 never returns, and loses its place.
         assert!(attempts.begin(3, at(2)).is_err() && attempts.begin(3, at(4)).is_ok());
     }
 

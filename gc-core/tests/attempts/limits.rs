@@ -43,12 +43,13 @@ fn d3_cycle_patch_is_retried_ten_times() {
 }
 
 #[test]
-fn o1_dependent_patch_is_retried_ten_times() {
+fn o1_dependent_patch_has_limited_retries() {
     let world = "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/1 @ns uid=1 owners=[cm/o#o]";
     for conflict in ["conflict", "422"] {
+        // Ten retries follow the patch at the graph's version, and ten follow the patch without a version.
         let mut world = answering(world, conflict, (1..100).step_by(2));
         let end = world.orphan("o");
-        assert_eq!(patches(world, &end), 11);
+        assert_eq!(patches(world, &end), 22);
     }
 }
 
@@ -274,4 +275,12 @@ fn o3_object_with_impossible_name_hides_no_dependent() {
     ));
     assert_eq!(world.orphan("o").to_string(), "finalizer orphan removed");
     assert!(world.transcript().contains("patch ns/victim"));
+}
+
+#[test]
+fn o1_dependent_that_keeps_changing_is_released() {
+    let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/d @ns uid=d owners=[cm/o#o]";
+    let mut world = answering(objects, "conflict", (1..=21).step_by(2));
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(world.transcript().contains(r#"],"uid":"d"}}"#), "the last patch names no resourceVersion");
 }

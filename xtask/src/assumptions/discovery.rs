@@ -154,7 +154,10 @@ pub fn established_definitions(servers: &Servers) -> Result<String, Failure> {
     until(&candles, "NamesAccepted", "False")?;
     ensure(has_condition(&candles, "Established", "True"), || "a definition was taken back".into())?;
     let candle = object(&candles, "candle", json!({}));
-    ask::create(&servers.first, &candles.path(NAMESPACE, ""), &candle).expect("an object of it")?;
+    // The server answers 503 while it replaces the storage of a changed CRD, so retry.
+    eventually("an object is created", DEADLINE, || {
+        ask::create(&servers.first, &candles.path(NAMESPACE, ""), &candle).poll()
+    })?;
     Ok("no objects before, and for good after that".into())
 }
 
