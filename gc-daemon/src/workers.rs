@@ -21,7 +21,7 @@ use log::{debug, info, trace, warn};
 
 use crate::controller::Context;
 use crate::metrics::Sources;
-use crate::reads::{LongAttempts, Reads, Turn};
+use crate::reads::{LongAttempt, LongAttempts, Reads, Turn};
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
@@ -45,6 +45,9 @@ const OWNER_READS_MAX: usize = 16;
 /// valid for a few seconds, which is too short to read thousands of owners sequentially.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
+/// An attempt for an object with more owner references than this also counts as long, to limit memory (F3). The response
+/// to a read or a patch has all references, and takes up to 15 MB.
+const REFERENCES_MAX: usize = 1_000;
 
 /// The retry delay for an owner that did not fit into the next search of its namespace.
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
@@ -183,6 +186,21 @@ impl Shared {
         let namespace = |uid| state.graph().get(uid).map(Node::namespace);
         uids.map(|uid| uid.and_then(namespace).map_or(0, |namespace| self.hasher.hash_one(namespace)))
             .collect()
+    }
+
+    /// Takes one of the `slots` for the namespace of `object`. The error is the outcome of a postponed attempt.
+    fn begin_long<'s>(&self, slots: &'s LongAttempts, object: &Uid) -> Result<LongAttempt<'s>, Outcome> {
+        let flow = self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default();
+        slots.begin(flow, self.now()).map_err(|delay| {
+            Outcome::RetryAfter(delay, "other objects with many owners are being processed".into())
+        })
+    }
+
+    /// Takes a slot for a long attempt if the object has more than `REFERENCES_MAX` owner references.
+    fn begin_if_large(&self, object: &Uid) -> Result<Option<LongAttempt<'_>>, Outcome> {
+        let is_large = |node: Node<'_>| node.named_owners().nth(REFERENCES_MAX).is_some();
+        let is_large = lock(&self.sources.state).graph().get(object).is_some_and(is_large);
+        is_large.then(|| self.begin_long(&self.long_attempts, object)).transpose()
     }
 
     /// Drops queue items whose objects have left the graph, once they are the majority (F3). Otherwise an object whose
@@ -360,7 +378,6 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     let mut read_ahead: HashMap<Target, (Duration, Reply)> = HashMap::new();
     let mut recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
     loop {
-        let now = shared.now();
         let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
         recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
         // The result of the read is in the state now, so wake the workers that wait for it.
@@ -370,6 +387,12 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             Step::Call(_) if shared.context.is_stopping() => return None,
             Step::Call(request) => request,
         };
+        if long_attempt.is_none() && matches!(request, Request::Read(_)) && !attempt.reads_owner() {
+            match shared.begin_if_large(uid) {
+                Ok(begun) => long_attempt = begun,
+                Err(postponed) => return Some(postponed),
+            }
+        }
         // Deduplicate and limit owner reads. A worker that has just waited for another worker's read skips this, and
         // reads the owner itself.
         if let Request::Read(owner) = &request
@@ -383,13 +406,9 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 owner_reads = if OWNER_READS_MAX < reads { reads } else { 1 };
             }
             if OWNER_READS_MAX < owner_reads && long_attempt.is_none() {
-                let flow = shared.flows([Some(uid)].into_iter());
-                match shared.long_attempts.begin(flow.first().copied().unwrap_or_default(), now) {
+                match shared.begin_long(&shared.long_attempts, uid) {
                     Ok(begun) => long_attempt = Some(begun),
-                    Err(delay) => {
-                        let reason = "another object of its namespace with many owners is being processed";
-                        return Some(Outcome::RetryAfter(delay, reason.into()));
-                    }
+                    Err(postponed) => return Some(postponed),
                 }
             }
             if long_attempt.is_some() {
@@ -470,10 +489,7 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     // An attempt that yields its worker forgets which dependents it has orphaned, so with a stale graph it would repeat
     // that work. To guarantee progress, a few attempts get a slot that lets them run to completion.
     let slot = OnceLock::new();
-    let take_slot = || {
-        let flow = shared.flows([Some(uid)].into_iter()).first().copied().unwrap_or_default();
-        shared.long_orphanings.begin(flow, shared.now())
-    };
+    let take_slot = || shared.begin_long(&shared.long_orphanings, uid);
     let must_yield = || {
         turn_ends_at <= shared.now()
             && !shared.sources.to_orphan.is_empty()
@@ -537,6 +553,10 @@ fn release_all(
 }
 
 fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {
+    let _slot = match shared.begin_if_large(release.uid()) {
+        Ok(slot) => slot,
+        Err(postponed) => return postponed,
+    };
     let owner = release.owner().clone();
     let id = AttemptId::Release(owner.clone(), release.uid().clone());
     let step = |reply: Option<Reply>| {

@@ -20,6 +20,8 @@ pub(crate) struct Flows {
     by_key: HashMap<u64, u32>,
     /// The flows with ready items, in round-robin order.
     turns: VecDeque<u32>,
+    /// For each ready slot, its index in `Flow::ready` plus `Flow::popped`. With it, removing an item needs no search.
+    positions: Vec<u32>,
     len: usize,
     /// The rate limiter that each new flow copies, so that the failures of one flow do not delay the retries of others.
     rate_limiter: RateLimiter,
@@ -30,6 +32,8 @@ struct Flow {
     key: u64,
     /// The slots of the flow's ready items.
     ready: VecDeque<u32>,
+    /// How many items were removed from the front of `ready`. It wraps around.
+    popped: u32,
     /// Number of the flow's items in the queue, ready or not.
     items: u32,
     rate_limiter: RateLimiter,
@@ -74,6 +78,11 @@ impl Flows {
         }
     }
 
+    /// Whether an item of `flow` stays there when it is added again with this key.
+    pub(crate) fn stays(&self, flow: u32, key: u64) -> bool {
+        key == DEFAULT || self.flows[flow as usize].key == key
+    }
+
     pub(crate) fn rate_limiter(&mut self, flow: u32) -> &mut RateLimiter {
         &mut self.flows[flow as usize].rate_limiter
     }
@@ -88,12 +97,30 @@ impl Flows {
 
     /// Appends an item to its flow.
     pub(crate) fn push(&mut self, flow: u32, slot: u32) {
-        let ready = &mut self.flows[flow as usize].ready;
+        let Flow { ready, popped, .. } = &mut self.flows[flow as usize];
         if ready.is_empty() {
             self.turns.push_back(flow);
         }
+        if self.positions.len() <= slot as usize {
+            self.positions.resize(slot as usize + 1, 0);
+        }
+        self.positions[slot as usize] = popped.wrapping_add(ready.len() as u32);
         ready.push_back(slot);
         self.len += 1;
+    }
+
+    /// Removes a ready item from its flow. The flow's last item takes its place.
+    pub(crate) fn remove(&mut self, flow: u32, slot: u32) {
+        let Flow { ready, popped, .. } = &mut self.flows[flow as usize];
+        let position = self.positions[slot as usize];
+        if let Some(&last) = ready.back() {
+            self.positions[last as usize] = position;
+        }
+        ready.swap_remove_back(position.wrapping_sub(*popped) as usize);
+        if ready.is_empty() {
+            self.turns.retain(|other| *other != flow);
+        }
+        self.len -= 1;
     }
 
     /// The next item.
@@ -109,8 +136,9 @@ impl Flows {
     /// Removes and returns the next item. Its flow moves to the back of the round-robin order.
     pub(crate) fn pop_front(&mut self) -> Option<u32> {
         let flow = self.turns.pop_front()?;
-        let ready = &mut self.flows[flow as usize].ready;
+        let Flow { ready, popped, .. } = &mut self.flows[flow as usize];
         let slot = ready.pop_front()?;
+        *popped = popped.wrapping_add(1);
         if !ready.is_empty() {
             self.turns.push_back(flow);
         }
@@ -120,22 +148,23 @@ impl Flows {
 
     /// Drops the ready items for which `keep` returns false. The order of the others stays the same.
     pub(crate) fn retain(&mut self, keep: impl Fn(u32) -> bool) {
-        self.len = 0;
-        self.turns.retain(|&flow| {
-            let ready = &mut self.flows[flow as usize].ready;
-            ready.retain(|&slot| keep(slot));
-            self.len += ready.len();
-            !ready.is_empty()
-        });
+        self.rebuild(|slot| keep(slot).then_some(slot));
     }
 
     /// Moves each item to its new slot. `new_slots` is indexed by the old slots.
     pub(crate) fn renumber(&mut self, new_slots: &[u32]) {
-        for Flow { ready, .. } in &mut self.flows {
-            ready.iter_mut().for_each(|slot| *slot = new_slots[*slot as usize]);
-            ready.shrink_to_fit();
+        self.rebuild(|slot| Some(new_slots[slot as usize]));
+    }
+
+    /// Adds all ready items again in the same order, which also frees unused memory.
+    fn rebuild(&mut self, new_slot: impl Fn(u32) -> Option<u32>) {
+        let ready: Vec<_> = self.flows.iter_mut().map(|flow| std::mem::take(&mut flow.ready)).collect();
+        (self.len, self.positions) = (0, Vec::new());
+        for flow in std::mem::take(&mut self.turns) {
+            for slot in ready[flow as usize].iter().copied().filter_map(&new_slot) {
+                self.push(flow, slot);
+            }
         }
-        self.turns.shrink_to_fit();
     }
 
     fn add_flow(&mut self, key: u64) -> u32 {
@@ -156,7 +185,7 @@ impl Flows {
     }
 
     fn new_flow(&self, key: u64) -> Flow {
-        Flow { key, ready: VecDeque::new(), items: 0, rate_limiter: self.rate_limiter.clone() }
+        Flow { key, ready: VecDeque::new(), popped: 0, items: 0, rate_limiter: self.rate_limiter.clone() }
     }
 }
 
@@ -189,6 +218,18 @@ mod tests {
         let new_slots: Vec<u32> = (0..10_u32).map(|slot| slot.saturating_sub(5)).collect();
         flows.renumber(&new_slots);
         assert_eq!(pop_all(&mut flows), [1, 0, 3, 2, 4]);
+    }
+
+    #[test]
+    fn f2_items_are_found_after_any_change() {
+        let mut flows = Flows::new(RateLimiter::default());
+        flows.flows[0].popped = u32::MAX - 2;
+        (0..10).for_each(|slot| flows.push(0, slot));
+        assert_eq!([flows.pop_front(), flows.pop_front()], [Some(0), Some(1)]);
+        [3, 9, 7].into_iter().for_each(|slot| flows.remove(0, slot));
+        flows.retain(|slot| slot != 2);
+        flows.remove(0, 4);
+        assert_eq!((flows.len(), pop_all(&mut flows)), (3, vec![8, 6, 5]));
     }
 
     #[test]

@@ -191,7 +191,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         let mut state = self.lock();
         // Check for a duplicate before reading the clock. Under load, most adds are duplicates, and reading the clock
         // would double their cost.
-        if state.queue.is_pending(&item, hash) {
+        if state.queue.is_pending(&item, hash, flow) {
             return;
         }
         let now = self.now(&state, self.shared.timing);

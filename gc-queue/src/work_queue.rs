@@ -157,8 +157,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Like [`add`](Self::add), for an item of a flow, for example of one tenant. [Flows](crate#flows) take turns, and
     /// each has its own rate limiter.
     ///
-    /// Any number identifies a flow. All methods without this parameter add to flow 0. An item that is already in the
-    /// queue stays in its flow.
+    /// Any number identifies a flow. All methods without this parameter add to flow 0. An item that is already in
+    /// another flow moves to the end of `flow`, unless `flow` is 0. The last item of its old flow takes its place.
     pub fn add_to_flow(&mut self, now: Duration, item: T, flow: u64) -> bool {
         let hash = Hash32::of(&self.hasher, &item);
         self.add_hashed(now, item, hash, flow)
@@ -371,9 +371,10 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flow).is_some_and(|slot| self.make_pending(slot, self.now))
     }
 
-    /// Whether the item is ready, or was re-added while being processed. In both cases another add is a no-op.
-    pub(crate) fn is_pending(&self, item: &T, hash: Hash32) -> bool {
-        self.find_hashed(item, hash).is_some_and(|slot| self.entries[slot as usize].pending)
+    /// Whether adding the item to `flow` is a no-op, because it is ready there or was re-added while being processed.
+    pub(crate) fn is_pending(&self, item: &T, hash: Hash32, flow: u64) -> bool {
+        let entry = self.find_hashed(item, hash).map(|slot| &self.entries[slot as usize]);
+        entry.is_some_and(|entry| entry.pending && self.ready.stays(entry.flow, flow))
     }
 
     /// The earliest due time of a delayed item.
@@ -496,7 +497,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             |place| place.hash.spread(),
         );
         let vacant = match place {
-            hash_table::Entry::Occupied(occupied) => return Some(occupied.get().slot),
+            hash_table::Entry::Occupied(occupied) => {
+                let slot = occupied.get().slot;
+                self.move_to_flow(slot, flow);
+                return Some(slot);
+            }
             hash_table::Entry::Vacant(vacant) => vacant,
         };
         let slot = match self.free.pop() {
@@ -521,6 +526,22 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             None => self.entries.push(entry),
         }
         Some(slot)
+    }
+
+    fn move_to_flow(&mut self, slot: u32, key: u64) {
+        let from = self.entries[slot as usize].flow;
+        if self.ready.stays(from, key) {
+            return;
+        }
+        self.release_token(slot);
+        let to = self.ready.join(key);
+        let entry = &mut self.entries[slot as usize];
+        entry.flow = to;
+        if entry.pending && entry.processing_at == NOT_PROCESSING {
+            self.ready.remove(from, slot);
+            self.ready.push(to, slot);
+        }
+        self.ready.leave(from);
     }
 
     /// Makes the entry ready. If it is being processed, marks it to be requeued when it is done. Returns whether it has
@@ -643,14 +664,37 @@ mod tests {
     fn pending_items_are_compared_by_value() {
         let hash = Hash32(7);
         let mut queue = WorkQueue::default();
-        assert!(!queue.is_pending(&"a", hash), "nothing is");
+        assert!(!queue.is_pending(&"a", hash, 0), "nothing is");
         queue.add_hashed(START, "a", hash, flows::DEFAULT);
-        assert!(queue.is_pending(&"a", hash));
-        assert!(!queue.is_pending(&"b", hash), "the hash alone says nothing");
+        assert!(queue.is_pending(&"a", hash, 0));
+        assert!(!queue.is_pending(&"b", hash, 0), "the hash alone says nothing");
         queue.add_hashed(START, "b", hash, flows::DEFAULT);
-        assert_eq!((queue.get(START), queue.is_pending(&"a", hash)), (Some("a"), false), "it is handed out");
+        assert_eq!(
+            (queue.get(START), queue.is_pending(&"a", hash, 0)),
+            (Some("a"), false),
+            "it is handed out"
+        );
         queue.add_hashed(START, "a", hash, flows::DEFAULT);
-        assert!(queue.is_pending(&"a", hash), "and again when it is done");
+        assert!(queue.is_pending(&"a", hash, 0), "and again when it is done");
+    }
+
+    #[test]
+    fn f2_item_moves_to_its_new_flow() {
+        let mut queue = WorkQueue::default();
+        (0..4).for_each(|item| _ = queue.add_to_flow(START, item, 1));
+        queue.add_to_flow(START, 10, 3);
+        queue.add_to_flow(START, 3, 2);
+        queue.add_to_flow(START, 10, 2);
+        queue.add(START, 2);
+        assert_eq!(queue.len(), 5);
+        let order: Vec<u32> = std::iter::from_fn(|| queue.get(START)).collect();
+        assert_eq!(order, [0, 3, 1, 10, 2]);
+
+        (20..23).for_each(|item| _ = queue.add_to_flow(START, item, 1));
+        queue.add_to_flow(START, 0, 2);
+        queue.done(START, &0);
+        let order: Vec<u32> = std::iter::from_fn(|| queue.get(START)).collect();
+        assert_eq!(order, [20, 0, 21, 22], "an item that is being processed moves, too");
     }
 
     #[test]

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use gc_tests::sim::{Effect, FaultRule, Method, Request};
+use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::json;
 
-use crate::world::{World, define, path, path_of, write};
+use crate::world::{World, define, for_daemon, path, path_of, uid, write};
 
 /// A delay that outlasts the test.
 const NEVER: Effect = Effect::Delay(Duration::from_secs(60));
@@ -84,4 +84,39 @@ fn f2_owners_with_many_dependents_take_turns() {
     });
     world.delete("cm/owner @others", "Orphan");
     others_are_collected(&world, "@others");
+}
+
+/// A tenant names the UID of another namespace's object before a list has shown that object. The object must not wait
+/// in the tenant's part of the queue, which takes half a minute.
+#[test]
+fn f2_named_uid_does_not_delay_its_object() {
+    let objects = "cm/first @tenant\nsecret/garbage @others owners=[cm/nobody#gone]";
+    let world = World::with(objects, &[], |server| {
+        let reference = |uid: String| json!({ "apiVersion": "v1", "kind": "Pod", "name": uid, "uid": uid });
+        let uids = (0..1_500).map(|n| n.to_string()).chain([uid(server, "secret/garbage @others")]);
+        let metadata = json!({ "name": "bait", "ownerReferences": uids.map(reference).collect::<Vec<_>>() });
+        let bait = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
+        write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &bait));
+        let delay = |path, ms| for_daemon(FaultRule::new(path, Effect::Delay(Duration::from_millis(ms))));
+        server.faults = vec![delay("/api/v1/secrets?*", 1_000), delay("/api/v1/namespaces/tenant/*", 400)];
+    });
+    others_are_collected(&world, "@others");
+}
+
+/// Each response about such an object takes megabytes, so the requests of one namespace must not overlap.
+#[test]
+fn f3_large_dependents_are_released_one_by_one() {
+    const FIRST_PATCH_TAKES: Duration = Duration::from_millis(1_800);
+    let others: String = (0..1_001).map(|n| format!(",cm/other-{n}")).collect();
+    let owners = (0..1_001).map(|n| format!("cm/other-{n} @ns\n"));
+    let dependents = (0..3).map(|n| format!("secret/large-{n} @ns owners=[cm/owner{others}]\n"));
+    let world = World::new(&("cm/owner @ns\n".to_owned() + &owners.chain(dependents).collect::<String>()));
+    let slow = FaultRule::new("*/secrets/*", Effect::Delay(FIRST_PATCH_TAKES));
+    world.fault(slow.for_method(Method::Patch).times(1));
+    let first_ends_at = Timestamp::now() + FIRST_PATCH_TAKES;
+    world.delete("cm/owner @ns", "Orphan");
+    let patches = |world: &World| world.requests().into_iter().filter(|it| it.method == Method::Patch);
+    world.until("the owner is released", |world| patches(world).any(|it| path_of(&it).ends_with("/owner")));
+    assert!(patches(&world).filter(|it| it.time < first_ends_at).count() <= 1);
+    assert_eq!(world.show().matches("secret/large").count(), 3);
 }
