@@ -21,8 +21,6 @@ mod http;
 mod kubeconfig;
 mod list;
 mod outages;
-#[cfg(test)]
-mod pieces;
 mod proxy;
 mod review;
 mod secret;

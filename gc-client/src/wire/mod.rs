@@ -50,8 +50,6 @@ mod protobuf;
 mod source;
 
 #[cfg(test)]
-mod field_tests;
-#[cfg(test)]
 mod tests;
 
 use std::fmt;

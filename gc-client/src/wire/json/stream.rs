@@ -128,7 +128,7 @@ impl ValueEnd {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pieces::Pieces;
+    use crate::wire::tests::pieces::Pieces;
 
     /// Reads the values of an array.
     fn elements<R: Read>(source: &mut Source<R>) -> Result<Vec<String>, WireError> {

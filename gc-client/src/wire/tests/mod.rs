@@ -1,5 +1,8 @@
 //! Tests of the decoders. Both formats must give the same results, and invalid input must be an error.
 
+mod fields;
+pub(super) mod pieces;
+
 use std::fmt::Write as _;
 use std::io::{self, Read};
 use std::ops::ControlFlow;
@@ -9,8 +12,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::encode::{self, EncodeMeta};
-use crate::pieces::Pieces;
 use crate::{Malformed, OwnerReferenceRef};
+use pieces::Pieces;
 
 /// Describes an object in one line.
 fn line(meta: &MetaRef<'_>) -> String {
