@@ -62,82 +62,36 @@ pub type Get<'g> = &'g dyn Fn(&str, &str) -> Result<Response, Error>;
 ///
 /// As [`discover`].
 pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
-    let mut groups = read_groups(get, "/api")?;
-    groups.extend(read_groups(get, "/apis")?);
-    let (mut discovery, mut requests) = (Discovery::default(), 0);
-    for mut group in groups {
-        // Validate twice: group and version names before they are used in request paths, and resource names once they
-        // are fetched.
-        reject_invalid_names(&mut group);
-        for version in &mut group.versions {
-            if matches!(version.contents, Contents::Missing) {
-                requests += 1;
-                version.contents = fetch(get, &group.name, &version.name, requests);
-            }
+    let mut discovery = Discovery::default();
+    let mut groups = Vec::new();
+    for path in ["/api", "/apis"] {
+        let response = negotiate(get, path)?;
+        if path == "/api" && response.code == 404 {
+            discovery.failed.push(("v1".into(), response.status().to_string()));
+        } else {
+            groups.extend(read_groups(path, &require_success(response)?)?);
         }
-        reject_invalid_names(&mut group);
-        add_group(&mut discovery, group);
+    }
+    let mut requests = 0;
+    for group in groups {
+        add_group(&mut discovery, get, group, &mut requests);
     }
     Ok(discovery)
 }
 
-/// An API group, from aggregated or plain discovery.
-struct Group {
-    /// Empty for the core group.
-    name: String,
-    /// Empty if the server reports no preferred version.
-    preferred_version: String,
-    versions: Vec<Version>,
-}
-
-struct Version {
-    name: String,
-    contents: Contents,
-}
-
-enum Contents {
-    /// The resources, each with its singular and short names.
-    Known(Vec<(ApiResource, Vec<String>)>),
-    /// Not fetched yet. Plain discovery needs a separate request for each version.
-    Missing,
-    Failed(String),
-}
-
-impl Group {
-    /// Creates a group from plain discovery. The resources of its versions are fetched later.
-    fn plain(
-        name: String,
-        preferred_version: Option<String>,
-        versions: impl Iterator<Item = String>,
-    ) -> Group {
-        let versions = versions.map(|name| Version { name, contents: Contents::Missing }).collect();
-        Group { name, preferred_version: preferred_version.unwrap_or_default(), versions }
+/// Parses the core group at `/api`, or the other groups at `/apis`.
+fn read_groups(path: &str, response: &Response) -> Result<Vec<Group>, Error> {
+    if is_aggregated(response) {
+        let list = read(path, response, "APIGroupDiscoveryList")?;
+        return Ok(list.items.into_iter().flatten().map(Group::from).collect());
     }
-}
-
-/// Reads the core group at `/api`, or the others at `/apis`.
-fn read_groups(get: Get<'_>, path: &str) -> Result<Vec<Group>, Error> {
-    let response = negotiate(get, path)?;
-    if path == "/api" && response.code == 404 {
-        let contents = Contents::Failed(response.status().to_string());
-        let versions = vec![Version { name: "v1".into(), contents }];
-        return Ok(vec![Group { name: String::new(), preferred_version: String::new(), versions }]);
+    if path == "/apis" {
+        return Ok(read(path, response, "APIGroupList")?.groups.unwrap_or_default());
     }
-    let response = require_success(response)?;
-    if is_aggregated(&response) {
-        let list = read(path, &response, "APIGroupDiscoveryList")?;
-        return Ok(list.items.into_iter().flatten().map(aggregated_group).collect());
-    }
-    if path == "/api" {
-        let versions = read(path, &response, "APIVersions")?.versions.unwrap_or_default();
-        return Ok(vec![Group::plain(String::new(), versions.first().cloned(), versions.into_iter())]);
-    }
-    let Document { groups, .. } = read(path, &response, "APIGroupList")?;
-    let group = |group: ApiGroup| {
-        let versions = group.versions.into_iter().flatten().map(|v| v.version);
-        Group::plain(group.name, group.preferred_version.map(|v| v.version), versions)
-    };
-    Ok(groups.into_iter().flatten().map(group).collect())
+    let names = read(path, response, "APIVersions")?.versions.unwrap_or_default();
+    let preferred_version = names.first().cloned().map(Version::named);
+    let versions = Some(names.into_iter().map(Version::named).collect());
+    Ok(vec![Group { name: String::new(), versions, preferred_version, is_aggregated: false }])
 }
 
 fn negotiate(get: Get<'_>, path: &str) -> Result<Response, Error> {
@@ -168,61 +122,66 @@ fn read(path: &str, response: &Response, expected: &str) -> Result<Document, Err
     }
 }
 
-fn aggregated_group(found: GroupDiscovery) -> Group {
-    let name = found.metadata.name;
-    let is_stale = |v: &VersionDiscovery| v.freshness == "Stale";
-    let versions = found.versions.unwrap_or_default();
-    let preferred_version =
-        versions.iter().find(|v| !is_stale(v)).map(|v| v.version.clone()).unwrap_or_default();
-    let version = |v: VersionDiscovery| {
-        let contents = if is_stale(&v) {
-            Contents::Failed("the server knows only a stale state of it".into())
-        } else {
-            let resources = v.resources.into_iter().flatten();
-            Contents::Known(resources.filter_map(|r| resource(&name, &v.version, r)).collect())
+/// Adds the resources of a group, and marks the preferred version of each. `requests` counts the requests for plain
+/// discovery.
+fn add_group(discovery: &mut Discovery, get: Get<'_>, mut group: Group, requests: &mut usize) {
+    // Maps each resource name to the index of its preferred version in `discovery.resources`.
+    let mut preferred_versions: HashMap<String, usize> = HashMap::new();
+    for mut version in group.versions.take().into_iter().flatten() {
+        let is_preferred = group.preferred_version.as_ref().is_some_and(|it| it.name == version.name);
+        let api_version = shorten(&group_version(&group.name, &version.name));
+        let entries = match take_resources(get, &group, &mut version, requests) {
+            Ok(entries) => entries,
+            Err(why) => {
+                discovery.failed.push((api_version, why));
+                continue;
+            }
         };
-        Version { name: v.version, contents }
-    };
-    let versions = versions.into_iter().map(version).collect();
-    Group { name, preferred_version, versions }
-}
-
-/// Returns the resource, and its singular and short names. `None` for an entry without a kind, which only has
-/// subresources.
-fn resource(group: &str, version: &str, found: ResourceEntry) -> Option<(ApiResource, Vec<String>)> {
-    let kind = found.response_kind.map_or(found.kind, |it| it.kind);
-    let can = |verb: &str| found.verbs.iter().flatten().any(|it| it == verb);
-    let resource = ApiResource {
-        group: group.to_owned(),
-        version: version.to_owned(),
-        namespaced: found.namespaced || found.scope == "Namespaced",
-        preferred: false,
-        can_delete: can("delete"),
-        can_list: can("list"),
-        can_watch: can("watch"),
-        resource: found.resource,
-        kind,
-    };
-    let names = found.short_names.into_iter().flatten().chain([found.singular_resource]);
-    let names = names.filter(|name| !name.is_empty()).collect();
-    (!resource.kind.is_empty()).then_some((resource, names))
-}
-
-/// Marks a version as failed if its name, its group's name or a resource name is not a valid URL path segment. Such a
-/// name could redirect requests to another path.
-fn reject_invalid_names(group: &mut Group) {
-    let is_possible_group = group.name.is_empty() || is_path_segment(&group.name);
-    for version in &mut group.versions {
-        let is_possible = is_possible_group
-            && is_path_segment(&version.name)
-            && match &version.contents {
-                Contents::Known(resources) => resources.iter().all(|(r, _)| is_path_segment(&r.resource)),
-                Contents::Missing | Contents::Failed(_) => true,
-            };
-        if !is_possible {
-            version.contents = Contents::Failed("the server gives a name that cannot stand in a path".into());
+        if entries.is_empty() {
+            discovery.without_resources.push(api_version);
+        }
+        for entry in entries {
+            let index = discovery.resources.len();
+            discovery.resources.push(entry.to_resource(&group.name, &version.name));
+            let names = entry.short_names.into_iter().flatten().chain([entry.singular_resource]);
+            discovery.names.extend(names.filter(|name| !name.is_empty()).map(|name| (name, index)));
+            if is_preferred || !preferred_versions.contains_key(&entry.resource) {
+                preferred_versions.insert(entry.resource, index);
+            }
         }
     }
+    preferred_versions.into_values().for_each(|index| discovery.resources[index].preferred = true);
+}
+
+/// Returns the resources of a version, or the reason why they are unknown. With plain discovery, this sends a request.
+///
+/// The names of the group, the version and the resources must be valid URL path segments. Other names could redirect
+/// requests to another path.
+fn take_resources(
+    get: Get<'_>,
+    group: &Group,
+    version: &mut Version,
+    requests: &mut usize,
+) -> Result<Vec<ResourceEntry>, String> {
+    const INVALID_NAME: &str = "the server gives a name that cannot stand in a path";
+    if !(group.name.is_empty() || is_path_segment(&group.name)) || !is_path_segment(&version.name) {
+        return Err(INVALID_NAME.into());
+    }
+    let mut entries = if !group.is_aggregated {
+        *requests += 1;
+        if GROUP_VERSIONS_MAX < *requests {
+            return Err("the server has too many versions".into());
+        }
+        fetch_resources(get, &group.name, &version.name).map_err(|error| error.to_string())?
+    } else if version.is_stale() {
+        return Err("the server knows only a stale state of it".into());
+    } else {
+        version.resources.take().unwrap_or_default()
+    };
+    // An entry without a kind only has subresources.
+    entries.retain(|entry| !entry.kind().is_empty());
+    let is_valid = entries.iter().all(|entry| is_path_segment(&entry.resource));
+    if is_valid { Ok(entries) } else { Err(INVALID_NAME.into()) }
 }
 
 /// Whether `name` is a valid group, version or resource name in a URL path.
@@ -231,50 +190,11 @@ fn is_path_segment(name: &str) -> bool {
     (1..=253).contains(&name.len()) && name.bytes().all(is_plain) && !name.bytes().all(|b| b == b'.')
 }
 
-fn fetch(get: Get<'_>, group: &str, version: &str, requests: usize) -> Contents {
-    if GROUP_VERSIONS_MAX < requests {
-        return Contents::Failed("the server has too many versions".into());
-    }
+/// Requests the resources of a version with plain discovery. Subresources are left out.
+fn fetch_resources(get: Get<'_>, group: &str, version: &str) -> Result<Vec<ResourceEntry>, Error> {
     let path = if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{group}/{version}") };
-    let response = get(&path, ACCEPT_JSON).and_then(require_success);
-    match response.and_then(|response| read(&path, &response, "APIResourceList")) {
-        Ok(Document { resources, .. }) => {
-            let main = resources.into_iter().flatten().filter(|r| !r.resource.contains('/'));
-            Contents::Known(main.filter_map(|r| resource(group, version, r)).collect())
-        }
-        Err(error) => Contents::Failed(error.to_string()),
-    }
-}
-
-/// Adds a group and marks the preferred version of each resource.
-fn add_group(discovery: &mut Discovery, group: Group) {
-    // Maps each resource name to the index of its preferred version in `discovery.resources`.
-    let mut preferred_versions: HashMap<String, usize> = HashMap::new();
-    for version in group.versions {
-        let is_preferred = version.name == group.preferred_version;
-        let resources = match version.contents {
-            Contents::Known(resources) => resources,
-            Contents::Failed(why) => {
-                discovery.failed.push((shorten(&group_version(&group.name, &version.name)), why));
-                continue;
-            }
-            Contents::Missing => continue,
-        };
-        if resources.is_empty() {
-            discovery.without_resources.push(shorten(&group_version(&group.name, &version.name)));
-        }
-        for (resource, names) in resources {
-            let index = discovery.resources.len();
-            discovery.names.extend(names.into_iter().map(|name| (name, index)));
-            if is_preferred {
-                preferred_versions.insert(resource.resource.clone(), index);
-            } else {
-                preferred_versions.entry(resource.resource.clone()).or_insert(index);
-            }
-            discovery.resources.push(resource);
-        }
-    }
-    preferred_versions.into_values().for_each(|index| discovery.resources[index].preferred = true);
+    let document = read(&path, &require_success(get(&path, ACCEPT_JSON)?)?, "APIResourceList")?;
+    Ok(document.resources.into_iter().flatten().filter(|entry| !entry.resource.contains('/')).collect())
 }
 
 fn group_version(group: &str, version: &str) -> String {
@@ -286,20 +206,42 @@ fn group_version(group: &str, version: &str) -> String {
 struct Document {
     kind: Option<String>,
     /// Aggregated discovery: `apidiscovery.k8s.io/v2` and `v2beta1`, which are equal in these fields.
-    items: Option<Vec<GroupDiscovery>>,
+    items: Option<Vec<AggregatedGroup>>,
     /// Plain discovery at `/api`.
     versions: Option<Vec<String>>,
     /// Plain discovery at `/apis`.
-    groups: Option<Vec<ApiGroup>>,
+    groups: Option<Vec<Group>>,
     /// Plain discovery at `/api/v1` and `/apis/GROUP/VERSION`.
     resources: Option<Vec<ResourceEntry>>,
 }
 
+/// An API group, in the format of plain discovery.
 #[derive(Deserialize)]
-struct GroupDiscovery {
+#[serde(rename_all = "camelCase")]
+struct Group {
+    /// Empty for the core group.
+    name: String,
+    versions: Option<Vec<Version>>,
+    preferred_version: Option<Version>,
+    /// Whether the group was converted from an [`AggregatedGroup`], so that its versions contain their resources.
+    #[serde(skip)]
+    is_aggregated: bool,
+}
+
+/// An API group in aggregated discovery.
+#[derive(Deserialize)]
+struct AggregatedGroup {
     #[serde(default)]
     metadata: Named,
-    versions: Option<Vec<VersionDiscovery>>,
+    versions: Option<Vec<Version>>,
+}
+
+impl From<AggregatedGroup> for Group {
+    fn from(AggregatedGroup { metadata, versions }: AggregatedGroup) -> Group {
+        let first_fresh = versions.iter().flatten().find(|version| !version.is_stale());
+        let preferred_version = first_fresh.map(|version| Version::named(version.name.clone()));
+        Group { name: metadata.name, versions, preferred_version, is_aggregated: true }
+    }
 }
 
 /// The metadata of a group. The core group has no name.
@@ -309,12 +251,24 @@ struct Named {
     name: String,
 }
 
+/// A version of a group. Plain discovery has only its name.
 #[derive(Deserialize)]
-struct VersionDiscovery {
-    version: String,
+struct Version {
+    #[serde(rename = "version")]
+    name: String,
     resources: Option<Vec<ResourceEntry>>,
     #[serde(default)]
     freshness: String,
+}
+
+impl Version {
+    fn named(name: String) -> Version {
+        Version { name, resources: None, freshness: String::new() }
+    }
+
+    fn is_stale(&self) -> bool {
+        self.freshness == "Stale"
+    }
 }
 
 /// A resource in either form of discovery.
@@ -345,12 +299,21 @@ struct ResponseKind {
     kind: String,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct ApiGroup {
-    name: String,
-    versions: Option<Vec<VersionDiscovery>>,
-    preferred_version: Option<VersionDiscovery>,
+impl ResourceEntry {
+    fn kind(&self) -> &str {
+        self.response_kind.as_ref().map_or(&self.kind, |it| &it.kind)
+    }
+
+    fn to_resource(&self, group: &str, version: &str) -> ApiResource {
+        let can = |verb: &str| self.verbs.iter().flatten().any(|it| it == verb);
+        ApiResource {
+            namespaced: self.namespaced || self.scope == "Namespaced",
+            can_delete: can("delete"),
+            can_list: can("list"),
+            can_watch: can("watch"),
+            ..ApiResource::new(group, version, &self.resource, self.kind())
+        }
+    }
 }
 
 #[cfg(test)]
