@@ -8,7 +8,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::Read;
-use std::ops::ControlFlow;
 
 use serde::Deserialize;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
@@ -16,10 +15,10 @@ use serde_json::value::RawValue;
 
 use super::meta_buffer::{METADATA_BYTES_MAX, MetaBuffer, OwnerSpans, Span};
 use super::source::Source;
-use super::{OVER_LIMIT, WireError};
+use super::{ItemSink, OVER_LIMIT, WireError};
 use crate::error::parse_status;
 use crate::fields::{FIELD_BYTES_MAX, FIELDS_MAX};
-use crate::{Field, Fields, Malformed, MetaRef};
+use crate::{Field, Fields, Malformed};
 use stream::{expect, has_next, next_byte, next_object, next_value, skip_space};
 
 /// An unparsed value, or `None` if it is null or absent. Parsing is deferred so that a value of the wrong type marks
@@ -47,7 +46,7 @@ pub(super) fn read_list<R: Read>(
     source: &mut Source<R>,
     list: &mut MetaBuffer,
     fields: Option<&Fields>,
-    sink: &mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>,
+    sink: ItemSink<'_>,
 ) -> Result<(), WireError> {
     // All members except the items are collected, and parsed together at the end.
     let mut rest = b"{".to_vec();
@@ -80,7 +79,7 @@ pub(super) fn read_list<R: Read>(
 fn read_items<R: Read>(
     source: &mut Source<R>,
     fields: Option<&Fields>,
-    sink: &mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>,
+    sink: ItemSink<'_>,
 ) -> Result<(), WireError> {
     if next_byte(source)? == b'n' {
         let null = serde_json::from_slice::<()>(next_value(source)?);
@@ -92,10 +91,7 @@ fn read_items<R: Read>(
         item.clear();
         let result = parse_object(&valid_text(next_object(source, "an object")?), &mut item, fields);
         result.map_err(|error| invalid(source, &error))?;
-        item.check_identity().map_err(|what| source.malformed(what))?;
-        if item.with_meta(&mut *sink).is_break() {
-            return Err(WireError::Stopped);
-        }
+        item.send_item(source.offset(), sink)?;
     }
     Ok(())
 }
@@ -304,32 +300,9 @@ impl<'de, const N: usize> Visitor<'de> for MembersVisitor<'_, N> {
 }
 
 /// A string or key, unescaped. It is read as bytes, since serde_json refuses text with unpaired surrogates.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Text<'a>(Cow<'a, [u8]>);
-
-impl<'de> Deserialize<'de> for Text<'de> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Text<'de>, D::Error> {
-        deserializer.deserialize_bytes(TextVisitor)
-    }
-}
-
-struct TextVisitor;
-
-impl<'de> Visitor<'de> for TextVisitor {
-    type Value = Text<'de>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a string")
-    }
-
-    fn visit_borrowed_bytes<E>(self, text: &'de [u8]) -> Result<Text<'de>, E> {
-        Ok(Text(Cow::Borrowed(text)))
-    }
-
-    fn visit_bytes<E>(self, text: &[u8]) -> Result<Text<'de>, E> {
-        Ok(Text(Cow::Owned(text.to_vec())))
-    }
-}
+#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(transparent)]
+struct Text<'a>(#[serde(borrow)] Cow<'a, [u8]>);
 
 /// Calls `read` with each element of an array. A value of another type makes the object malformed.
 fn for_each(array: Raw<'_>, buffer: &mut MetaBuffer, read: impl FnMut(&RawValue, &mut MetaBuffer)) {

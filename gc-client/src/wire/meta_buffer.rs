@@ -1,10 +1,11 @@
 //! A reusable buffer for the metadata of the object being decoded.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use gc_core::api::{NAME_BYTES_MAX, append};
 
-use super::WireError;
+use super::{ItemSink, WireError};
 use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status};
 
 /// The size limit for the metadata of one object, in bytes: its text, and `ENTRY_BYTES` for each finalizer and owner
@@ -219,26 +220,38 @@ impl MetaBuffer {
     }
 
     /// Fails if the object has no metadata, or if its UID could not be decoded reliably.
-    pub(super) fn check_identity(&self) -> Result<(), &'static str> {
+    pub(super) fn check_identity(&self, offset: u64) -> Result<(), WireError> {
         if !self.has_metadata {
-            return Err("an object without metadata");
+            return Err(WireError::malformed(offset, "an object without metadata"));
         }
-        if self.is_uid_known { Ok(()) } else { Err("an object whose UID cannot be read") }
+        if !self.is_uid_known {
+            return Err(WireError::malformed(offset, "an object whose UID cannot be read"));
+        }
+        Ok(())
+    }
+
+    /// Checks an item of a list that ends at `offset`, and passes it to `sink`.
+    pub(super) fn send_item(&self, offset: u64, sink: ItemSink<'_>) -> Result<(), WireError> {
+        self.check_identity(offset)?;
+        self.with_meta(sink).continue_value().ok_or(WireError::Stopped)
     }
 
     /// Passes the metadata and the requested fields to `call`. Does not allocate for a valid object with only a few
     /// finalizers and owners.
+    ///
+    /// Finalizers and strings of owner references that are not valid UTF-8 become empty, so that a corrupted UID never
+    /// matches another owner (S9).
     pub(super) fn with_meta<T>(&self, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
         const FEW: usize = 4;
-        // UTF-8 is checked once for the whole text. Where that fails, `with_valid_text` checks each string.
-        let whole = std::str::from_utf8(&self.text).unwrap_or_default();
-        let mut is_valid = self.name.length as usize <= NAME_BYTES_MAX;
-        let mut text = |span: Span| match whole.get(span.range()) {
-            Some(text) => text,
-            None => {
-                is_valid = false;
+        // UTF-8 is checked once for the whole text. Each string is checked only if that fails.
+        let whole = str::from_utf8(&self.text).unwrap_or_default();
+        let mut malformed = self.malformed;
+        let mut text = |span: Span| {
+            let text = whole.get(span.range()).or_else(|| str::from_utf8(self.bytes(span)).ok());
+            text.unwrap_or_else(|| {
+                malformed.get_or_insert(Malformed::InvalidUtf8);
                 ""
-            }
+            })
         };
         let (mut few_finalizers, mut many_finalizers) = ([""; FEW], Vec::new());
         let finalizers = slots(&mut few_finalizers, &mut many_finalizers, self.finalizers.len());
@@ -258,68 +271,31 @@ impl MetaBuffer {
             being_deleted: self.being_deleted,
             finalizers,
             owner_references,
-            malformed: self.malformed,
+            malformed,
             fields: &self.fields,
         };
-        if is_valid { call(meta) } else { self.with_valid_text().with_meta(call) }
+        let is_valid = malformed.is_none() && meta.name.len() <= NAME_BYTES_MAX;
+        if is_valid { call(meta) } else { self.with_safe_identity(meta, call) }
     }
 
-    /// A copy in which all text is valid UTF-8 (S9). Invalid bytes in the object's own name and UID are escaped, so
-    /// that it cannot be confused with another object. Invalid strings in finalizers and owner references become empty,
-    /// so that a corrupted UID never matches another owner. If the object's name is too long, it is shortened.
-    fn with_valid_text(&self) -> MetaBuffer {
-        let mut copy = MetaBuffer {
-            is_uid_known: self.is_uid_known,
-            has_metadata: self.has_metadata,
-            being_deleted: self.being_deleted,
-            malformed: self.malformed,
-            fields: self.fields.clone(),
-            ..MetaBuffer::default()
-        };
-        copy.name = copy.copy_or_escape(self.bytes(self.name));
-        if NAME_BYTES_MAX < copy.name.length as usize {
+    /// Passes a malformed object to `call`. Invalid bytes in its own name, namespace, UID and resourceVersion are
+    /// escaped, so that it cannot be confused with another object. If its name is too long, it is shortened.
+    #[cold]
+    fn with_safe_identity<T>(&self, mut meta: MetaRef<'_>, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
+        let spans = [self.name, self.namespace, self.uid, self.resource_version];
+        let [mut name, namespace, uid, version] = spans.map(|span| escape_if_invalid(self.bytes(span)));
+        if NAME_BYTES_MAX < name.len() {
             let prefix = self.bytes(self.name).get(..NAME_PREFIX_BYTES).unwrap_or_default();
             // Valid names cannot contain `%`, so the truncated name cannot collide with a real name.
-            copy.name = copy.copy(format!("{}%...", prefix.escape_ascii()).as_bytes());
-            copy.malformed = Some(Malformed::TooLarge);
+            name = format!("{}%...", prefix.escape_ascii()).into();
+            meta.malformed = Some(Malformed::TooLarge);
         }
-        copy.namespace = copy.copy_or_escape(self.bytes(self.namespace));
-        copy.uid = copy.copy_or_escape(self.bytes(self.uid));
-        copy.resource_version = copy.copy_or_escape(self.bytes(self.resource_version));
-        for finalizer in &self.finalizers {
-            let finalizer = copy.copy_or_clear(self.bytes(*finalizer));
-            copy.finalizers.push(finalizer);
-        }
-        for owner in &self.owners {
-            let owner = owner.map(|span| copy.copy_or_clear(self.bytes(*span)));
-            copy.owners.push(owner);
-        }
-        copy
+        call(MetaRef { name: &name, namespace: &namespace, uid: &uid, resource_version: &version, ..meta })
     }
+}
 
-    fn copy_or_escape(&mut self, bytes: &[u8]) -> Span {
-        match std::str::from_utf8(bytes) {
-            Ok(_) => self.copy(bytes),
-            Err(_) => {
-                self.malformed.get_or_insert(Malformed::InvalidUtf8);
-                self.copy(bytes.escape_ascii().to_string().as_bytes())
-            }
-        }
-    }
-
-    fn copy_or_clear(&mut self, bytes: &[u8]) -> Span {
-        if std::str::from_utf8(bytes).is_ok() {
-            return self.copy(bytes);
-        }
-        self.malformed.get_or_insert(Malformed::InvalidUtf8);
-        Span::default()
-    }
-
-    fn copy(&mut self, bytes: &[u8]) -> Span {
-        let start = self.text.len();
-        self.text.extend_from_slice(bytes);
-        Span::new(start, bytes.len())
-    }
+fn escape_if_invalid(bytes: &[u8]) -> Cow<'_, str> {
+    str::from_utf8(bytes).map_or_else(|_| bytes.escape_ascii().to_string().into(), Cow::Borrowed)
 }
 
 /// Returns `count` slots: from the array if it is long enough, otherwise from the vector.

@@ -71,6 +71,9 @@ const NO_FIELDS: &str = "metadata only, but fields were requested";
 /// The error if fields were requested and the server sends protobuf, in which fields have numbers and no names.
 const NOT_JSON: &str = "protobuf, but fields were requested, which need JSON";
 
+/// Receives the objects of a list. `Break` stops the list.
+pub type ItemSink<'s> = &'s mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>;
+
 /// The encoding of a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
@@ -199,7 +202,7 @@ pub fn read_list<R: Read>(
     format: Format,
     reader: R,
     fields: Option<&Fields>,
-    sink: &mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>,
+    sink: ItemSink<'_>,
 ) -> Result<ListEnd, WireError> {
     let mut source = Source::of_list(reader);
     let mut list = MetaBuffer::default();
@@ -266,7 +269,7 @@ impl<R: Read> WatchReader<R> {
         let (buffer, offset) = (&self.buffer, self.source.offset());
         let event_type = buffer.text(buffer.event_type, offset)?;
         if matches!(event_type, "ADDED" | "MODIFIED" | "DELETED") && buffer.status.is_none() {
-            buffer.check_identity().map_err(|what| WireError::malformed(offset, what))?;
+            buffer.check_identity(offset)?;
             if self.fields.is_some() && buffer.is_metadata_only() {
                 return Err(WireError::malformed(offset, NO_FIELDS));
             }

@@ -4,14 +4,13 @@
 //! The decoder is not recursive, so no input can overflow the stack.
 
 use std::io::Read;
-use std::ops::ControlFlow;
 use std::time::Duration;
 
-use super::WireError;
 use super::meta_buffer::{METADATA_BYTES_MAX, MetaBuffer, OwnerSpans, Span};
 use super::source::Source;
+use super::{ItemSink, WireError};
 use crate::error::fit_to_show;
-use crate::{Malformed, MetaRef, Status};
+use crate::{Malformed, Status};
 
 /// The bytes before each envelope: `k8s` and the encoding style 0 (apimachinery `pkg/runtime/serializer/protobuf`).
 const MAGIC: [u8; 4] = *b"k8s\0";
@@ -24,47 +23,16 @@ const LENGTH_LIMIT: u64 = 1 << 40;
 
 /// Reads an enveloped object, or a Status, up to the end of the stream.
 pub(super) fn read_object<R: Read>(source: &mut Source<R>, buffer: &mut MetaBuffer) -> Result<(), WireError> {
-    let mut decoder = Decoder { source, buffer };
-    decoder.enveloped(OPEN_END)
+    Decoder { source, buffer }.enveloped_object(OPEN_END)
 }
 
 /// Reads an enveloped list, or a Status, up to the end of the stream.
 pub(super) fn read_list<R: Read>(
     source: &mut Source<R>,
     list: &mut MetaBuffer,
-    sink: &mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>,
+    sink: ItemSink<'_>,
 ) -> Result<(), WireError> {
-    let mut item = MetaBuffer::default();
-    let mut decoder = Decoder { source, buffer: list };
-    decoder.envelope(OPEN_END, &mut |decoder, end| {
-        if decoder.buffer.is_status() {
-            return decoder.status(end);
-        }
-        let kind = decoder.buffer.text(decoder.buffer.kind, decoder.source.offset())?;
-        let is_partial = kind == "PartialObjectMetadataList";
-        let mut has_metadata = false;
-        while let Some((field, value)) = decoder.field(end)? {
-            match field {
-                1 if !std::mem::replace(&mut has_metadata, true) => {
-                    let end = decoder.end(value)?;
-                    decoder.list_meta(end)?;
-                }
-                2 => {
-                    item.clear();
-                    let mut decoder = Decoder { source: &mut *decoder.source, buffer: &mut item };
-                    let end = decoder.end(value)?;
-                    decoder.object(end, is_partial)?;
-                    decoder.buffer.check_identity().map_err(|what| decoder.source.malformed(what))?;
-                    if decoder.buffer.with_meta(&mut *sink).is_break() {
-                        return Err(WireError::Stopped);
-                    }
-                }
-                1 => return Err(decoder.source.malformed("a list with its metadata twice")),
-                other => return Err(decoder.source.malformed(format!("a list with a field {other}"))),
-            }
-        }
-        Ok(())
-    })
+    Decoder { source, buffer: list }.envelope(OPEN_END, &mut |decoder, value| decoder.list(value, sink))
 }
 
 /// Reads one frame: a length of 4 bytes, then `WatchEvent{type, object{raw}}`, where `raw` is an envelope. Returns
@@ -86,18 +54,7 @@ pub(super) fn read_event<R: Read>(
     while let Some((field, value)) = decoder.field(end)? {
         match field {
             1 => decoder.buffer.event_type = decoder.text(value)?,
-            2 => {
-                let end = decoder.end(value)?;
-                while let Some((field, value)) = decoder.field(end)? {
-                    if field == 1 {
-                        has_object = true;
-                        let end = decoder.end(value)?;
-                        decoder.enveloped(end)?;
-                    } else {
-                        decoder.skip(value)?;
-                    }
-                }
-            }
+            2 => has_object |= decoder.raw_extension(value)?,
             _ => decoder.skip(value)?,
         }
     }
@@ -121,19 +78,33 @@ struct Decoder<'d, R> {
 }
 
 impl<R: Read> Decoder<'_, R> {
+    /// `RawExtension{raw 1}`, where `raw` is an envelope. Returns false if it is empty.
+    fn raw_extension(&mut self, message: Value) -> Result<bool, WireError> {
+        let (end, mut has_object) = (self.end(message)?, false);
+        while let Some((field, value)) = self.field(end)? {
+            if field == 1 {
+                has_object = true;
+                let end = self.end(value)?;
+                self.enveloped_object(end)?;
+            } else {
+                self.skip(value)?;
+            }
+        }
+        Ok(has_object)
+    }
+
     /// Reads an envelope that contains an object or a Status.
-    fn enveloped(&mut self, end: u64) -> Result<(), WireError> {
-        self.envelope(end, &mut |decoder, end| {
-            if decoder.buffer.is_status() { decoder.status(end) } else { decoder.object(end, false) }
-        })
+    fn enveloped_object(&mut self, end: u64) -> Result<(), WireError> {
+        self.envelope(end, &mut |decoder, value| decoder.object(value, false))
     }
 
     /// Reads the magic bytes and `Unknown{typeMeta 1, raw 2, contentEncoding 3, contentType 4}`. The closure `raw`
-    /// decodes the content. It needs the kind, so `typeMeta` must come first, which is how servers encode it.
+    /// decodes the content, unless it is a Status. This depends on the kind, so `typeMeta` must come first, which is
+    /// how servers encode it.
     fn envelope(
         &mut self,
         end: u64,
-        raw: &mut dyn FnMut(&mut Self, u64) -> Result<(), WireError>,
+        raw: &mut dyn FnMut(&mut Self, Value) -> Result<(), WireError>,
     ) -> Result<(), WireError> {
         for expected in MAGIC {
             if self.source.offset() >= end || self.source.byte()? != expected {
@@ -145,16 +116,14 @@ impl<R: Read> Decoder<'_, R> {
             match field {
                 1 => {
                     has_type = true;
-                    let end = self.end(value)?;
-                    self.type_meta(end)?;
+                    self.type_meta(value)?;
                 }
                 2 if has_raw || !has_type => {
                     return Err(self.source.malformed("an envelope whose content does not follow its type"));
                 }
                 2 => {
                     has_raw = true;
-                    let end = self.end(value)?;
-                    raw(self, end)?;
+                    if self.buffer.is_status() { self.status(value)? } else { raw(self, value)? }
                 }
                 3 => {
                     let encoding = self.text(value)?;
@@ -169,7 +138,8 @@ impl<R: Read> Decoder<'_, R> {
     }
 
     /// `TypeMeta{apiVersion 1, kind 2}`.
-    fn type_meta(&mut self, end: u64) -> Result<(), WireError> {
+    fn type_meta(&mut self, message: Value) -> Result<(), WireError> {
+        let end = self.end(message)?;
         while let Some((field, value)) = self.field(end)? {
             match field {
                 1 => self.buffer.api_version = self.text(value)?,
@@ -182,14 +152,11 @@ impl<R: Read> Decoder<'_, R> {
 
     /// Reads an object of any kind; its metadata is field 1. In a metadata-only list (`is_partial`), any other field is
     /// an error, because a corrupted length may have swallowed the next item.
-    fn object(&mut self, end: u64, is_partial: bool) -> Result<(), WireError> {
+    fn object(&mut self, message: Value, is_partial: bool) -> Result<(), WireError> {
+        let end = self.end(message)?;
         while let Some((field, value)) = self.field(end)? {
             match field {
-                1 if !self.buffer.has_metadata => {
-                    self.buffer.has_metadata = true;
-                    let end = self.end(value)?;
-                    self.object_meta(end)?;
-                }
+                1 if !std::mem::replace(&mut self.buffer.has_metadata, true) => self.object_meta(value)?,
                 1 => return Err(self.source.malformed("an object with its metadata twice")),
                 other if is_partial => {
                     let what = format!("an object with a field {other} in a list of metadata");
@@ -201,8 +168,30 @@ impl<R: Read> Decoder<'_, R> {
         Ok(())
     }
 
+    /// `List{metadata 1, items 2}`. Passes each item to `sink`.
+    fn list(&mut self, message: Value, sink: ItemSink<'_>) -> Result<(), WireError> {
+        let end = self.end(message)?;
+        let kind = self.buffer.text(self.buffer.kind, self.source.offset())?;
+        let is_partial = kind == "PartialObjectMetadataList";
+        let mut item = MetaBuffer::default();
+        while let Some((field, value)) = self.field(end)? {
+            match field {
+                1 if !std::mem::replace(&mut self.buffer.has_metadata, true) => self.list_meta(value)?,
+                1 => return Err(self.source.malformed("a list with its metadata twice")),
+                2 => {
+                    item.clear();
+                    Decoder { source: self.source, buffer: &mut item }.object(value, is_partial)?;
+                    item.send_item(self.source.offset(), sink)?;
+                }
+                other => return Err(self.source.malformed(format!("a list with a field {other}"))),
+            }
+        }
+        Ok(())
+    }
+
     /// `ListMeta{selfLink 1, resourceVersion 2, continue 3, remainingItemCount 4}`.
-    fn list_meta(&mut self, end: u64) -> Result<(), WireError> {
+    fn list_meta(&mut self, message: Value) -> Result<(), WireError> {
+        let end = self.end(message)?;
         while let Some((field, value)) = self.field(end)? {
             match field {
                 2 => self.buffer.resource_version = self.text(value)?,
@@ -215,7 +204,8 @@ impl<R: Read> Decoder<'_, R> {
 
     /// `ObjectMeta{name 1, namespace 3, uid 5, resourceVersion 6, deletionTimestamp 9, ownerReferences 13,
     /// finalizers 14}`.
-    fn object_meta(&mut self, end: u64) -> Result<(), WireError> {
+    fn object_meta(&mut self, message: Value) -> Result<(), WireError> {
+        let end = self.end(message)?;
         while let Some((field, value)) = self.field(end)? {
             match field {
                 1 => self.buffer.name = self.text(value)?,
@@ -231,12 +221,7 @@ impl<R: Read> Decoder<'_, R> {
                     let end = self.end(value)?;
                     self.source.skip(end - self.source.offset())?;
                 }
-                13 => {
-                    let start = self.buffer.text_len();
-                    let end = self.end(value)?;
-                    let owner = self.owner_reference(end)?;
-                    self.buffer.push_owner(owner, start);
-                }
+                13 => self.owner_reference(value)?,
                 14 => {
                     let start = self.buffer.text_len();
                     let finalizer = self.text(value)?;
@@ -249,8 +234,9 @@ impl<R: Read> Decoder<'_, R> {
     }
 
     /// `OwnerReference{kind 1, name 3, uid 4, apiVersion 5, controller 6, blockOwnerDeletion 7}`.
-    fn owner_reference(&mut self, end: u64) -> Result<OwnerSpans, WireError> {
-        let mut owner = OwnerSpans::default();
+    fn owner_reference(&mut self, message: Value) -> Result<(), WireError> {
+        let end = self.end(message)?;
+        let (start, mut owner) = (self.buffer.text_len(), OwnerSpans::default());
         while let Some((field, value)) = self.field(end)? {
             match field {
                 1 => owner.kind = self.text(value)?,
@@ -262,12 +248,14 @@ impl<R: Read> Decoder<'_, R> {
                 _ => self.skip(value)?,
             }
         }
-        Ok(owner)
+        self.buffer.push_owner(owner, start);
+        Ok(())
     }
 
     /// `Status{message 3, reason 4, details 5, code 6}`, `StatusDetails{name 1, group 2, kind 3, retryAfterSeconds 5,
     /// uid 6}`.
-    fn status(&mut self, end: u64) -> Result<(), WireError> {
+    fn status(&mut self, message: Value) -> Result<(), WireError> {
+        let end = self.end(message)?;
         let mut status = Status { is_status: true, ..Status::default() };
         while let Some((field, value)) = self.field(end)? {
             match field {
