@@ -12,7 +12,7 @@ use gc_core::api::escape_into;
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA_LIST};
 use crate::http::format_of;
 use crate::watch::timeout_reader::TimeoutReader;
-use crate::wire::{ListEnd, WireError, read_list};
+use crate::wire::{ItemSink, ListEnd, WireError, read_list};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 
 /// The number of objects in each page. The client decodes pages as a stream, so large pages cost memory only on the
@@ -22,14 +22,22 @@ const PAGE_SIZE: u32 = 5_000;
 const FULL_PAGE_SIZE: u32 = 500;
 /// The length limit for a continue token. A longer token would not fit into the request buffer.
 const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
-/// The maximum number of pages in a list. Only a broken server returns more.
-const PAGES_MAX: u32 = 10_000;
+/// A list with more pages is assumed to be endless. With 5,000 objects in each page this is fifty million objects.
+pub(crate) const PAGES_MAX: u32 = 10_000;
 /// The timeout for the response headers, and for each read of the body.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// The timeout for reading a whole page.
 const PAGE_TIME_MAX: Duration = Duration::from_secs(60);
 
-type Sink<'a> = &'a mut dyn FnMut(MetaRef<'_>) -> ControlFlow<()>;
+/// The path of one page of a list. `continue_token` is empty for the first page.
+pub(crate) fn page_path(collection: &str, limit: u32, continue_token: &str) -> String {
+    let mut path = format!("{collection}?limit={limit}");
+    if !continue_token.is_empty() {
+        path.push_str("&continue=");
+        escape_into(&mut path, continue_token);
+    }
+    path
+}
 
 /// Whether this continue token is safe to use. If not, the list must restart without pagination.
 ///
@@ -76,7 +84,7 @@ impl Client {
         resource: &ApiResource,
         namespace: &str,
         fields: Option<&Fields>,
-        sink: Sink<'_>,
+        sink: ItemSink<'_>,
     ) -> Result<(), Error> {
         let path = resource.path(namespace, "");
         // An object from another namespace fails the list: either the response belongs to another request, or an
@@ -92,13 +100,8 @@ impl Client {
         let page_size = if fields.is_some() { FULL_PAGE_SIZE } else { PAGE_SIZE };
         let (mut continue_token, never) = (String::new(), crossbeam_channel::never());
         for _ in 0..PAGES_MAX {
-            let mut page = format!("{path}?limit={page_size}");
-            if !can_continue(&continue_token) {
-                page.clone_from(&path);
-            } else if !continue_token.is_empty() {
-                page.push_str("&continue=");
-                escape_into(&mut page, &continue_token);
-            }
+            let is_paged = can_continue(&continue_token);
+            let page = if is_paged { page_path(&path, page_size, &continue_token) } else { path.clone() };
             let mut read = |accept| {
                 let _permit = self.list_permit()?;
                 self.read_page(&page, accept, fields, (SILENCE_MAX, PAGE_TIME_MAX), &never, &mut sink)
@@ -130,7 +133,7 @@ impl Client {
         fields: Option<&Fields>,
         (silence_max, time_max): (Duration, Duration),
         stop: &Receiver<()>,
-        sink: Sink<'_>,
+        sink: ItemSink<'_>,
     ) -> Result<Option<ListEnd>, Error> {
         let request = || format!("GET {}", path.split('?').next().unwrap_or_default());
         let stream = self.open(path, accept, silence_max)?;

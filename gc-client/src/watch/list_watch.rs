@@ -11,7 +11,7 @@ use gc_core::api::escape_into;
 use super::ReflectorOptions;
 use super::random::Random;
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, ACCEPT_METADATA_LIST};
-use crate::list::can_continue;
+use crate::list::{PAGES_MAX, can_continue, page_path};
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};
 
@@ -48,9 +48,6 @@ const UNOPENED_WATCHES_MAX: u32 = 3;
 /// After this many short watches in a row, each short watch triggers a relist. kube-apiserver ends a watch without an
 /// error if it cannot encode an event, and resuming from the same resourceVersion would hit that event again.
 const SHORT_WATCHES_MAX: u32 = 3;
-
-/// A list with more pages is assumed to be endless. With 5,000 objects in each page this is fifty million objects.
-const PAGES_MAX: u32 = 10_000;
 
 /// Receives the events. `Break` ends the reflector.
 pub type Sink<'s> = &'s mut dyn FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()>;
@@ -194,37 +191,29 @@ impl ListWatch {
         }
         let timeout_s = self.random.within(&self.options.watch_timeout_s);
         self.watch_timeout = Duration::from_secs(timeout_s);
-        let mut query = match &self.phase {
-            Phase::List(Listing { is_unpaged: true, .. }) => "limit=0".to_owned(),
-            Phase::List(_) => format!("limit={}", self.options.page_size),
-            Phase::Probe | Phase::ProbeList(_) => "limit=1".to_owned(),
-            Phase::Watch => format!("watch=true&allowWatchBookmarks=true&timeoutSeconds={timeout_s}"),
-        };
-        match &self.phase {
-            Phase::List(list) if list.continue_token.is_empty() => sink(WatchEvent::ListStarted)?,
+        let accept = |metadata_only| if self.plain_accept { ACCEPT_JSON } else { metadata_only };
+        let path = match &self.phase {
             Phase::List(list) => {
-                query.push_str("&continue=");
-                escape_into(&mut query, &list.continue_token);
+                if list.continue_token.is_empty() {
+                    sink(WatchEvent::ListStarted)?;
+                }
+                let limit = if list.is_unpaged { 0 } else { self.options.page_size };
+                page_path(&self.root, limit, &list.continue_token)
             }
-            Phase::Probe => sink(WatchEvent::Probing)?,
-            Phase::ProbeList(_) => {}
+            Phase::ProbeList(_) => page_path(&self.root, 1, ""),
+            Phase::Probe => {
+                sink(WatchEvent::Probing)?;
+                page_path(&self.root, 1, "")
+            }
             Phase::Watch => {
-                query.push_str("&resourceVersion=");
-                escape_into(&mut query, &self.resource_version);
+                let query = format!("watch=true&allowWatchBookmarks=true&timeoutSeconds={timeout_s}");
+                let mut path = format!("{}?{query}&resourceVersion=", self.root);
+                escape_into(&mut path, &self.resource_version);
+                let (accept, timeout) = (accept(ACCEPT_METADATA), self.watch_timeout);
+                return ControlFlow::Continue(Call::Watch { path, accept, timeout });
             }
-        }
-        let path = format!("{}?{query}", self.root);
-        let is_watch = self.phase == Phase::Watch;
-        let accept = match is_watch {
-            _ if self.plain_accept => ACCEPT_JSON,
-            true => ACCEPT_METADATA,
-            false => ACCEPT_METADATA_LIST,
         };
-        ControlFlow::Continue(if is_watch {
-            Call::Watch { path, accept, timeout: self.watch_timeout }
-        } else {
-            Call::List { path, accept }
-        })
+        ControlFlow::Continue(Call::List { path, accept: accept(ACCEPT_METADATA_LIST) })
     }
 
     /// Handles an object of a list. Objects returned by a probe are ignored.
@@ -275,29 +264,24 @@ impl ListWatch {
         if self.is_behind(&resource_version) {
             return self.version_decreased(resource_version, sink);
         }
-        match std::mem::replace(&mut self.phase, Phase::Watch) {
-            Phase::ProbeList(list) => {
-                self.phase = Phase::List(list);
-                ControlFlow::Continue(())
-            }
-            _ => {
-                if UNOPENED_WATCHES_MAX <= self.unopened_watches {
-                    log::warn!(
-                        "{}: cannot be watched, so changes are found only by listing; check the permission to watch, and \
-                         whether a proxy in front of the API server holds back responses",
-                        self.root
-                    );
-                    self.start_list();
-                } else if SHORT_WATCHES_MAX <= self.short_watches {
-                    log::warn!(
-                        "{}: the server ends each watch at once, so it is listed again; check the server's log",
-                        self.root
-                    );
-                    self.start_list();
-                }
-                sink(WatchEvent::Resumed)
-            }
+        if let Phase::ProbeList(list) = std::mem::replace(&mut self.phase, Phase::Watch) {
+            self.phase = Phase::List(list);
+            return ControlFlow::Continue(());
         }
+        let root = &self.root;
+        if UNOPENED_WATCHES_MAX <= self.unopened_watches {
+            log::warn!(
+                "{root}: cannot be watched, so changes are found only by listing; check the permission to watch, and \
+                 whether a proxy in front of the API server holds back responses"
+            );
+            self.start_list();
+        } else if SHORT_WATCHES_MAX <= self.short_watches {
+            log::warn!(
+                "{root}: the server ends each watch at once, so it is listed again; check the server's log"
+            );
+            self.start_list();
+        }
+        sink(WatchEvent::Resumed)
     }
 
     /// Reports that the server was restored from a backup, and starts a relist. The report cannot wait for the list,
@@ -336,18 +320,13 @@ impl ListWatch {
                 self.watches_without_bookmark = 0;
                 if self.is_behind(resource_version) {
                     let flow = self.version_decreased(resource_version.to_owned(), sink);
-                    return ControlFlow::Break(if flow.is_break() {
-                        Close::Stopped
-                    } else {
-                        Close::VersionDecreased
-                    });
+                    flow.map_break(|()| Close::Stopped)?;
+                    return ControlFlow::Break(Close::VersionDecreased);
                 }
                 self.record_version(resource_version);
                 sink(WatchEvent::Bookmark(resource_version.to_owned()))
             }
-            WireEvent::Error(status) => {
-                return ControlFlow::Break(Close::Failed(Error::Status(Box::new(status))));
-            }
+            WireEvent::Error(status) => return ControlFlow::Break(Close::Failed(status.into())),
         };
         flow.map_break(|()| Close::Stopped)
     }
