@@ -14,6 +14,9 @@ pub fn group_of(api_version: &str) -> &str {
     api_version.split_once('/').map_or("", |(group, _)| group)
 }
 
+/// The apiVersion, kind and name of an object. An owner reference has these, but no namespace.
+pub(crate) type TypedName<'a> = [&'a str; 3];
+
 /// The coordinates that identify an object (G1).
 ///
 /// The field order defines the sort order. If references disagree about an unobserved owner, its candidate coordinates
@@ -42,6 +45,10 @@ impl Coordinate {
             && self.name == other.name
             && self.namespace == other.namespace
             && group_of(&self.api_version) == group_of(&other.api_version)
+    }
+
+    pub(crate) fn typed_name(&self) -> TypedName<'_> {
+        [&self.api_version, &self.kind, &self.name]
     }
 }
 
@@ -121,6 +128,10 @@ impl OwnerReferenceRef<'_> {
     pub fn to_owned(&self) -> OwnerReference {
         self.map(|text| (*text).to_owned())
     }
+
+    pub(crate) fn typed_name(&self) -> TypedName<'_> {
+        [self.api_version, self.kind, self.name]
+    }
 }
 
 impl<T> OwnerReference<T> {
@@ -184,6 +195,10 @@ impl Observation<'_> {
             name: self.name.into(),
             uid: self.uid.into(),
         }
+    }
+
+    pub(crate) fn typed_name(&self) -> TypedName<'_> {
+        [self.api_version, self.kind, self.name]
     }
 }
 

@@ -8,8 +8,9 @@ use crate::change::{
 };
 use crate::node::Node;
 use crate::store::{
-    ABSENT, BEING_DELETED, BLOCKS, CLUSTER_SCOPED, Edge, HAS_POLICY_FINALIZER, IN_FOREGROUND_DELETION,
-    MALFORMED, NEVER_OBSERVED, NONE, NodeSlot, OBSERVED, ORPHANING, PARITY, Store, TWO_KINDS, VIRTUAL,
+    ABSENT, BEING_DELETED, BLOCKS, CLUSTER_SCOPED, CONTROLLER, Edge, HAS_POLICY_FINALIZER,
+    IN_FOREGROUND_DELETION, MALFORMED, NEVER_OBSERVED, NONE, OBSERVED, ORPHANING, PARITY, Store, TWO_KINDS,
+    VIRTUAL,
 };
 use crate::uid::{Uid, UidRef};
 
@@ -20,9 +21,6 @@ use crate::uid::{Uid, UidRef};
 pub struct Graph {
     pub(crate) store: Store,
     pub(crate) sources: Vec<Source>,
-    pub(crate) len: usize,
-    pub(crate) virtual_len: usize,
-    pub(crate) malformed_len: usize,
     refused: u64,
     proof_time: u32,
     /// Nodes that the current change has added to the attempt-to-delete queue. Each is added once per change.
@@ -44,7 +42,9 @@ pub(crate) struct Source {
     /// Number of the watch's nodes that were seen since the current list began. Equals `nodes` if no list is in
     /// progress.
     pub(crate) seen: u32,
-    pub(crate) parity: bool,
+    /// The value of the flag [`PARITY`] in the nodes that were seen. Each new list flips it, which marks all nodes as
+    /// not seen at once.
+    pub(crate) parity: u16,
     pub(crate) listing: bool,
 }
 
@@ -77,21 +77,17 @@ impl Graph {
             self.refused += 1;
             return;
         }
-        let mut moved = false;
-        let index = match found {
+        let (index, moved) = match found {
             Some(index) => {
-                let NodeSlot { namespace, .. } = *self.store.node(index);
+                let namespace = self.store.node(index).namespace;
                 self.update_observed(index, seen, effects);
-                moved = namespace != self.store.node(index).namespace;
-                index
+                (index, namespace != self.store.node(index).namespace)
             }
-            None => self.add_observed(uid, seen),
+            None => (self.add_observed(uid, seen), false),
         };
         self.store.set_version(index, seen.resource_version);
-        let mut check = false;
-        if moved || !self.has_references(index, seen.owner_references) {
-            check = self.replace_references(index, seen.owner_references, moved, effects);
-        }
+        let is_changed = moved || !self.has_references(index, seen.owner_references);
+        let check = is_changed && self.replace_references(index, seen.owner_references, moved, effects);
         self.set_deletion(index, seen, check, effects);
         self.end_change();
     }
@@ -117,14 +113,13 @@ impl Graph {
         let Some(index) = self.find_present(absent.uid.as_ref()) else {
             return;
         };
-        let Coordinate { api_version, kind, namespace, name, .. } = absent;
         let is_gone = if self.store.is(index, VIRTUAL) {
             self.store.references_to(index).all(|edge| self.names(edge, absent))
         } else {
-            self.store.is_named(index, api_version, kind, name) && self.store.namespace(index) == namespace
+            self.store.is_at(index, absent.typed_name(), &absent.namespace)
         };
         if is_gone {
-            self.store.set_coordinate(index, api_version, kind, namespace, name);
+            self.store.set_coordinate(index, absent.typed_name(), &absent.namespace);
             self.remove(&[index], true, effects);
         } else {
             self.report_absent(index, absent, effects);
@@ -135,12 +130,8 @@ impl Graph {
     /// Switches a virtual node to `coordinate`, by which some of its dependents refer to it (G9). Requeues the node
     /// with rate limiting.
     pub fn choose_coordinate(&mut self, coordinate: &Coordinate, effects: &mut Vec<Effect>) {
-        let Some(index) = self.find_present(coordinate.uid.as_ref()) else {
-            return;
-        };
-        let Coordinate { api_version, kind, namespace, name, .. } = coordinate;
-        if self.store.is(index, VIRTUAL) {
-            self.store.set_coordinate(index, api_version, kind, namespace, name);
+        if let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) {
+            self.store.set_coordinate(index, coordinate.typed_name(), &coordinate.namespace);
             self.store.set_ambiguous(index);
             effects.push(Effect::AttemptToDeleteRateLimited(coordinate.uid.clone()));
         }
@@ -149,31 +140,24 @@ impl Graph {
     /// Restores the state of a virtual node from a snapshot that was taken with [`Graph::unobserved`].
     pub fn restore_unobserved(&mut self, owner: &Unobserved) {
         let Unobserved { coordinate, proof_time, is_absent, was_observed } = owner;
-        let index = self.find_present(coordinate.uid.as_ref());
-        let Some(index) = index.filter(|index| self.store.is(*index, VIRTUAL)) else { return };
+        let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) else { return };
         self.choose_coordinate(coordinate, &mut Vec::new());
         self.store.set_proof_time(index, *proof_time);
         if *was_observed {
-            self.store.node_mut(index).flags &= !NEVER_OBSERVED;
+            self.store.change_flags(index, NEVER_OBSERVED, 0);
         }
         if *is_absent {
-            let node = self.store.node_mut(index);
-            node.flags = node.flags & !VIRTUAL | ABSENT;
-            self.len -= 1;
-            self.virtual_len -= 1;
+            self.store.change_flags(index, VIRTUAL, ABSENT);
         }
     }
 
     /// Removes a virtual node as in G8, after each coordinate that its dependents use was found absent. There is
     /// nothing left to read until an owner reference changes.
     pub fn virtual_delete_all(&mut self, uid: &Uid, effects: &mut Vec<Effect>) {
-        let Some(index) = self.find_present(uid.as_ref()) else {
-            return;
-        };
-        if self.store.is(index, VIRTUAL) {
+        if let Some(index) = self.store.find_with(uid, VIRTUAL) {
             self.remove(&[index], true, effects);
+            self.end_change();
         }
-        self.end_change();
     }
 
     /// Sets the time that is stored with each proof of absence from now on. The unit is up to the caller.
@@ -196,9 +180,7 @@ impl Graph {
             let is_in_group = group.is_none_or(|it| group_of(&self.store.kind(index).api_version) == it);
             if is_in_group && self.store.is(index, VIRTUAL | ABSENT) {
                 self.store.set_proof_time(index, 0);
-                if self.store.is(index, ABSENT) {
-                    self.make_virtual(index);
-                }
+                self.store.change_flags(index, ABSENT, VIRTUAL);
             }
         }
         for index in indexes {
@@ -231,9 +213,8 @@ impl Graph {
 impl Graph {
     fn add_observed(&mut self, uid: UidRef<'_>, seen: &Observation<'_>) -> u32 {
         let namespace = self.store.intern_namespace(seen.namespace);
-        let index = self.store.insert_node(uid, seen.api_version, seen.kind, namespace, seen.name);
+        let index = self.store.insert_node(uid, seen.typed_name(), namespace);
         self.store.namespaces.release(namespace);
-        self.len += 1;
         self.join(index, seen.source);
         index
     }
@@ -244,24 +225,27 @@ impl Graph {
     /// Some servers serve the same object as two kinds (in OpenShift, a Namespace is also a Project). Its node keeps
     /// the kind that was observed first. Otherwise each event of the two watches would change the coordinate.
     fn update_observed(&mut self, index: u32, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
+        let is_at_seen = |store: &Store| store.is_at(index, seen.typed_name(), seen.namespace);
         if self.store.is(index, VIRTUAL | ABSENT) {
-            let differs = !self.is_at(index, seen);
-            let check = differs || self.store.is_ambiguous(index);
-            self.first_observation(index, seen);
+            let check = !is_at_seen(&self.store) || self.store.is_ambiguous(index);
+            self.store.change_flags(index, VIRTUAL | ABSENT | NEVER_OBSERVED, 0);
+            self.store.clear_version(index);
+            self.join(index, seen.source);
+            self.store.set_coordinate(index, seen.typed_name(), seen.namespace);
             if check {
                 self.check_dependents(index, effects);
             }
             return;
         }
         let another_watch = self.store.node(index).source != seen.source.0;
-        if !another_watch && self.is_at(index, seen) {
+        if !another_watch && is_at_seen(&self.store) {
             return;
         }
         let kind = self.store.kind(index);
         let another_kind =
             *kind.kind != *seen.kind || group_of(&kind.api_version) != group_of(seen.api_version);
         if another_watch && another_kind {
-            self.store.node_mut(index).flags |= TWO_KINDS;
+            self.store.change_flags(index, 0, TWO_KINDS);
             return;
         }
         let node = Node::new(self, index);
@@ -272,30 +256,11 @@ impl Graph {
         }
     }
 
-    fn is_at(&self, index: u32, seen: &Observation<'_>) -> bool {
-        self.store.is_named(index, seen.api_version, seen.kind, seen.name)
-            && self.store.namespace(index) == seen.namespace
-    }
-
-    fn first_observation(&mut self, index: u32, seen: &Observation<'_>) {
-        if self.store.is(index, ABSENT) {
-            self.len += 1;
-        } else {
-            self.virtual_len -= 1;
-        }
-        self.store.node_mut(index).flags &= !(VIRTUAL | ABSENT | NEVER_OBSERVED);
-        self.store.clear_version(index);
-        self.join(index, seen.source);
-        self.move_to(index, seen);
-    }
-
     /// Updates the coordinate and the source of an observed node.
     fn move_to(&mut self, index: u32, seen: &Observation<'_>) {
         self.leave_source(index);
         self.join(index, seen.source);
-        if !self.is_at(index, seen) {
-            self.store.set_coordinate(index, seen.api_version, seen.kind, seen.namespace, seen.name);
-        }
+        self.store.set_coordinate(index, seen.typed_name(), seen.namespace);
     }
 
     /// Adds the dependents whose references do not match their observed owner to the attempt-to-delete queue.
@@ -333,14 +298,14 @@ impl Graph {
     }
 
     pub(crate) fn owner_reference(&self, edge: u32) -> OwnerReference {
-        let (kind, name) = self.store.owner_in_reference(edge);
+        let [api_version, kind, name] = self.store.owner_in_reference(edge).map(str::to_owned);
         let edge = self.store.edge(edge);
         OwnerReference {
-            api_version: kind.api_version.to_string(),
-            kind: kind.kind.to_string(),
-            name: name.to_owned(),
+            api_version,
+            kind,
+            name,
             uid: if edge.owner == NONE { String::new() } else { self.store.to_uid(edge.owner).to_string() },
-            controller: edge.has(crate::store::CONTROLLER).then_some(true),
+            controller: edge.has(CONTROLLER).then_some(true),
             block_owner_deletion: edge.has(BLOCKS).then_some(true),
         }
     }
@@ -348,31 +313,14 @@ impl Graph {
     /// Sets the node's flags from `seen` alone (G7), and queues the attempts that the flags require. If `check` is
     /// true, the node is always added to the attempt-to-delete queue.
     fn set_deletion(&mut self, index: u32, seen: &Observation<'_>, check: bool, effects: &mut Vec<Effect>) {
-        let before = self.store.node(index).flags;
-        let mut flags =
-            before & !(BEING_DELETED | IN_FOREGROUND_DELETION | ORPHANING | HAS_POLICY_FINALIZER | MALFORMED);
-        if seen.being_deleted {
-            flags |= BEING_DELETED;
-            if seen.has_orphan_finalizer {
-                flags |= ORPHANING;
-            } else if seen.has_foreground_finalizer {
-                flags |= IN_FOREGROUND_DELETION;
-            }
-        } else if seen.has_orphan_finalizer || seen.has_foreground_finalizer {
-            flags |= HAS_POLICY_FINALIZER;
-        }
-        if seen.is_malformed {
-            flags |= MALFORMED;
-        }
-        self.malformed_len += usize::from(flags & MALFORMED != 0);
-        self.malformed_len -= usize::from(before & MALFORMED != 0);
+        let (before, flags) = (self.store.flags(index), flags_of(seen));
         if (flags ^ before) & BEING_DELETED != 0 {
             self.store.update_owner_counts(index, seen.being_deleted);
         }
         if flags & IN_FOREGROUND_DELETION == 0 {
             self.store.stop_counting(index);
         }
-        self.store.node_mut(index).flags = flags;
+        self.store.change_flags(index, METADATA_FLAGS, flags);
         let enters_foreground = flags & !before & IN_FOREGROUND_DELETION != 0;
         if enters_foreground {
             self.store.start_counting(index);
@@ -410,31 +358,40 @@ impl Graph {
     }
 }
 
+/// The flags that [`flags_of`] can return.
+const METADATA_FLAGS: u16 =
+    BEING_DELETED | IN_FOREGROUND_DELETION | ORPHANING | HAS_POLICY_FINALIZER | MALFORMED;
+
+/// The flags that follow from an object's metadata.
+fn flags_of(seen: &Observation<'_>) -> u16 {
+    let deletion = match (seen.being_deleted, seen.has_orphan_finalizer, seen.has_foreground_finalizer) {
+        (true, true, _) => BEING_DELETED | ORPHANING,
+        (true, false, true) => BEING_DELETED | IN_FOREGROUND_DELETION,
+        (true, false, false) => BEING_DELETED,
+        (false, false, false) => 0,
+        (false, _, _) => HAS_POLICY_FINALIZER,
+    };
+    if seen.is_malformed { deletion | MALFORMED } else { deletion }
+}
+
 /// Owner references.
 impl Graph {
     fn has_references(&self, index: u32, references: &[OwnerReferenceRef<'_>]) -> bool {
         let mut edges = self.store.references(index);
-        for reference in references {
-            let Some(edge) = edges.next() else {
-                return false;
-            };
-            let (kind, name) = self.store.owner_in_reference(edge);
-            let edge = self.store.edge(edge);
-            let same_owner = if edge.owner == NONE {
-                reference.uid.is_empty()
-            } else {
-                self.store.has_uid(edge.owner, UidRef::new(reference.uid))
-            };
-            let same = same_owner
-                && name == reference.name
-                && kind.is(reference.api_version, reference.kind)
-                && edge.has(BLOCKS) == reference.blocks()
-                && edge.has(crate::store::CONTROLLER) == (reference.controller == Some(true));
-            if !same {
-                return false;
-            }
-        }
-        edges.next().is_none()
+        references.iter().all(|reference| edges.next().is_some_and(|edge| self.is_reference(edge, reference)))
+            && edges.next().is_none()
+    }
+
+    fn is_reference(&self, edge: u32, reference: &OwnerReferenceRef<'_>) -> bool {
+        let slot = self.store.edge(edge);
+        let same_owner = match slot.owner {
+            NONE => reference.uid.is_empty(),
+            owner => self.store.has_uid(owner, UidRef::new(reference.uid)),
+        };
+        same_owner
+            && self.store.owner_in_reference(edge) == reference.typed_name()
+            && slot.has(BLOCKS) == reference.blocks()
+            && slot.has(CONTROLLER) == (reference.controller == Some(true))
     }
 
     /// Replaces the owner references of a node (G3, G4, G6). Returns whether the node must be added to the
@@ -481,11 +438,9 @@ impl Graph {
                 continue;
             }
             touched.push(owner);
-            // Only owners in foreground deletion wait for their dependents. A node that owns itself is checked later,
-            // in `set_deletion`.
-            let is_waiting = owner != index && self.store.is(owner, IN_FOREGROUND_DELETION);
-            if freed && is_waiting && self.store.should_queue_owner(owner) {
-                self.queue(owner, effects);
+            // A node that owns itself is checked later, in `set_deletion`.
+            if freed && owner != index {
+                self.queue_if_waiting(owner, effects);
             }
         }
         self.remove_unreferenced(&touched);
@@ -537,34 +492,23 @@ impl Graph {
         if reference.uid.is_empty() {
             return (NONE, false);
         }
-        let OwnerReferenceRef { api_version, kind, name, .. } = *reference;
         let uid = UidRef::new(reference.uid);
         let namespace = self.store.node(index).namespace;
         match self.store.find(uid) {
             Some(owner) if self.store.is(owner, ABSENT) && !known.owners.contains(&owner) => {
                 let namespace = self.store.namespaces.get(namespace).clone();
-                self.store.set_coordinate(owner, api_version, kind, &namespace, name);
-                self.make_virtual(owner);
+                self.store.set_coordinate(owner, reference.typed_name(), &namespace);
+                // The node keeps its proof of absence, which other dependents need if its kind is no longer served.
+                self.store.change_flags(owner, ABSENT, VIRTUAL);
                 (owner, true)
             }
             Some(owner) => (owner, false),
             None => {
-                let owner = self.store.insert_node(uid, api_version, kind, namespace, name);
-                self.store.node_mut(owner).flags |= VIRTUAL | NEVER_OBSERVED;
-                self.len += 1;
-                self.virtual_len += 1;
+                let owner = self.store.insert_node(uid, reference.typed_name(), namespace);
+                self.store.change_flags(owner, 0, VIRTUAL | NEVER_OBSERVED);
                 (owner, true)
             }
         }
-    }
-
-    /// Turns an absent node into a virtual one. It keeps its proof of absence, which other dependents need if the
-    /// owner's kind is no longer served.
-    fn make_virtual(&mut self, index: u32) {
-        let node = self.store.node_mut(index);
-        node.flags = node.flags & !ABSENT | VIRTUAL;
-        self.len += 1;
-        self.virtual_len += 1;
     }
 
     /// Whether a worker must check a reference to an owner that is in the graph (G4). Only the first reference to a
@@ -592,22 +536,13 @@ impl Graph {
             || !same_namespace && self.store.is(owner, VIRTUAL)
     }
 
-    /// A virtual or absent node is needed only while owner references point to it.
-    fn is_unreferenced(&self, index: u32) -> bool {
-        self.store.is(index, VIRTUAL | ABSENT) && self.store.node(index).first_dependent == NONE
-    }
-
+    /// Removes the virtual and absent nodes that no owner reference points to. `indexes` may contain duplicates, and
+    /// nodes that were just removed: a free slot has no flags.
     fn remove_unreferenced(&mut self, indexes: &[u32]) {
         for &index in indexes {
-            // Skip nodes that are still needed, and duplicates that were already removed.
-            if !self.is_unreferenced(index) {
-                continue;
+            if self.store.is(index, VIRTUAL | ABSENT) && self.store.node(index).first_dependent == NONE {
+                self.store.remove_node(index);
             }
-            if !self.store.is(index, ABSENT) {
-                self.len -= 1;
-                self.virtual_len -= 1;
-            }
-            self.store.remove_node(index);
         }
     }
 }
@@ -620,9 +555,6 @@ impl Graph {
         let owners = self.remove_references(indexes);
         for &index in indexes {
             self.leave_source(index);
-            self.len -= 1;
-            self.virtual_len -= usize::from(self.store.is(index, VIRTUAL));
-            self.malformed_len -= usize::from(self.store.is(index, MALFORMED));
             if self.store.node(index).first_dependent == NONE {
                 self.store.remove_node(index);
                 continue;
@@ -635,14 +567,12 @@ impl Graph {
             self.store.set_ambiguous(index);
             self.store.set_proof_time(index, if is_proved { self.proof_time } else { 0 });
             self.store.stop_counting(index);
-            let node = self.store.node_mut(index);
-            node.flags = node.flags & !(VIRTUAL | OBSERVED) | ABSENT;
+            self.store.change_flags(index, VIRTUAL | OBSERVED, if is_proved { ABSENT } else { VIRTUAL });
             if !is_proved {
-                self.make_virtual(index);
                 self.queue(index, effects);
             }
         }
-        self.queue_waiting(&owners, effects);
+        owners.iter().for_each(|&owner| self.queue_if_waiting(owner, effects));
         self.remove_unreferenced(&owners);
     }
 
@@ -664,24 +594,18 @@ impl Graph {
         owners
     }
 
-    /// Queues the owners that are in foreground deletion. They may have waited for the removed dependents.
-    fn queue_waiting(&mut self, owners: &[u32], effects: &mut Vec<Effect>) {
-        for &owner in owners {
-            let is_waiting =
-                self.store.node(owner).kind != NONE && self.store.is(owner, IN_FOREGROUND_DELETION);
-            if is_waiting && self.store.should_queue_owner(owner) {
-                self.queue(owner, effects);
-            }
+    /// Queues an owner if it is in foreground deletion, after a dependent was removed or has stopped blocking it.
+    fn queue_if_waiting(&mut self, owner: u32, effects: &mut Vec<Effect>) {
+        if self.store.is(owner, IN_FOREGROUND_DELETION) && self.store.should_queue_owner(owner) {
+            self.queue(owner, effects);
         }
     }
 
     /// Whether the owner reference `edge` points to the coordinate `absent`.
     fn names(&self, edge: u32, absent: &Coordinate) -> bool {
-        let Coordinate { kind, api_version, namespace, name, .. } = absent;
-        let (kind_in_reference, name_in_reference) = self.store.owner_in_reference(edge);
-        let is_in_reach =
-            namespace.is_empty() || self.store.namespace(self.store.edge(edge).dependent) == namespace;
-        is_in_reach && name_in_reference == name && kind_in_reference.is(api_version, kind)
+        let namespace = self.store.namespace(self.store.edge(edge).dependent);
+        let is_in_reach = absent.namespace.is_empty() || absent.namespace == namespace;
+        is_in_reach && self.store.owner_in_reference(edge) == absent.typed_name()
     }
 
     /// Reports that no object exists at the coordinate `absent`, and queues the dependents that refer to it. The node
@@ -717,11 +641,14 @@ impl Graph {
     /// count as deleted. If the previous list has not ended, the new list replaces it.
     pub fn begin_list(&mut self, source: SourceId) {
         let state = self.source_mut(source);
+        state.seen = 0;
+        state.parity ^= PARITY;
+        let unseen = state.parity ^ PARITY;
+        // After an interrupted list, the nodes have both parities. Only this case needs a scan of the arena.
         if std::mem::replace(&mut state.listing, true) {
-            self.mark_all_unseen(source);
-        } else {
-            state.parity = !state.parity;
-            state.seen = 0;
+            self.nodes_of(source)
+                .into_iter()
+                .for_each(|index| self.store.change_flags(index, PARITY, unseen));
         }
     }
 
@@ -743,11 +670,8 @@ impl Graph {
         if !state.listing || state.seen == state.nodes {
             return;
         }
-        let parity = if state.parity { PARITY } else { 0 };
         let mut gone = self.nodes_of(source);
-        gone.retain(|&index| {
-            self.store.node(index).flags & PARITY != parity && is_complete(self.store.namespace(index))
-        });
+        gone.retain(|&index| !self.is_seen(index) && is_complete(self.store.namespace(index)));
         self.remove(&gone, true, effects);
         self.end_change();
     }
@@ -765,21 +689,13 @@ impl Graph {
         self.end_change();
     }
 
-    /// Marks every node of the source as not seen. This scans the whole arena, but is needed only after an interrupted
-    /// list.
-    fn mark_all_unseen(&mut self, source: SourceId) {
-        let state = self.source_mut(source);
-        state.seen = 0;
-        let unseen = if state.parity { 0 } else { PARITY };
-        for index in self.nodes_of(source) {
-            let node = self.store.node_mut(index);
-            node.flags = node.flags & !PARITY | unseen;
-        }
+    fn nodes_of(&self, source: SourceId) -> Vec<u32> {
+        self.store.indexes().filter(|&index| self.is_of(index, source)).collect()
     }
 
-    fn nodes_of(&self, source: SourceId) -> Vec<u32> {
-        let is_of = |index: &u32| self.is_of(*index, source);
-        self.store.indexes().filter(is_of).collect()
+    /// Whether an observed node was seen since the latest list of its source began.
+    fn is_seen(&self, index: u32) -> bool {
+        self.store.flags(index) & PARITY == self.sources[usize::from(self.store.node(index).source)].parity
     }
 
     fn is_of(&self, index: u32, source: SourceId) -> bool {
@@ -799,32 +715,25 @@ impl Graph {
         let state = self.source_mut(source);
         state.nodes += 1;
         state.seen += 1;
-        let parity = if state.parity { PARITY } else { 0 };
-        let node = self.store.node_mut(index);
-        node.source = source.0;
-        node.flags = node.flags & !PARITY | parity;
+        let parity = state.parity;
+        self.store.node_mut(index).source = source.0;
+        self.store.change_flags(index, PARITY, parity);
     }
 
     fn leave_source(&mut self, index: u32) {
-        if self.store.is(index, VIRTUAL | ABSENT) {
-            return;
-        }
-        let was_seen = self.store.is(index, PARITY);
-        let state = self.source_mut(SourceId(self.store.node(index).source));
-        state.nodes -= 1;
-        if was_seen == state.parity {
-            state.seen -= 1;
+        if !self.store.is(index, VIRTUAL | ABSENT) {
+            let was_seen = self.is_seen(index);
+            let state = self.source_mut(SourceId(self.store.node(index).source));
+            state.nodes -= 1;
+            state.seen -= u32::from(was_seen);
         }
     }
 
     fn mark_seen(&mut self, index: u32, source: SourceId) {
-        if self.is_of(index, source) {
+        if self.is_of(index, source) && !self.is_seen(index) {
             let state = &mut self.sources[usize::from(source.0)];
-            let node = self.store.node_mut(index);
-            if (node.flags & PARITY != 0) != state.parity {
-                state.seen += 1;
-                node.flags ^= PARITY;
-            }
+            state.seen += 1;
+            self.store.change_flags(index, PARITY, state.parity);
         }
     }
 }

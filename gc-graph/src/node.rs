@@ -161,25 +161,18 @@ impl<'g> Node<'g> {
             return OwnerState::Unknown;
         }
         let owner = Node::new(self.graph, edge.owner);
-        if store.is(edge.owner, ABSENT) {
-            let is_in_reach = owner.namespace().is_empty() || owner.namespace() == self.namespace();
-            return if is_in_reach && edge.matches_owner() {
-                OwnerState::Absent
-            } else {
-                OwnerState::Unknown
-            };
+        if !store.is(edge.owner, ABSENT) {
+            return if owner.is_virtual() { OwnerState::Virtual(owner) } else { OwnerState::Observed(owner) };
         }
-        if owner.is_virtual() { OwnerState::Virtual(owner) } else { OwnerState::Observed(owner) }
+        let is_in_reach = owner.namespace().is_empty() || owner.namespace() == self.namespace();
+        if is_in_reach && edge.matches_owner() { OwnerState::Absent } else { OwnerState::Unknown }
     }
 
     /// Like [`Node::owner_states`], with the apiVersion, kind and name in each reference. Copies nothing, because an
     /// object may have 10,000 references.
     pub fn named_owners(self) -> impl Iterator<Item = ([&'g str; 3], OwnerState<'g>)> + 'g {
         let store = &self.graph.store;
-        store.references(self.index).map(move |edge| {
-            let (kind, name) = store.owner_in_reference(edge);
-            ([&*kind.api_version, &*kind.kind, name], self.owner_state(edge))
-        })
+        store.references(self.index).map(move |edge| (store.owner_in_reference(edge), self.owner_state(edge)))
     }
 
     /// The owners that are in the graph, including virtual ones, in the order of the references.
@@ -232,8 +225,8 @@ impl<'g> Node<'g> {
     pub fn other_kinds(self) -> impl Iterator<Item = [&'g str; 2]> + 'g {
         let graph = self.graph;
         self.references_to_check().filter(move |edge| graph.is_mismatched(*edge)).map(move |edge| {
-            let (kind, _) = graph.store.owner_in_reference(edge);
-            [&*kind.api_version, &*kind.kind]
+            let [api_version, kind, _] = graph.store.owner_in_reference(edge);
+            [api_version, kind]
         })
     }
 

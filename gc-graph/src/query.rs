@@ -52,17 +52,17 @@ impl fmt::Display for BlockingChain<'_> {
 impl Graph {
     /// Number of nodes, including virtual ones.
     pub fn len(&self) -> usize {
-        self.len
+        self.store.nodes.len() - self.store.absent_len
     }
 
     /// Whether the graph has no nodes.
     pub fn is_empty(&self) -> bool {
-        self.len == 0
+        self.len() == 0
     }
 
     /// Number of virtual nodes.
     pub fn virtual_len(&self) -> usize {
-        self.virtual_len
+        self.store.virtual_len
     }
 
     /// The node with this UID.
@@ -72,27 +72,23 @@ impl Graph {
 
     /// Number of malformed nodes (S9).
     pub fn malformed_len(&self) -> usize {
-        self.malformed_len
+        self.store.malformed_len
     }
 
     /// The time at which exactly this coordinate was proved absent, as set by [`Graph::set_proof_time`]. `None` if
     /// there is no proof, or if no owner reference names the coordinate any more (D15).
     pub fn absent_since(&self, coordinate: &Coordinate) -> Option<u32> {
-        let Coordinate { kind, api_version, namespace, name, uid } = coordinate;
-        let index = self.store.find(uid.as_ref()).filter(|&index| self.store.is(index, ABSENT))?;
-        let is_same = self.store.is_named(index, api_version, kind, name)
-            && self.store.namespace(index) == namespace.as_str();
+        let index = self.store.find_with(&coordinate.uid, ABSENT)?;
+        let is_same = self.store.is_at(index, coordinate.typed_name(), &coordinate.namespace);
         is_same.then(|| self.store.proof_time_of(index))
     }
 
     /// Like [`Graph::absent_since`], but accepts a proof for any version of the object's API group. It also returns the
     /// time if a new dependent has since made the absent node virtual again.
     pub fn absent_since_in_any_version(&self, coordinate: &Coordinate) -> Option<u32> {
-        let is_unobserved = |index: &u32| self.store.is(*index, VIRTUAL | ABSENT);
-        let index = self.store.find(coordinate.uid.as_ref()).filter(is_unobserved)?;
-        let (node, Coordinate { api_version, kind, namespace, name, .. }) =
-            (Node::new(self, index), coordinate);
-        let is_same = node.namespace() == namespace && node.is_found_by([api_version, kind, name], namespace);
+        let index = self.store.find_with(&coordinate.uid, VIRTUAL | ABSENT)?;
+        let (node, namespace) = (Node::new(self, index), &coordinate.namespace);
+        let is_same = node.namespace() == namespace && node.is_found_by(coordinate.typed_name(), namespace);
         Some(self.store.proof_time_of(index)).filter(|time| is_same && *time != 0)
     }
 
@@ -111,7 +107,7 @@ impl Graph {
     /// Whether `owner` has never been observed since the first reference to it was added. If such an owner is absent,
     /// it was already gone when its dependents appeared.
     pub fn was_never_observed(&self, owner: &Uid) -> bool {
-        self.store.find(owner.as_ref()).is_some_and(|index| self.store.is(index, NEVER_OBSERVED))
+        self.store.find_with(owner, NEVER_OBSERVED).is_some()
     }
 
     /// All nodes, in the order of the arena.
@@ -274,9 +270,8 @@ impl Graph {
         if owner == NONE || self.store.is(owner, ABSENT | VIRTUAL | IN_FOREGROUND_DELETION) {
             return false;
         }
-        let (named, name) = self.store.owner_in_reference(edge);
         let namespace = self.store.namespace(reference.dependent);
-        Node::new(self, owner).is_found_by([&named.api_version, &named.kind, name], namespace)
+        Node::new(self, owner).is_found_by(self.store.owner_in_reference(edge), namespace)
     }
 
     /// The ownership cycles: groups of nodes that all own each other, directly or not, and nodes that own themselves.

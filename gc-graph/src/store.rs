@@ -4,7 +4,7 @@ use std::hash::BuildHasher;
 
 use hashbrown::{DefaultHashBuilder, HashMap, HashTable};
 
-use crate::change::{Observation, OwnerReferenceRef};
+use crate::change::{Observation, OwnerReferenceRef, TypedName};
 use crate::intern::Interner;
 use crate::texts::{TextRef, Texts};
 use crate::uid::{Uid, UidRef};
@@ -59,7 +59,8 @@ pub(crate) struct NodeSlot {
     pub(crate) first_reference: u32,
     pub(crate) first_dependent: u32,
     pub(crate) source: u16,
-    pub(crate) flags: u16,
+    /// Changed only by [`Store::change_flags`].
+    flags: u16,
 }
 
 /// The reference has `controller: true`.
@@ -233,7 +234,11 @@ pub(crate) struct Store {
     pub(crate) table: HashTable<u32>,
     hasher: DefaultHashBuilder,
     /// The counts of each node in foreground deletion. Only the renumbering of nodes iterates over this map.
-    reference_counts: HashMap<u32, ReferenceCounts>,
+    pub(crate) reference_counts: HashMap<u32, ReferenceCounts>,
+    /// The number of nodes with the flag [`VIRTUAL`], [`ABSENT`] and [`MALFORMED`].
+    pub(crate) virtual_len: usize,
+    pub(crate) absent_len: usize,
+    pub(crate) malformed_len: usize,
     pub(crate) limits: Limits,
 }
 
@@ -261,6 +266,9 @@ impl Default for Store {
             table: HashTable::new(),
             hasher: DefaultHashBuilder::default(),
             reference_counts: HashMap::new(),
+            virtual_len: 0,
+            absent_len: 0,
+            malformed_len: 0,
             limits: Limits::MAX,
         };
         // Intern the empty namespace first, so that its ID is `CLUSTER_SCOPED`.
@@ -289,6 +297,11 @@ impl Store {
         &mut self.edges.slots[edge as usize]
     }
 
+    pub(crate) fn flags(&self, index: u32) -> u16 {
+        self.node(index).flags
+    }
+
+    /// Whether the node has any of the flags in `flag`.
     pub(crate) fn is(&self, index: u32, flag: u16) -> bool {
         self.node(index).flags & flag != 0
     }
@@ -341,6 +354,11 @@ impl Store {
         self.table.find(self.hash_uid(uid), |&index| self.has_uid(index, uid)).copied()
     }
 
+    /// Finds a node, provided that it has any of these flags.
+    pub(crate) fn find_with(&self, uid: &Uid, flags: u16) -> Option<u32> {
+        self.find(uid.as_ref()).filter(|&index| self.is(index, flags))
+    }
+
     pub(crate) fn has_uid(&self, index: u32, uid: UidRef<'_>) -> bool {
         match uid {
             UidRef::Canonical(bytes) => self.node(index).uid == bytes && !self.is(index, UID_IS_TEXT),
@@ -378,25 +396,35 @@ impl Store {
         self.texts.get(self.node(index).name) == name.as_bytes()
     }
 
-    pub(crate) fn is_named(&self, index: u32, api_version: &str, kind: &str, name: &str) -> bool {
+    pub(crate) fn typed_name(&self, index: u32) -> TypedName<'_> {
+        let kind = self.kind(index);
+        [&kind.api_version, &kind.kind, self.name(index)]
+    }
+
+    pub(crate) fn is_named(&self, index: u32, [api_version, kind, name]: TypedName<'_>) -> bool {
         self.has_name(index, name) && self.kind(index).is(api_version, kind)
     }
 
-    /// The owner's kind and name in a reference.
-    pub(crate) fn owner_in_reference(&self, edge: u32) -> (&KindName, &str) {
+    pub(crate) fn is_at(&self, index: u32, name: TypedName<'_>, namespace: &str) -> bool {
+        self.is_named(index, name) && self.namespace(index) == namespace
+    }
+
+    /// The owner's apiVersion, kind and name in a reference.
+    pub(crate) fn owner_in_reference(&self, edge: u32) -> TypedName<'_> {
         let edge = self.edge(edge);
         if edge.matches_owner() {
-            return (self.kind(edge.owner), self.name(edge.owner));
+            return self.typed_name(edge.owner);
         }
         let alias = self.aliases.get(edge.alias());
-        (self.kinds.get(alias.kind), &alias.name)
+        let kind = self.kinds.get(alias.kind);
+        [&kind.api_version, &kind.kind, &alias.name]
     }
 
     pub(crate) fn find_kind(&self, api_version: &str, kind: &str) -> Option<u32> {
         self.kinds.find(|| self.hasher.hash_one((api_version, kind)), |held| held.is(api_version, kind))
     }
 
-    pub(crate) fn find_alias(&self, api_version: &str, kind: &str, name: &str) -> Option<u32> {
+    fn find_alias(&self, [api_version, kind, name]: TypedName<'_>) -> Option<u32> {
         let kind = self.find_kind(api_version, kind)?;
         let hash = || self.hasher.hash_one((kind, name));
         self.aliases.find(hash, |held| held.kind == kind && *held.name == *name)
@@ -419,28 +447,15 @@ impl Store {
 
 /// Follows a linked list until [`NONE`].
 fn chain(first: u32, next: impl Fn(u32) -> u32) -> impl Iterator<Item = u32> {
-    let mut at = first;
-    std::iter::from_fn(move || {
-        let here = at;
-        if here == NONE {
-            return None;
-        }
-        at = next(here);
-        Some(here)
-    })
+    let unless_none = |edge| (edge != NONE).then_some(edge);
+    std::iter::successors(unless_none(first), move |&edge| unless_none(next(edge)))
 }
 
 /// Nodes.
 impl Store {
     /// Adds a node without flags, references and dependents. The UID must not be in the graph.
-    pub(crate) fn insert_node(
-        &mut self,
-        uid: UidRef<'_>,
-        api_version: &str,
-        kind: &str,
-        namespace: u32,
-        name: &str,
-    ) -> u32 {
+    pub(crate) fn insert_node(&mut self, uid: UidRef<'_>, name: TypedName<'_>, namespace: u32) -> u32 {
+        let [api_version, kind, name] = name;
         let hash = self.hash_uid(uid);
         let (uid, flags) = match uid {
             UidRef::Canonical(bytes) => (bytes, 0),
@@ -477,14 +492,28 @@ impl Store {
         }
         self.stop_counting(index);
         let node = *self.node(index);
+        self.change_flags(index, node.flags, 0);
         if node.flags & UID_IS_TEXT != 0 {
             self.texts.remove(text_of_uid(&node.uid));
         }
         self.texts.remove(node.name);
         self.namespaces.release(node.namespace);
         self.kinds.release(node.kind);
-        *self.node_mut(index) = NodeSlot { kind: NONE, flags: 0, ..node };
+        self.node_mut(index).kind = NONE;
         self.nodes.free.push(index);
+    }
+
+    /// Clears the flags `clear`, then sets the flags `set`, and updates the numbers of nodes with each flag.
+    #[inline]
+    pub(crate) fn change_flags(&mut self, index: u32, clear: u16, set: u16) {
+        let before = self.flags(index);
+        let after = before & !clear | set;
+        self.node_mut(index).flags = after;
+        let update =
+            |len: usize, flag| len + usize::from(after & flag != 0) - usize::from(before & flag != 0);
+        self.virtual_len = update(self.virtual_len, VIRTUAL);
+        self.absent_len = update(self.absent_len, ABSENT);
+        self.malformed_len = update(self.malformed_len, MALFORMED);
     }
 
     pub(crate) fn set_version(&mut self, index: u32, version: &str) {
@@ -520,15 +549,8 @@ impl Store {
 
     /// Changes the coordinates of a node. The owner references of its dependents still report the apiVersion, kind and
     /// name that they were observed with.
-    pub(crate) fn set_coordinate(
-        &mut self,
-        index: u32,
-        api_version: &str,
-        kind: &str,
-        namespace: &str,
-        name: &str,
-    ) {
-        let is_named = self.is_named(index, api_version, kind, name);
+    pub(crate) fn set_coordinate(&mut self, index: u32, name: TypedName<'_>, namespace: &str) {
+        let is_named = self.is_named(index, name);
         if is_named && self.namespace(index) == namespace {
             return;
         }
@@ -542,13 +564,10 @@ impl Store {
         if is_named {
             return;
         }
-        let new_alias = self.find_alias(api_version, kind, name);
-        let mut old_alias = None;
-        let mut edge = self.node(index).first_dependent;
-        while edge != NONE {
-            self.update_alias(edge, new_alias, &mut old_alias);
-            edge = self.edge(edge).next_dependent;
+        if self.node(index).first_dependent != NONE {
+            self.update_aliases(index, name);
         }
+        let [api_version, kind, name] = name;
         let kind = self.intern_kind(api_version, kind);
         let new_name = self.texts.insert(name.as_bytes());
         let NodeSlot { kind: old_kind, name: old_name, .. } = *self.node(index);
@@ -558,27 +577,25 @@ impl Store {
         (node.kind, node.name) = (kind, new_name);
     }
 
-    /// Prepares a reference for a change of the owner's coordinates. The reference gets an alias if it matches the old
-    /// coordinates, and loses its alias if it matches the new coordinates.
-    fn update_alias(&mut self, at: u32, new: Option<u32>, old: &mut Option<u32>) {
-        let edge = *self.edge(at);
-        if edge.matches_owner() {
-            let id = match *old {
-                Some(id) => {
-                    self.aliases.add_use(id);
-                    id
-                }
-                None => {
-                    let (kind, name) = (self.kind(edge.owner).clone(), self.name(edge.owner).to_owned());
-                    self.intern_alias(&kind.api_version, &kind.kind, &name)
-                }
-            };
-            *old = Some(id);
-            self.edge_mut(at).set_alias(id);
-        } else if Some(edge.alias()) == new {
-            self.release_alias(edge.alias());
-            self.edge_mut(at).set_alias(NO_ALIAS);
+    /// Prepares the references to a node for its new name. Those that match the old name get an alias, and those that
+    /// match the new name lose their alias.
+    fn update_aliases(&mut self, index: u32, new_name: TypedName<'_>) {
+        let new = self.find_alias(new_name);
+        let [api_version, kind, name] = self.typed_name(index).map(str::to_owned);
+        let old = self.intern_alias([&api_version, &kind, &name]);
+        let mut at = self.node(index).first_dependent;
+        while at != NONE {
+            let edge = *self.edge(at);
+            if edge.matches_owner() {
+                self.aliases.add_use(old);
+                self.edge_mut(at).set_alias(old);
+            } else if Some(edge.alias()) == new {
+                self.release_alias(edge.alias());
+                self.edge_mut(at).set_alias(NO_ALIAS);
+            }
+            at = edge.next_dependent;
         }
+        self.release_alias(old);
     }
 
     pub(crate) fn intern_namespace(&mut self, namespace: &str) -> u32 {
@@ -592,7 +609,7 @@ impl Store {
         self.kinds.intern(hash, |held| held.is(api_version, kind), make)
     }
 
-    fn intern_alias(&mut self, api_version: &str, kind: &str, name: &str) -> u32 {
+    fn intern_alias(&mut self, [api_version, kind, name]: TypedName<'_>) -> u32 {
         // An alias holds one reference count on its kind, however many edges use the alias.
         let kind = self.intern_kind(api_version, kind);
         let hash = || self.hasher.hash_one((kind, name));
@@ -622,13 +639,10 @@ impl Store {
         owner: u32,
         reference: &OwnerReferenceRef<'_>,
     ) -> u32 {
-        let OwnerReferenceRef { api_version, kind, name, controller, .. } = *reference;
-        let alias = if owner != NONE && self.is_named(owner, api_version, kind, name) {
-            NO_ALIAS
-        } else {
-            self.intern_alias(api_version, kind, name)
-        };
-        let controls = if controller == Some(true) { CONTROLLER } else { 0 };
+        let name = reference.typed_name();
+        let alias =
+            if owner != NONE && self.is_named(owner, name) { NO_ALIAS } else { self.intern_alias(name) };
+        let controls = if reference.controller == Some(true) { CONTROLLER } else { 0 };
         let flags = controls | if reference.blocks() { BLOCKS } else { 0 };
         let edge = self.edges.insert(Edge {
             dependent,
@@ -721,7 +735,7 @@ impl Store {
         self.reference_counts.insert(index, self.count_references(index));
     }
 
-    fn count_references(&self, index: u32) -> ReferenceCounts {
+    pub(crate) fn count_references(&self, index: u32) -> ReferenceCounts {
         let mut counts = ReferenceCounts::default();
         for edge in self.references_to(index).map(|edge| self.edge(edge)) {
             counts.add(self.blocks(edge), !self.is(edge.dependent, BEING_DELETED));
@@ -780,21 +794,6 @@ impl Store {
             counts.gone = 0;
         }
         should_queue
-    }
-
-    /// The stored counts and the recomputed counts, for `check_invariants`.
-    #[cfg(any(test, feature = "fixture"))]
-    pub(crate) fn count_again(&self, index: u32) -> (Option<ReferenceCounts>, Option<ReferenceCounts>) {
-        let held = self.reference_counts.get(&index).copied();
-        let is_waiting = self.is(index, IN_FOREGROUND_DELETION);
-        let again = ReferenceCounts { gone: held.unwrap_or_default().gone, ..self.count_references(index) };
-        (held, is_waiting.then_some(again))
-    }
-
-    /// Number of nodes with counts. Used by `check_invariants`.
-    #[cfg(any(test, feature = "fixture"))]
-    pub(crate) fn reference_counts_len(&self) -> usize {
-        self.reference_counts.len()
     }
 }
 
@@ -884,26 +883,9 @@ impl Store {
             node.first_dependent = moved(node.first_dependent, &new_edges);
         }
         self.texts = texts;
-        self.rebuild_table();
-    }
-
-    /// The bytes that a node's strings occupy, for `check_invariants`.
-    #[cfg(any(test, feature = "fixture"))]
-    pub(crate) fn text_bytes(&self, index: u32) -> usize {
-        let node = self.node(index);
-        let mut bytes = Texts::taken_bytes(node.name);
-        if node.flags & UID_IS_TEXT != 0 {
-            bytes += Texts::taken_bytes(text_of_uid(&node.uid));
+        self.table = HashTable::with_capacity(self.nodes.len());
+        for index in (0..).take(self.nodes.len()) {
+            self.insert_into_table(self.hash_uid(self.uid(index)), index);
         }
-        bytes
-    }
-
-    fn rebuild_table(&mut self) {
-        let mut table = HashTable::with_capacity(self.nodes.len());
-        for index in self.indexes() {
-            let hash = self.hash_uid(self.uid(index));
-            table.insert_unique(hash, index, |&other| self.hash_uid(self.uid(other)));
-        }
-        self.table = table;
     }
 }

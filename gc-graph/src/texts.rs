@@ -9,7 +9,7 @@ pub(crate) struct TextRef {
 
 /// Texts are allocated in units of this many bytes, so a freed block fits another text of similar length, and 32 bits
 /// can address 32 GiB.
-const UNIT: usize = 8;
+pub(crate) const UNIT: usize = 8;
 /// Up to this many units, each length has its own size class. Above that, there are eight classes per power of two, so
 /// that a block is at most an eighth too large.
 const EXACT_CLASSES: usize = 32;
@@ -88,11 +88,6 @@ impl Texts {
         texts + 2 * (bytes / UNIT)
     }
 
-    #[cfg(any(test, feature = "fixture"))]
-    pub(crate) fn taken_bytes(text: TextRef) -> usize {
-        if text.len == 0 { 0 } else { class_and_units(text.len as usize).1 * UNIT }
-    }
-
     pub(crate) fn used_bytes(&self) -> usize {
         self.used_units * UNIT
     }
@@ -106,7 +101,8 @@ impl Texts {
     }
 }
 
-fn class_and_units(len: usize) -> (usize, usize) {
+/// The size class of a text with `len` bytes, and the number of units in a block of this class. `len` must not be 0.
+pub(crate) fn class_and_units(len: usize) -> (usize, usize) {
     let units = len.div_ceil(UNIT);
     if units <= EXACT_CLASSES {
         return (units - 1, units);
