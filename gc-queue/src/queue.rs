@@ -24,7 +24,7 @@ use hashbrown::DefaultHashBuilder;
 use crate::flows;
 use crate::metrics::Snapshot;
 use crate::rate_limiter::RateLimiter;
-use crate::work_queue::{Hash32, WorkQueue};
+use crate::work_queue::{Hash32, LastStep, WorkQueue};
 
 /// The longest sleep of the timekeeper. As in client-go, this is a safeguard in case the system's timeouts and its
 /// clock ever disagree. An item is then late by this time at most.
@@ -93,14 +93,6 @@ pub struct Guard<'queue, T: Eq + Hash + Clone> {
     item: T,
     /// What to do when the guard is dropped, before the item is marked as done.
     last_step: LastStep,
-}
-
-#[derive(Clone, Copy)]
-enum LastStep {
-    Nothing,
-    Forget,
-    AddAfter(Duration),
-    AddRateLimited,
 }
 
 /// How many times a thread retries a contended lock before it blocks. It backs off exponentially by yielding, because
@@ -396,15 +388,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     fn finish(&self, slot: u32, last_step: LastStep) {
         let needs_time = matches!(last_step, LastStep::AddAfter(_) | LastStep::AddRateLimited);
         let (mut state, now) = self.lock_at(needs_time);
-        let queue = &mut state.queue;
-        queue.advance(now);
-        match last_step {
-            LastStep::Nothing => {}
-            LastStep::Forget => queue.forget_slot(slot),
-            LastStep::AddAfter(delay) => _ = queue.add_slot_after(slot, delay),
-            LastStep::AddRateLimited => _ = queue.add_slot_rate_limited(slot),
-        }
-        queue.done_slot(slot);
+        state.queue.done_slot(now, slot, last_step);
         let drained = state.drainers > 0 && state.queue.is_drained();
         self.unlock(state);
         if drained {

@@ -104,6 +104,15 @@ struct Entry<T> {
     reserved: bool,
 }
 
+/// What to do with an item before it is marked as done.
+#[derive(Clone, Copy)]
+pub(crate) enum LastStep {
+    Nothing,
+    Forget,
+    AddAfter(Duration),
+    AddRateLimited,
+}
+
 const NOT_PROCESSING: u32 = u32::MAX;
 
 /// The queue does not shrink while its capacity is at most this many entries. A healthy queue is often empty, and
@@ -214,15 +223,14 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Returns false, and does nothing, if the item was not being processed.
     pub fn done(&mut self, now: Duration, item: &T) -> bool {
         let Some(slot) = self.find(item).filter(|&slot| self.is_processing(slot)) else { return false };
-        self.advance(now);
-        self.done_slot(slot);
+        self.done_slot(now, slot, LastStep::Nothing);
         true
     }
 
     /// Resets the item's requeue count, after a success or when the caller gives up.
     pub fn forget(&mut self, item: &T) {
         if let Some(slot) = self.find(item) {
-            self.forget_slot(slot);
+            self.entries[slot as usize].requeues = 0;
         } else {
             self.remembered.take(item);
         }
@@ -334,34 +342,26 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     pub fn metrics(&mut self, now: Duration) -> Snapshot {
         self.advance(now);
         self.remembered.expire(self.now);
-        let (mut unfinished_ns, mut longest_ns) = (0, 0);
-        if self.timing {
-            for &slot in &self.processing {
-                let age_ns = self.now - self.entries[slot as usize].started_at;
-                unfinished_ns += u128::from(age_ns);
-                longest_ns = age_ns.max(longest_ns);
-            }
-        }
-        let waits = self
-            .ready
-            .fronts()
-            .filter(|_| self.timing)
-            .map(|slot| self.now - self.entries[slot as usize].added_at);
+        let entry = |slot: u32| self.timing.then(|| &self.entries[slot as usize]);
+        let running = self.processing.iter().filter_map(|&slot| entry(slot));
+        let running_ns = running.map(|entry| u128::from(self.now - entry.started_at));
+        let waits_ns =
+            self.ready.fronts().filter_map(entry).map(|entry| u128::from(self.now - entry.added_at));
         Snapshot {
             depth: self.ready.len(),
             pending_again: self.pending_again,
             waiting: self.waiting.len(),
             processing: self.processing.len(),
             remembered: self.remembered.len(),
-            unfinished_work_seconds: to_seconds(unfinished_ns),
-            longest_running_processor_seconds: to_seconds(u128::from(longest_ns)),
-            longest_wait_seconds: to_seconds(waits.max().unwrap_or_default().into()),
+            unfinished_work_seconds: to_seconds(running_ns.clone().sum()),
+            longest_running_processor_seconds: to_seconds(running_ns.max().unwrap_or(0)),
+            longest_wait_seconds: to_seconds(waits_ns.max().unwrap_or(0)),
             ..self.counters.clone()
         }
     }
 }
 
-/// Operations on the slot of an item that the caller is processing. Its entry does not move in the meantime.
+/// Operations on hashes and slots, for [`Queue`](crate::Queue). An item keeps its slot while it is being processed.
 impl<T: Eq + Hash + Clone> WorkQueue<T> {
     pub(crate) fn hasher(&self) -> DefaultHashBuilder {
         self.hasher.clone()
@@ -379,14 +379,6 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// The earliest due time of a delayed item.
     pub(crate) fn next_waiting(&self) -> Option<Duration> {
         self.waiting.first().map(to_duration)
-    }
-
-    pub(crate) fn add_slot_after(&mut self, slot: u32, delay: Duration) -> bool {
-        !self.shutting_down && self.delay_slot(slot, delay)
-    }
-
-    pub(crate) fn add_slot_rate_limited(&mut self, slot: u32) -> bool {
-        !self.shutting_down && self.rate_limit_slot(slot)
     }
 
     pub(crate) fn get_slot(&mut self, now: Duration) -> Option<(u32, T)> {
@@ -407,8 +399,15 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         Some((slot, item))
     }
 
-    /// Marks the item in this slot as done. The item must have been handed out.
-    pub(crate) fn done_slot(&mut self, slot: u32) {
+    /// Carries out `last_step`, and marks the item in this slot as done. The item must have been handed out.
+    pub(crate) fn done_slot(&mut self, now: Duration, slot: u32, last_step: LastStep) {
+        self.advance(now);
+        match last_step {
+            LastStep::Forget => self.entries[slot as usize].requeues = 0,
+            LastStep::AddAfter(delay) if !self.shutting_down => _ = self.delay_slot(slot, delay),
+            LastStep::AddRateLimited if !self.shutting_down => _ = self.rate_limit_slot(slot),
+            LastStep::Nothing | LastStep::AddAfter(_) | LastStep::AddRateLimited => {}
+        }
         let entry = &mut self.entries[slot as usize];
         let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
         let (pending, started_at) = (entry.pending, entry.started_at);
@@ -426,10 +425,6 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             self.release(slot);
             self.shrink();
         }
-    }
-
-    pub(crate) fn forget_slot(&mut self, slot: u32) {
-        self.entries[slot as usize].requeues = 0;
     }
 
     fn rate_limit_slot(&mut self, slot: u32) -> bool {
