@@ -65,10 +65,6 @@ impl Credential {
         let renew_at = now.as_second().saturating_add(EXPIRY_MARGIN_S);
         self.expires.is_some_and(|expires| renew_at >= expires.as_second())
     }
-
-    fn of(authorization: Secret) -> Credential {
-        Credential { authorization: Some(authorization), ..Credential::default() }
-    }
 }
 
 fn bearer(token: &str) -> Secret {
@@ -87,16 +83,13 @@ impl Auth {
 
     /// Returns the credential. For a plugin, it is empty and already expired, so that the caller runs the plugin.
     pub(crate) fn read(&self) -> Result<Credential, ConfigError> {
-        Ok(match self {
-            Auth::None => Credential::default(),
-            Auth::Header { authorization, .. } => Credential::of(authorization.clone()),
-            Auth::TokenFile { path, location } => Credential::of(bearer(&read_token(path, location)?)),
-            Auth::Exec(_) => Credential { expires: Some(jiff::Timestamp::MIN), ..Credential::default() },
-        })
-    }
-
-    pub(crate) fn has_secret(&self) -> bool {
-        !matches!(self, Auth::None)
+        let authorization = match self {
+            Auth::None | Auth::Exec(_) => None,
+            Auth::Header { authorization, .. } => Some(authorization.clone()),
+            Auth::TokenFile { path, location } => Some(bearer(&read_token(path, location)?)),
+        };
+        let expires = matches!(self, Auth::Exec(_)).then_some(jiff::Timestamp::MIN);
+        Ok(Credential { authorization, identity: None, expires })
     }
 
     /// Where the credential is configured, for error messages.

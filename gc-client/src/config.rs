@@ -80,8 +80,7 @@ impl Pem {
         match self {
             Pem::Inline(text) => Ok(text.clone()),
             Pem::File { path, location } => {
-                let fix = "check the path";
-                let text = Secret::new(location.read_file(path, fix)?);
+                let text = Secret::new(location.read_file(path, "check the path")?);
                 Ok(PemText { text, location: location.clone() })
             }
         }
@@ -155,8 +154,9 @@ impl Config {
     ///
     /// As [`Config::load`].
     pub fn from_kubeconfig_bytes(bytes: &[u8], context: Option<&str>) -> Result<Config, ConfigError> {
-        let environment = Environment::of_this_process();
-        kubeconfig::load_bytes(&environment, Path::new("kubeconfig"), bytes, context)
+        kubeconfig::load(&Environment::of_this_process(), &["kubeconfig".into()], context, |_| {
+            Ok(bytes.into())
+        })
     }
 
     /// Uses a server without credentials, for example `http://127.0.0.1:8001`.
@@ -165,14 +165,6 @@ impl Config {
         let location = Location::new(server, "server");
         let tls = TlsSettings { cluster_location: location, ..TlsSettings::default() };
         Config::of(server, &uri, tls, Auth::None)
-    }
-
-    /// Sets a bearer token.
-    #[must_use]
-    pub fn with_token(mut self, token: &str) -> Config {
-        let location = Location::new(self.server.as_str(), "token");
-        self.auth = Auth::bearer(token, location);
-        self
     }
 
     /// The URL of the server, without a slash at the end.
@@ -236,10 +228,6 @@ impl Config {
         ureq::Proxy::new(text).map(Some).map_err(|_| error())
     }
 
-    pub(crate) fn is_loopback(&self) -> bool {
-        proxy::is_loopback(&self.server_host)
-    }
-
     /// Checks everything that can be checked without a connection.
     fn checked(self) -> Result<Config, ConfigError> {
         crate::session::Session::new(&self, &crate::http::Options::default())?;
@@ -254,31 +242,25 @@ impl Config {
         kubeconfig: Option<&Path>,
         context: Option<&str>,
     ) -> Result<Config, ConfigError> {
-        if let Some(path) = kubeconfig {
-            return kubeconfig::load(environment, &[path.to_owned()], context)?.checked();
-        }
         let list = environment.get("KUBECONFIG").unwrap_or_default();
-        let named: Vec<PathBuf> =
-            std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect();
-        if !named.is_empty() {
-            return kubeconfig::load(environment, &named, context)?.checked();
+        let mut files: Vec<PathBuf> = match kubeconfig {
+            Some(path) => vec![path.to_owned()],
+            None => std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
+        };
+        if files.is_empty() {
+            let has_token = environment.service_account.join("token").exists();
+            if has_token && environment.get("KUBERNETES_SERVICE_HOST").is_some() {
+                return Config::in_cluster_from(environment);
+            }
+            // Windows sets only USERPROFILE.
+            let home = environment.get("HOME").or_else(|| environment.get("USERPROFILE"));
+            let file = home.map(|home| Path::new(&home).join(".kube/config")).filter(|path| path.exists());
+            let cause = "found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and this is not a \
+                         pod with a service account; set --kubeconfig FILE";
+            files.push(file.ok_or_else(|| ConfigError(cause.to_owned()))?);
         }
-        if environment.get("KUBERNETES_SERVICE_HOST").is_some()
-            && environment.service_account.join("token").exists()
-        {
-            return Config::in_cluster_from(environment);
-        }
-        // Windows sets only USERPROFILE.
-        let home = environment.get("HOME").or_else(|| environment.get("USERPROFILE"));
-        let home = home.map(|home| Path::new(&home).join(".kube/config"));
-        match home {
-            Some(path) if path.exists() => kubeconfig::load(environment, &[path], context)?.checked(),
-            _ => Err(ConfigError(
-                "found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and this is not a pod with \
-                 a service account; set --kubeconfig FILE"
-                    .to_owned(),
-            )),
-        }
+        let read = |file: &Path| read_file(file, "check the path in --kubeconfig or $KUBECONFIG");
+        kubeconfig::load(environment, &files, context, read)?.checked()
     }
 
     fn in_cluster_from(environment: &Environment<'_>) -> Result<Config, ConfigError> {

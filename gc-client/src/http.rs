@@ -292,7 +292,7 @@ impl Client {
                 let reader = response.into_body().into_reader();
                 return Ok(Stream { reader, content_type, client: self.clone(), _agents: current.agents });
             }
-            let response = self.inner.finish(response, &request)?;
+            let response = self.inner.finish(response, &request).map_err(|failure| failure.error)?;
             if response.code == 401 && self.inner.renew(&mut retry, &current)? {
                 continue;
             }
@@ -405,12 +405,6 @@ impl From<Error> for Failure {
     }
 }
 
-impl From<Failure> for Error {
-    fn from(failure: Failure) -> Error {
-        failure.error
-    }
-}
-
 impl Inner {
     fn exchange(
         &self,
@@ -501,17 +495,14 @@ impl Inner {
     }
 
     fn failure(&self, request: &Request<'_>, error: &ureq::Error) -> Failure {
+        use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
+        let is_closed =
+            |kind| matches!(kind, UnexpectedEof | ConnectionReset | BrokenPipe | ConnectionAborted);
         let kind = match error {
             _ if crate::tls::is_untrusted(error) => FailureKind::Untrusted,
             ureq::Error::Timeout(_) => FailureKind::Slow,
             ureq::Error::Io(error) if is_timeout(error) => FailureKind::Slow,
-            ureq::Error::Io(error) => match error.kind() {
-                io::ErrorKind::UnexpectedEof
-                | io::ErrorKind::ConnectionReset
-                | io::ErrorKind::BrokenPipe
-                | io::ErrorKind::ConnectionAborted => FailureKind::Stale,
-                _ => FailureKind::Other,
-            },
+            ureq::Error::Io(error) if is_closed(error.kind()) => FailureKind::Stale,
             _ => FailureKind::Other,
         };
         let (label, cause) = (request.label(), crate::tls::explain(error));

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use ureq::http::{HeaderName, HeaderValue};
 
 use crate::auth::{Auth, ExecPlugin};
-use crate::config::{Config, ConfigError, Environment, Location, Pem, PemText, TlsSettings, read_file};
+use crate::config::{Config, ConfigError, Environment, Location, Pem, PemText, TlsSettings};
 use crate::secret::Secret;
 use crate::tls;
 
@@ -161,11 +161,12 @@ struct Merged {
     users: Vec<Entry<User>>,
 }
 
-/// Reads the files and resolves a context. As with kubectl, some of the files may be missing.
+/// Reads the files with `read`, and resolves a context. As with kubectl, some of the files may be missing.
 pub(crate) fn load(
     environment: &Environment<'_>,
     files: &[PathBuf],
     context: Option<&str>,
+    read: impl Fn(&Path) -> Result<Vec<u8>, String>,
 ) -> Result<Config, ConfigError> {
     let mut merged = Merged {
         files: files.iter().map(|file| file.display().to_string()).collect::<Vec<_>>().join(", "),
@@ -177,32 +178,17 @@ pub(crate) fn load(
         return Err(ConfigError(format!("{}: {cause}", merged.files)));
     }
     for file in existing {
-        let bytes = read_file(file, "check the path in --kubeconfig or $KUBECONFIG")
-            .map_err(|error| ConfigError(format!("{}: {error}", file.display())))?;
-        merged.add(parse(file, &bytes)?, file);
+        let config = read(file).and_then(|bytes| parse(&bytes));
+        merged.add(config.map_err(|error| ConfigError(format!("{}: {error}", file.display())))?, file);
     }
     resolve(environment, &merged, context)
 }
 
-/// Resolves a context of a file that was already read.
-pub(crate) fn load_bytes(
-    environment: &Environment<'_>,
-    file: &Path,
-    bytes: &[u8],
-    context: Option<&str>,
-) -> Result<Config, ConfigError> {
-    let mut merged = Merged { files: file.display().to_string(), ..Merged::default() };
-    merged.add(parse(file, bytes)?, file);
-    resolve(environment, &merged, context)
-}
-
-fn parse(file: &Path, bytes: &[u8]) -> Result<Kubeconfig, ConfigError> {
-    let error = |cause: String| ConfigError(format!("{}: {cause}", file.display()));
+fn parse(bytes: &[u8]) -> Result<Kubeconfig, String> {
     if let Some(cause) = recognize_other_file(bytes) {
-        return Err(error(cause.to_owned()));
+        return Err(cause.to_owned());
     }
-    let text = std::str::from_utf8(bytes)
-        .map_err(|_| error("it is not a text file; use a kubeconfig in YAML".to_owned()))?;
+    let text = std::str::from_utf8(bytes).map_err(|_| "it is not a text file; use a kubeconfig in YAML")?;
     if text.trim().is_empty() {
         return Ok(Kubeconfig::default());
     }
@@ -210,16 +196,16 @@ fn parse(file: &Path, bytes: &[u8]) -> Result<Kubeconfig, ConfigError> {
         // Omit the source snippet, which may contain secrets. The message still has the line and column.
         let message = yaml.without_snippet().to_string();
         if message.starts_with("multiple YAML documents") {
-            return error("it has several YAML documents; keep the one that is the kubeconfig".to_owned());
+            return "it has several YAML documents; keep the one that is the kubeconfig".to_owned();
         }
         let line =
             yaml.location().and_then(|at| text.lines().nth(usize::try_from(at.line()).ok()?.checked_sub(1)?));
-        error(format!("{}; fix the YAML there", without_values(&message, line.unwrap_or_default())))
+        format!("{}; fix the YAML there", without_values(&message, line.unwrap_or_default()))
     })?;
     let kind = config.kind.as_deref().unwrap_or("Config");
     let is_word = kind.len() <= 63 && kind.chars().all(|c| c.is_ascii_alphanumeric());
     if kind != "Config" && is_word && config.clusters.is_none() {
-        return Err(error(format!("it is a {kind}, not a kubeconfig; a kubeconfig has kind: Config")));
+        return Err(format!("it is a {kind}, not a kubeconfig; a kubeconfig has kind: Config"));
     }
     Ok(config)
 }

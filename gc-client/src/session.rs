@@ -9,6 +9,7 @@ use crate::auth::{Auth, Credential};
 use crate::config::{Config, ConfigError, Location};
 use crate::gate::Gate;
 use crate::http::Options;
+use crate::proxy::is_loopback;
 use crate::tls::{self, CachingResolver, Material, PLAINTEXT_BYTES, TlsConnector};
 use crate::{Error, auth};
 
@@ -323,7 +324,7 @@ pub(crate) fn warn_of_risks(config: &Config) {
     if config.tls.insecure {
         log::warn!("{}: insecure-skip-tls-verify is set: the server is not authenticated", config.server());
     }
-    if config.tls.is_plain && !config.is_loopback() && config.auth.has_secret() {
+    if config.tls.is_plain && !is_loopback(&config.server_host) && !matches!(config.auth, Auth::None) {
         log::warn!("{}: credentials go over the network unencrypted; use https", config.server());
     }
 }

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use crate::support::{Reply, Server, config_maps, server_version};
 use expect_test::expect;
-use gc_client::{Client, Config, Error, Options, Reflector, ReflectorOptions, Request, WatchEvent};
+use gc_client::{Client, Error, Options, Reflector, ReflectorOptions, Request, WatchEvent};
 
 fn client(url: &str) -> Client {
-    Client::new(&Config::plain(url).with_token("t0k3n"), &Options::default()).unwrap()
+    Client::new(&crate::support::config_with_token(url, "t0k3n"), &Options::default()).unwrap()
 }
 
 /// Removes the server's address, whose port is random.

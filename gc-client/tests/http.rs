@@ -15,7 +15,7 @@ const OBJECT: &str = r#"{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.i
     "namespace":"ns","uid":"u1","resourceVersion":"7","ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"p","uid":"u2"}]}}"#;
 
 fn client(server: &Server) -> Client {
-    Client::new(&Config::plain(&server.url()).with_token("t0k3n"), &Options::default()).unwrap()
+    Client::new(&crate::support::config_with_token(&server.url(), "t0k3n"), &Options::default()).unwrap()
 }
 
 fn writer(server: &Server) -> Writer {

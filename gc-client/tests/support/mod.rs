@@ -300,3 +300,12 @@ impl Drop for Scratch {
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
+
+/// The configuration for a server at `url` that expects a bearer token.
+pub fn config_with_token(url: &str, token: &str) -> gc_client::Config {
+    let kubeconfig = format!(
+        "current-context: a\ncontexts: [{{name: a, context: {{cluster: a, user: a}}}}]\n\
+         clusters: [{{name: a, cluster: {{server: '{url}'}}}}]\nusers: [{{name: a, user: {{token: {token}}}}}]\n"
+    );
+    gc_client::Config::from_kubeconfig_bytes(kubeconfig.as_bytes(), None).unwrap()
+}
