@@ -313,6 +313,9 @@ impl Client {
     ///
     /// As [`Client::send`], which also says when a request is sent again.
     pub fn probe(&self, request: &Request<'_>, within: Duration) -> Result<Response, Error> {
+        if request.method != Method::GET {
+            reads_only().map_err(|cause| invalid(request, &cause))?;
+        }
         let current = self.inner.session.current(&self.inner.gate)?;
         let mut outcome = self.inner.exchange(&current, request, &current.agents.probe, within);
         if let Err(Failure { kind: FailureKind::Slow, error: slow }) = outcome {

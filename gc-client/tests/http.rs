@@ -479,3 +479,13 @@ fn kubernetes_48638_slow_server_keeps_its_connections() {
     // The stream is still open.
     assert_eq!(stream.read(&mut [0; 2]).unwrap_err().kind(), io::ErrorKind::TimedOut);
 }
+
+#[test]
+fn probe_refuses_to_write() {
+    let server = stalling_server(&Arc::new(AtomicBool::new(false)), true);
+    let client = Client::new(&Config::plain(&server.url()), &Options::default()).unwrap();
+    let delete = Request::json(Method::DELETE, "/api/v1/namespaces/shop", b"");
+    let result = client.probe(&delete, Duration::from_secs(5));
+    assert!(matches!(result, Err(Error::Invalid { .. })), "{result:?}");
+    assert_eq!(server.lines(), [""; 0]);
+}
