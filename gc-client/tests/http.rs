@@ -15,7 +15,7 @@ const OBJECT: &str = r#"{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.i
     "namespace":"ns","uid":"u1","resourceVersion":"7","ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"p","uid":"u2"}]}}"#;
 
 fn client(server: &Server) -> Client {
-    Client::new(&Config::plain(&server.url()).with_token("t0k3n"), &Options::default()).unwrap()
+    Client::new(&crate::support::config_with_token(&server.url(), "t0k3n"), &Options::default()).unwrap()
 }
 
 fn writer(server: &Server) -> Writer {
@@ -478,4 +478,14 @@ fn kubernetes_48638_slow_server_keeps_its_connections() {
     assert!(matches!(client.probe(&probe, within).unwrap_err(), Error::Transport { .. }));
     // The stream is still open.
     assert_eq!(stream.read(&mut [0; 2]).unwrap_err().kind(), io::ErrorKind::TimedOut);
+}
+
+#[test]
+fn probe_refuses_to_write() {
+    let server = stalling_server(&Arc::new(AtomicBool::new(false)), true);
+    let client = Client::new(&Config::plain(&server.url()), &Options::default()).unwrap();
+    let delete = Request::json(Method::DELETE, "/api/v1/namespaces/shop", b"");
+    let result = client.probe(&delete, Duration::from_secs(5));
+    assert!(matches!(result, Err(Error::Invalid { .. })), "{result:?}");
+    assert_eq!(server.lines(), [""; 0]);
 }
