@@ -60,6 +60,8 @@ pub struct DeleteAttempt {
     has_unblocked: bool,
     /// See [`DeleteAttempt::before_release`].
     is_before_release: bool,
+    /// The UID of an owner that existed in the last decision.
+    solid_owner: Option<String>,
     /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
     /// The time and epoch at which the request in flight was created. The age of its reply is measured from then.
@@ -124,6 +126,7 @@ impl DeleteAttempt {
             deleted_version: String::new(),
             has_unblocked: false,
             is_before_release: false,
+            solid_owner: None,
             evidence: Evidence::default(),
             request_evidence: Evidence::default(),
         }
@@ -378,9 +381,13 @@ impl DeleteAttempt {
         self.decisions += 1;
         if DECISIONS_MAX < self.decisions {
             let is_orphaned = |it| state.is_orphaned(it, &item.target.namespace);
-            if self.is_before_release && live.owner_references.iter().all(is_orphaned) {
-                // There is no other owner, so the caller may patch any version. Otherwise a busy object would never
-                // be released.
+            let is_solid = |it: &OwnerReference| self.solid_owner.as_ref() == Some(&it.uid);
+            let references = &live.owner_references;
+            if self.is_before_release
+                && (references.iter().all(is_orphaned) || references.iter().any(is_solid))
+            {
+                // The release cannot make the object garbage, so the caller may patch any version. Otherwise a busy
+                // object would never be released.
                 return forget(Why::OwnerAlive);
             }
             return retry(format!("{} not deleted: another client keeps changing it", item.target));
@@ -488,12 +495,17 @@ impl DeleteAttempt {
     /// (D15). For a patch, the object is read first.
     fn execute(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         keep_orphaned_dependents(state, &item, &mut decision);
+        if self.is_before_release {
+            let mut owners = decision.classes.iter().zip(&decision.live.owner_references);
+            self.solid_owner =
+                owners.find(|(class, _)| **class == Class::Solid).map(|(_, it)| it.uid.clone());
+        }
         let node = state.graph().get(&self.uid);
         decision.verdict = verdict(&Facts {
             classes: &decision.classes,
             has_dependents: node.is_some_and(Node::has_dependents),
             has_dependent_in_foreground_deletion: node
-                .is_some_and(|node| node.dependents().any(Node::is_in_foreground_deletion)),
+                .is_some_and(|node| node.local_dependents().any(Node::is_in_foreground_deletion)),
             finalizer_policy: policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer)),
         });
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);

@@ -183,7 +183,13 @@ impl Shared {
     /// The flow ID of each object. Every namespace is a flow, and the queues serve flows round-robin (F2).
     fn flows<'u>(&self, uids: impl Iterator<Item = Option<&'u Uid>>) -> Vec<u64> {
         let state = lock(&self.sources.state);
-        let namespace = |uid| state.graph().get(uid).map(Node::namespace);
+        let namespace = |uid| {
+            let node = state.graph().get(uid)?;
+            // Any tenant can name a cluster-scoped owner. Such an owner belongs to the flow of a dependent, so that its
+            // retries cannot delay cluster-scoped objects.
+            let is_only_named = node.is_virtual() && node.namespace().is_empty();
+            Some(node.dependents().next().filter(|_| is_only_named).unwrap_or(node).namespace())
+        };
         uids.map(|uid| uid.and_then(namespace).map_or(0, |namespace| self.hasher.hash_one(namespace)))
             .collect()
     }

@@ -215,6 +215,13 @@ impl<'g> Node<'g> {
         graph.store.dependents(self.index).map(move |edge| Node::new(graph, graph.store.edge(edge).dependent))
     }
 
+    /// The dependents, except those in another namespace. Their references are invalid, so they must not affect how
+    /// this object is deleted.
+    pub fn local_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
+        let namespace = self.namespace();
+        self.dependents().filter(move |it| namespace.is_empty() || ["", namespace].contains(&it.namespace()))
+    }
+
     /// The number of owner references that point to this node. One dependent can have several.
     pub fn incoming_references_len(self) -> usize {
         self.graph.store.references_to(self.index).count()

@@ -262,7 +262,7 @@ impl<'a> Cascade<'a> {
         verdict(&Facts {
             classes: &classes,
             has_dependents: item.has_dependents(),
-            has_dependent_in_foreground_deletion: item.dependents().any(is_waiting),
+            has_dependent_in_foreground_deletion: item.local_dependents().any(is_waiting),
             finalizer_policy: self.policy_of(&item.uid()),
         })
     }

@@ -257,6 +257,18 @@ fn d9_item_with_dependents_is_deleted_in_foreground() {
     "#]]);
 }
 
+/// Otherwise a tenant could let the owner of somebody else go before its dependents.
+#[test]
+fn d9_dependent_in_another_namespace_unblocks_nothing() {
+    check(expect![[r#"
+        both cm/top @ns uid=t finalizers=[foregroundDeletion] deleting
+        both cm/middle @ns uid=m owners=[cm/top#t!]
+        both cm/bait @tenant uid=b owners=[cm/middle#m!] finalizers=[foregroundDeletion] deleting
+        attempt m
+        > read ns/middle -> m v1; read ns/top -> t v1; delete ns/middle m v1 Foreground -> ok; = deleted (Foreground)
+    "#]]);
+}
+
 #[test]
 fn d9_kubernetes_50047_cycle_is_unblocked_before_deletion() {
     check(expect![[r#"

@@ -277,6 +277,22 @@ fn o3_object_with_impossible_name_hides_no_dependent() {
     assert!(world.transcript().contains("patch ns/victim"));
 }
 
+/// Each round has three requests: it reads the dependent, reads its other owner, and patches the dependent.
+#[test]
+fn o1_busy_dependent_needs_an_existing_other_owner() {
+    let release = |other_owner: &str| {
+        let objects = format!(
+            "both cm/o @ns uid=o finalizers=[orphan] deleting
+             {other_owner} cm/other @ns uid=x
+             both cm/d @ns uid=d owners=[cm/o#o cm/other#x]"
+        );
+        let patches = if other_owner == "both" { (3..=30).step_by(3) } else { (3..=21).step_by(2) };
+        answering(&objects, "conflict", patches).orphan("o")
+    };
+    assert_eq!(release("both"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(matches!(release("gone"), Outcome::Retry(_)), "the release alone would make it garbage");
+}
+
 #[test]
 fn o1_dependent_that_keeps_changing_is_released() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/d @ns uid=d owners=[cm/o#o]";

@@ -120,3 +120,26 @@ fn f3_large_dependents_are_released_one_by_one() {
     assert!(patches(&world).filter(|it| it.time < first_ends_at).count() <= 1);
     assert_eq!(world.show().matches("secret/large").count(), 3);
 }
+
+/// A tenant names 600 UIDs, each with an impossible name and as a cluster-scoped owner whose reads fail. At ten retries a
+/// second, a cluster-scoped object that shared their rate limit would wait for a minute.
+#[test]
+fn f2_named_owners_take_no_retries_from_others() {
+    const OWNERS: usize = 600;
+    let objects = "cm/first @tenant\nclusterrole/owner\nclusterrole/garbage owners=[clusterrole/owner]";
+    let world = World::with(objects, &[], |server| {
+        for (bait, kind, name) in [("a", "Pod", "/"), ("b", "Node", "unreadable")] {
+            let reference =
+                |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": name, "uid": n.to_string() });
+            let metadata =
+                json!({ "name": bait, "ownerReferences": (0..OWNERS).map(reference).collect::<Vec<_>>() });
+            let bait = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
+            write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &bait));
+        }
+        server.faults.push(for_daemon(FaultRule::new("/api/v1/nodes/unreadable", Effect::PlainNotFound)));
+    });
+    world.until("the reads fail", |world| OWNERS <= world.count(Method::Get, "/api/v1/nodes/unreadable"));
+    world.fault(FaultRule::new("*/clusterroles/garbage", Effect::PlainNotFound).times(2));
+    world.delete("clusterrole/owner", "Background");
+    others_are_collected(&world, "clusterrole/garbage");
+}
