@@ -134,11 +134,18 @@ struct Circuit {
     busy_until: Duration,
     /// When each namespace last had a failed request, or sent a request while the resource was broken. Answers to
     /// requests from before that time do not remove the entry.
-    unanswered: HashMap<String, Duration>,
+    unanswered: HashMap<String, Unanswered>,
     postponed: Postponed,
     warned_at: Option<Duration>,
     /// The duration of the slowest recent request, answered or not, and the time at which the last late request ended.
     slowest: Option<(Duration, Duration)>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Unanswered {
+    at: Duration,
+    /// False if the namespace only waits for the answer to its first request.
+    has_failed: bool,
 }
 
 /// How fast the requests for the objects of a namespace are answered.
@@ -200,15 +207,17 @@ impl CircuitBreaker {
         }
         // Limit each broken resource to a share of the free workers, so that some remain for healthy resources.
         let is_below_share = |divisor: usize| occupied == 0 || in_flight < free / divisor;
-        let has_failed =
-            circuit.unanswered.get(namespace).is_some_and(|at| now < *at + NAMESPACE_PROBE_INTERVAL);
+        let own = circuit.unanswered.get(namespace).filter(|it| now < it.at + NAMESPACE_PROBE_INTERVAL);
         if circuit.probe_at <= now && is_below_share(8) {
             circuit.probe_at = now + PROBE_INTERVAL;
-        } else if now < circuit.busy_until || !is_below_share(2) || has_failed {
+        } else if own.is_some_and(|it| !it.has_failed && now < it.at + LATE_AFTER) {
+            // The namespace's request may be answered in a moment, so do not wait behind the items of failing ones.
+            return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
+        } else if now < circuit.busy_until || !is_below_share(2) || own.is_some() {
             let (delay, should_warn) = circuit.postpone(now);
             return Admission::Postpone { delay, should_warn };
         }
-        circuit.add_unanswered(namespace, now);
+        circuit.add_unanswered(namespace, now, false);
         circuit.send_if(true, namespace, now)
     }
 
@@ -240,9 +249,9 @@ impl CircuitBreaker {
             circuit.slowest = Some((took.max(circuit.slowest(now).unwrap_or_default()), now));
         }
         match end {
-            RequestEnd::Failed | RequestEnd::Busy(_) => circuit.add_unanswered(&target.namespace, now),
+            RequestEnd::Failed | RequestEnd::Busy(_) => circuit.add_unanswered(&target.namespace, now, true),
             RequestEnd::Answered
-                if circuit.unanswered.get(&target.namespace).is_some_and(|at| *at <= sent_at) =>
+                if circuit.unanswered.get(&target.namespace).is_some_and(|it| it.at <= sent_at) =>
             {
                 circuit.unanswered.remove(&target.namespace);
             }
@@ -346,11 +355,12 @@ impl Circuit {
         self.broken_since.is_some() || self.in_flight.first().is_some_and(is_late)
     }
 
-    fn add_unanswered(&mut self, namespace: &str, now: Duration) {
+    fn add_unanswered(&mut self, namespace: &str, now: Duration, has_failed: bool) {
         if NAMESPACES_MAX <= self.unanswered.len() {
             self.unanswered.clear();
         }
-        self.unanswered.insert(namespace.to_owned(), now);
+        let entry = self.unanswered.entry_ref(namespace).or_default();
+        *entry = Unanswered { at: now, has_failed: entry.has_failed || has_failed };
     }
 
     fn send_if(&mut self, may_send: bool, namespace: &str, now: Duration) -> Admission {

@@ -248,7 +248,7 @@ impl State {
         });
     }
 
-    /// Completes a list that covers only the namespaces in `listed` (S11). The source does not count as caught up.
+    /// Completes a list that covers only the namespaces in `listed` (S11).
     pub fn end_list_by_namespace(
         &mut self,
         source: SourceId,
@@ -257,7 +257,7 @@ impl State {
     ) {
         // Timestamp the proofs of absence with the start of the list. Listing can take minutes, during which the server
         // may be restored from a backup (S7).
-        let Some(began_at) = self.watches.abandon_list(source) else { return };
+        let Some(began_at) = self.watches.end_list_by_namespace(source) else { return };
         self.delete_unlisted(began_at, effects, |graph, effects| {
             graph.delete_unlisted(source, |it| listed.contains(it), effects);
         });

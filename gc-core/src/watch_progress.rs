@@ -64,6 +64,9 @@ struct Watch {
     /// When the current list began.
     list_began_at: Option<Duration>,
     caught_up_to: Option<Duration>,
+    /// When the last list by namespace began (S11). It has shown everything before, except in unreadable namespaces.
+    #[serde(default)]
+    namespaces_listed_at: Option<Duration>,
     /// When the last watch ended normally, if it was caught up.
     ended_at: Option<Duration>,
     /// An owner in foreground deletion has timed out waiting for this watch. Other owners skip the watch until it has
@@ -159,9 +162,11 @@ impl WatchProgress {
         self.watches.values().any(|watch| watch.list_began_at.is_some())
     }
 
-    /// Ends an incomplete list without advancing the watch. Returns when the list began.
-    pub(crate) fn abandon_list(&mut self, source: SourceId) -> Option<Duration> {
-        self.watches.get_mut(&source)?.list_began_at.take()
+    /// Ends a list by namespace, which only owners in foreground deletion accept as progress. Returns when it began.
+    pub(crate) fn end_list_by_namespace(&mut self, source: SourceId) -> Option<Duration> {
+        let watch = self.watches.get_mut(&source)?;
+        watch.namespaces_listed_at = Some(watch.list_began_at.take()?);
+        watch.namespaces_listed_at
     }
 
     /// Ends a complete list. The watch is now caught up to the start of the list.
@@ -224,7 +229,9 @@ impl WatchProgress {
     /// Resets the progress of all watches and forgets the waiting owners, after a restore from a backup (S7).
     pub(crate) fn begin_epoch(&mut self) {
         self.owners.clear();
-        self.watches.values_mut().for_each(|watch| watch.caught_up_to = None);
+        for watch in self.watches.values_mut() {
+            (watch.caught_up_to, watch.namespaces_listed_at) = (None, None);
+        }
     }
 
     /// Forgets an owner that is gone or no longer waits.
@@ -275,7 +282,9 @@ impl WatchProgress {
     pub(crate) fn check_foreground(&mut self, owner: &Uid, now: Duration) -> Option<Wait> {
         let waiting = self.waiting(owner, now, false);
         let mut behind = Vec::new();
-        for watch in self.watches.values_mut().filter(|watch| watch.caught_up_to.is_some()) {
+        let was_listed = |watch: &Watch| watch.caught_up_to.or(watch.namespaces_listed_at).is_some();
+        let may_be_behind = |it: &&mut Watch| was_listed(it) && it.namespaces_listed_at < Some(waiting.since);
+        for watch in self.watches.values_mut().filter(may_be_behind) {
             match watch.behind(waiting.since, now) {
                 Some(_) if FOREGROUND_WAIT_MAX <= waiting.waited => watch.is_given_up = true,
                 Some(left) if !watch.is_given_up => behind.push((watch.resource.to_string(), left)),

@@ -181,6 +181,22 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
     assert_eq!(breaker.broken_len(ms(1_041)), 0);
 }
 
+/// The retries of the hostile namespace are spread over ten seconds. The second dependent of another namespace's cascade
+/// must not wait behind them.
+#[test]
+fn f2_failing_namespace_does_not_postpone_others() {
+    let (mut breaker, hostile) = (CircuitBreaker::new(WORKERS), resource("pods"));
+    let other = Target { namespace: "other".into(), ..hostile.clone() };
+    while breaker.admit(&hostile, ms(0)) == Admission::Send {
+        breaker.finish(&hostile, ms(0), ms(0), RequestEnd::Failed);
+    }
+    let last = (0..9_000).map(|_| delay(breaker.admit(&hostile, ms(0)))).max();
+    assert!(last.is_some_and(|last| ms(9_000) < last), "{last:?}");
+    assert_eq!(breaker.admit(&other, ms(1)), Admission::Send);
+    assert_eq!(delay(breaker.admit(&other, ms(2))), ms(200));
+    assert!(ms(9_000) < delay(breaker.admit(&other, ms(501))), "its own request is late now");
+}
+
 #[test]
 fn f1_broken_resources_leave_workers_despite_many_namespaces() {
     let mut breaker = CircuitBreaker::new(WORKERS);

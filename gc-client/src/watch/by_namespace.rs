@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 
@@ -16,6 +16,9 @@ use crate::{ApiResource, Error, WatchEvent};
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
 /// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(50);
+/// The shortest pause after all namespaces were listed. It is at least as long as the lists took, up to the normal
+/// back-off. Owners in foreground deletion wait for the next lists, so the back-off alone would be too long.
+const PAUSE_MIN: Duration = Duration::from_secs(2);
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
 const TRUSTED_NAMESPACE: &str = "kube-system";
@@ -36,6 +39,7 @@ impl Reflector {
         // Schedule a relist, because resuming the watch would replay events that are older than the lists below.
         self.list_watch.start_list();
         sink(WatchEvent::ListStarted)?;
+        let began = Instant::now();
         let (mut listed, fields) = (BTreeSet::new(), self.options.fields.as_ref());
         // A namespace that was deleted since the previous round is listed once more, so that the sink learns that its
         // objects are gone.
@@ -60,6 +64,7 @@ impl Reflector {
             }
         }
         self.previous_namespaces = namespaces;
+        self.list_watch.shorten_wait(began.elapsed().max(PAUSE_MIN));
         sink(WatchEvent::NamespacesListed(listed))
     }
 

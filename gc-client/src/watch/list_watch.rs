@@ -458,6 +458,11 @@ impl ListWatch {
         FAILURES_BEFORE_LIST <= self.failures
     }
 
+    /// Limits the back-off before the next request.
+    pub(super) fn shorten_wait(&mut self, max: Duration) {
+        self.wait = self.wait.map(|wait| wait.min(max));
+    }
+
     pub(super) fn start_list(&mut self) {
         self.phase = Phase::List(Listing::default());
     }

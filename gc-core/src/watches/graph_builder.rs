@@ -143,8 +143,9 @@ impl GraphBuilder {
             }
             WatchEvent::ListDone(version) => self.list_done(state, id, version, out),
             WatchEvent::NamespacesListed(listed) => {
-                monitor.answered();
+                monitor.listed_by_namespace();
                 state.end_list_by_namespace(id.source, listed, &mut out.effects);
+                self.collect_if_all_listed(out);
             }
             WatchEvent::VersionDecreased(version) => self.version_decreased(state, id, version, out),
             WatchEvent::Resumed => {
@@ -388,7 +389,8 @@ impl GraphBuilder {
             Phase::Starting | Phase::Restored => true,
             Phase::Lost => false,
         };
-        let is_listed = |monitor: &Monitor| (monitor.is_synced() || !needs_all) && !monitor.is_lost();
+        let is_listed =
+            |it: &Monitor| (it.is_synced() || it.is_listed_by_namespace || !needs_all) && !it.is_lost();
         let is_complete = self.monitors.missing().is_empty() || !needs_all;
         if self.is_discovered && is_complete && self.monitors.iter().all(is_listed) {
             self.collect(if needs_all { "everything is listed" } else { "the watches continue" }, out);

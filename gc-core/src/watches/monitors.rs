@@ -52,6 +52,9 @@ pub struct Monitor {
     pub api_version: String,
     pub(crate) id: MonitorId,
     is_synced: bool,
+    /// Whether a list by namespace has ended (S11). A complete list may never follow, so collection does not wait for it.
+    #[serde(default)]
+    pub(crate) is_listed_by_namespace: bool,
     last_error: Option<String>,
     /// The highest resourceVersion seen in a list, an event or a bookmark.
     version: u64,
@@ -116,9 +119,10 @@ impl Monitor {
         }
     }
 
-    /// Records that a server answers, although the resource is still broken.
-    pub(crate) fn answered(&mut self) {
+    /// Records the end of a list by namespace: a server answers, although the resource is still broken.
+    pub(crate) fn listed_by_namespace(&mut self) {
         self.lost = 0;
+        self.is_listed_by_namespace = true;
     }
 
     /// Records that the watch continues after a failure.
@@ -536,6 +540,7 @@ impl Monitors {
             resource: resource.clone(),
             id,
             is_synced: false,
+            is_listed_by_namespace: false,
             last_error: None,
             lost: 0,
             version,

@@ -117,6 +117,15 @@ impl World {
                 self.shows(kind, &WatchEvent::ListDone("50".into()));
                 self.shows(kind, &WatchEvent::Watching);
             }
+            (kind, "lists-by-namespace") => {
+                self.shows(kind, &WatchEvent::ListStarted);
+                self.shows(kind, &WatchEvent::NamespacesListed(["ns".to_owned()].into()));
+            }
+            (owner, "waits-in-foreground") => {
+                let meta = MetaRef { name: owner, uid: owner, being_deleted: true, ..object_in_ns() };
+                let meta = MetaRef { finalizers: &["foregroundDeletion"], ..meta };
+                self.shows("configmaps", &WatchEvent::Applied(MetaBatch::from(&meta)));
+            }
             (kind, "changes") => {
                 let meta =
                     MetaRef { name: objects, uid: objects, resource_version: "2", ..MetaRef::default() };
@@ -469,5 +478,25 @@ fn o3_an_owner_stays_while_a_watch_is_closed() {
         > stays
         widgets.example.com lists; o orphans
         > goes
+    "#]]);
+}
+
+/// Collection starts without a timeout, and an owner in foreground deletion waits only for the next lists.
+#[test]
+fn s11_lists_by_namespace_count_as_progress() {
+    check(expect![[r#"
+        discovery names configmaps widgets.example.com
+        > watches configmaps; watches widgets.example.com
+        configmaps lists
+        widgets.example.com lists-by-namespace
+        > collecting: everything is listed
+        at 2
+        o waits-in-foreground
+        o is-checked
+        > will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents that no watch has shown yet: widgets.example.com
+        at 3
+        widgets.example.com lists-by-namespace
+        o is-checked
+        > will be tried again in 2000 ms: a read did not find configmaps ns/o, but no watch has shown its deletion
     "#]]);
 }

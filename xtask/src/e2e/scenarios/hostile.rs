@@ -123,5 +123,17 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     world.delete(&owner, Policy::Background)?;
     world.all_gone(&[&child])?;
     world.all_gone(&[&grandchild])?;
-    world.all_stay(&[&kept])
+    world.all_stay(&[&kept])?;
+
+    // A new process never lists the kind completely, but must still respect the order of a foreground deletion.
+    world.kill_collector();
+    world.start_collector()?;
+    let owner = world.config_map("waiting").create()?;
+    let blocker = world.object(&gadgets, "blocker").blocking_owner(&owner).held().create()?;
+    world.delete(&owner, Policy::Foreground)?;
+    world.becomes(&blocker, "is being deleted", |state| state.being_deleted)?;
+    world.settle()?;
+    world.becomes(&owner, "still waits", |state| state.has("foregroundDeletion"))?;
+    world.release(&blocker)?;
+    world.all_gone(&[&blocker, &owner])
 }
