@@ -33,7 +33,11 @@ struct Job {
 pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
     let mut jobs = Vec::new();
     for profile in [Profile::batch_job(), Profile::volcano_job()] {
-        let Some(resource) = cluster.built_in(profile.group(), profile.resource()).cloned() else { continue };
+        let Some(resource) =
+            cluster.built_in(&profile.resource().group, &profile.resource().resource).cloned()
+        else {
+            continue;
+        };
         let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
         let namespace = cluster.searched_namespace();
         let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {
@@ -68,8 +72,7 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
 
 /// Completes the sentence "it stays until ..." for an object without owners.
 pub(crate) fn stays_until(resource: &ApiResource, object: &Value) -> String {
-    let is_of =
-        |profile: Profile| profile.group() == resource.group && profile.resource() == resource.resource;
+    let is_of = |profile: Profile| profile.name() == resource.to_string();
     let is_job = is_of(Profile::batch_job()) || is_of(Profile::volcano_job());
     match object.pointer("/spec/ttlSecondsAfterFinished").and_then(Value::as_i64) {
         Some(ttl_s) if is_job => format!("its TTL deletes it, {} after its end", age(ttl_s)),

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use gc_client::{Client, Writer};
+use gc_client::{Client, WatchEvent, Writer};
 use gc_core::recording::{ControllerInput, Entry};
 use gc_core::{Reply, Request, Step};
 use gc_queue::{Guard, Queue};
@@ -30,6 +30,36 @@ use crate::threads;
 const WORKERS_STOP_WITHIN: Duration = Duration::from_secs(3);
 /// The deadline for all threads to end, from the start of the shutdown. The rest of the 5 s is for process exit.
 const STOP_WITHIN: Duration = Duration::from_millis(4_500);
+/// The daemon becomes unready if a watch keeps failing for this long. This is long enough to tolerate an API server
+/// restart.
+const FAILING_MAX: Duration = Duration::from_secs(60);
+
+/// Tracks whether the watch of a TTL controller or of the namespace controller works.
+#[derive(Debug, Default)]
+pub struct WatchStatus {
+    is_listed: bool,
+    /// When the current series of failures began. `None` while the watch works.
+    failing_since: Option<Instant>,
+}
+
+impl WatchStatus {
+    /// Records an event. Returns whether a list was completed before it.
+    pub fn update<O>(&mut self, event: &WatchEvent<O>) -> bool {
+        let was_listed = self.is_listed;
+        match event {
+            WatchEvent::Failed(_) => _ = self.failing_since.get_or_insert_with(Instant::now),
+            WatchEvent::ListDone(_) => *self = WatchStatus { is_listed: true, failing_since: None },
+            WatchEvent::Watching => self.failing_since = None,
+            _ => {}
+        }
+        was_listed
+    }
+
+    /// Whether the resource has been listed, and its watch has not been failing for [`FAILING_MAX`].
+    pub fn works(&self) -> bool {
+        self.is_listed && self.failing_since.is_none_or(|since| since.elapsed() < FAILING_MAX)
+    }
+}
 
 /// The services that the controllers of one daemon share.
 #[derive(Debug)]

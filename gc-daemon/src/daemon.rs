@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::Receiver;
 use gc_client::{Client, Config, Options, Writer};
+use gc_core::State;
 use gc_core::ttl::Profile;
-use gc_core::{Propagation, State};
 use gc_graph::Uid;
 use log::{info, warn};
 use serde_json::json;
@@ -43,8 +43,8 @@ const RELEASE_WITHIN: Duration = Duration::from_millis(500);
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
-    let controllers = ttl_controllers(flags)?;
-    let options = client_options(flags, &controllers);
+    let profiles = ttl::enabled_profiles(flags)?;
+    let options = client_options(flags, &profiles);
     let secure_connections = if flags.secure_port == 0 { 0 } else { serve::SECURE_CONNECTIONS_MAX };
     let watches_max =
         open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)?;
@@ -93,7 +93,7 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     if flags.dry_run {
         info!("this is a dry run: nothing is changed");
     }
-    let ttl = Controllers::start(controllers, &context, &sources.namespaces)?;
+    let ttl = Controllers::start(profiles, &context, &sources.namespaces)?;
     let outcome = run(sources, context.clone(), watches_max, &reloads, ttl, election.as_ref(), stop);
     if let Some(election) = election {
         // This instance has stopped writing, so release the Lease for another instance.
@@ -106,76 +106,14 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     outcome
 }
 
-/// The TTL controllers that the flags enable. A profile in `--ttl-config` replaces the built-in profile for the same
-/// resource.
-fn ttl_controllers(flags: &Flags) -> Result<Vec<ttl::Settings>, String> {
-    let allowed = ttl::config::Allowed::These(&flags.ttl_allowed_resources);
-    let given = flags.ttl_config.as_deref().map(|file| ttl::config::read(file, allowed)).transpose()?;
-    let volcano = Profile::volcano_job();
-    let (volcanos, others): (Vec<Profile>, Vec<Profile>) =
-        given.unwrap_or_default().into_iter().partition(|profile| profile.name() == volcano.name());
-    let mut controllers = Vec::new();
-    for (controller, workers, built_in, mut profiles) in [
-        (
-            Controller::TtlAfterFinished,
-            flags.concurrent_ttl_after_finished_syncs,
-            Profile::batch_job(),
-            others,
-        ),
-        (Controller::VolcanoGc, flags.worker_threads_for_gc, volcano, volcanos),
-    ] {
-        let name = controller.name();
-        if flags.runs(controller) {
-            if profiles.iter().all(|profile| profile.name() != built_in.name()) {
-                profiles.insert(0, built_in);
-            }
-            controllers.extend(profiles.into_iter().map(|profile| {
-                let is_allowed = flags.ttl_allowed_resources.iter().any(|name| name == profile.name());
-                ttl::Settings { name, workers, profile, is_allowed }
-            }));
-        } else if let Some(profile) = profiles.first() {
-            let profile = profile.name();
-            return Err(format!(
-                "--ttl-config: has a profile for {profile}, but --controllers leaves out {name}"
-            ));
-        }
+fn client_options(flags: &Flags, profiles: &[Profile]) -> Options {
+    let mut max_in_flight = flags.concurrent_gc_syncs * IN_FLIGHT_PER_WORKER;
+    max_in_flight += profiles.iter().map(|profile| ttl::workers(flags, profile)).sum::<usize>();
+    if flags.runs(Controller::Namespace) {
+        max_in_flight += flags.concurrent_namespace_syncs * namespaces::REQUESTS_IN_PARALLEL;
     }
-    check_ignored(flags, &controllers)?;
-    Ok(controllers)
-}
-
-/// Rejects a TTL profile that deletes an ignored resource with Foreground or Orphan. These policies need a garbage
-/// collector that watches the resource, or the objects would stay terminating for ever.
-fn check_ignored(flags: &Flags, controllers: &[ttl::Settings]) -> Result<(), String> {
-    let is_ignored =
-        |it: &&ttl::Settings| flags.gc_ignored_resources.iter().any(|name| name == it.profile.name());
-    let mut ignored = controllers.iter().filter(is_ignored);
-    match ignored.find(|it| it.profile.propagation() != Propagation::Background) {
-        Some(ttl::Settings { name, profile, .. }) if flags.runs(Controller::GarbageCollector) => {
-            Err(format!(
-                "--gc-ignored-resources {}: {name} deletes them with the policy {}, which needs the garbage collector; remove \
-             the resource here, or set `propagation: Background` in --ttl-config",
-                profile.name(),
-                profile.propagation()
-            ))
-        }
-        _ => Ok(()),
-    }
-}
-
-fn namespace_requests(flags: &Flags) -> usize {
-    let runs = flags.runs(Controller::Namespace);
-    if runs { flags.concurrent_namespace_syncs.saturating_mul(namespaces::REQUESTS_IN_PARALLEL) } else { 0 }
-}
-
-fn client_options(flags: &Flags, ttl_controllers: &[ttl::Settings]) -> Options {
-    let ttl_workers: usize = ttl_controllers.iter().map(|controller| controller.workers).sum();
     Options {
-        max_in_flight: flags
-            .concurrent_gc_syncs
-            .saturating_mul(IN_FLIGHT_PER_WORKER)
-            .saturating_add(ttl_workers)
-            .saturating_add(namespace_requests(flags)),
+        max_in_flight,
         qps: flags.kube_api_qps,
         burst: match flags.kube_api_burst {
             0 => flags.kube_api_qps.ceil() as u32,
@@ -268,7 +206,7 @@ mod tests {
         let problem = |controllers: &str| {
             let controllers = format!("--controllers={controllers}");
             let args = ["gc-daemon", "--gc-ignored-resources=pods,jobs.batch", &controllers];
-            ttl_controllers(&Flags::from_args(args).unwrap()).err()
+            ttl::enabled_profiles(&Flags::from_args(args).unwrap()).err()
         };
         assert!(problem("*").unwrap().starts_with("--gc-ignored-resources jobs.batch: "));
         assert_eq!(problem("garbage-collector-controller"), None);

@@ -101,7 +101,7 @@ const TTL_CONFIG: Target = Target {
     memory: Memory { fixed_bytes: 4 << 20, per_input_byte: 4_000 },
     check: |input| {
         let Ok(text) = std::str::from_utf8(input) else { return Ok("no text".into()) };
-        match crate::ttl::config::parse(text, crate::ttl::config::Allowed::All) {
+        match crate::ttl::config::parse(text, None) {
             Ok(profiles) => Ok(format!("{} profiles", profiles.len())),
             Err(what) => {
                 ensure_one_line(&what)?;

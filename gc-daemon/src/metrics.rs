@@ -440,7 +440,7 @@ mod tests {
     use expect_test::expect_file;
     use gc_core::ApiResource;
     use gc_core::api::{MetaRef, OwnerReferenceRef};
-    use gc_core::ttl::Counts;
+    use gc_core::ttl::{Engine, Limits, Profile};
     use gc_graph::SourceId;
 
     fn sources() -> Sources {
@@ -483,7 +483,9 @@ mod tests {
         metrics.events_dropped.inc();
         metrics.set_leader("gc-daemon", true);
         metrics.ttl.begin("jobs.batch");
-        metrics.ttl.jobs("jobs.batch", Counts::default());
+        metrics
+            .ttl
+            .jobs("jobs.batch", Engine::new(Arc::new(Profile::batch_job()), Limits::default()).counts(0));
         metrics
     }
 

@@ -3,10 +3,10 @@
 use std::hash::{BuildHasher, RandomState};
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crossbeam_channel::{Receiver, Sender, bounded};
 use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
@@ -17,7 +17,7 @@ use log::error;
 
 use crate::open_files;
 use crate::run::GraphChanges;
-use crate::threads::{self, lock};
+use crate::threads;
 
 /// The maximum number of listed objects in a batch. Waking the event loop for each object would cost more than decoding
 /// the object. Larger batches need more memory and are not faster.
@@ -29,10 +29,6 @@ const LARGE_BYTES: usize = 2 * BATCH_BYTES;
 /// The maximum number of empty batches that are kept for the next lists. While a list is read, two or three batches are
 /// in use. Allocating their memory each time costs more than filling it.
 const SPARE_BATCHES_MAX: usize = 4;
-
-/// The daemon becomes unready if a watch keeps failing for this long. This is long enough to tolerate an API server
-/// restart.
-const FAILING_MAX: Duration = Duration::from_secs(60);
 
 /// An event on its way from a watch to the event loop.
 #[derive(Debug)]
@@ -159,8 +155,6 @@ pub struct Watch {
     pub thread: JoinHandle<()>,
     /// Nothing is sent on this channel. Dropping it ends the watch.
     _stop: Sender<()>,
-    /// When the current series of failures began. `None` while the watch works.
-    failing_since: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Watch {
@@ -179,16 +173,6 @@ impl Watch {
         // With a random seed for the jitter, two replicas do not send their requests at the same time.
         let options = ReflectorOptions { seed: RandomState::new().hash_one(0), ..options };
         let reflector = Reflector::new(client.clone(), resource.clone(), options);
-        let failing_since = Arc::<Mutex<Option<Instant>>>::default();
-        let since = Arc::clone(&failing_since);
-        let mut handle = move |event: WatchEvent<MetaRef<'_>>| {
-            match event {
-                WatchEvent::Failed(_) => _ = lock(&since).get_or_insert_with(Instant::now),
-                WatchEvent::ListDone(_) | WatchEvent::Watching => *lock(&since) = None,
-                _ => {}
-            }
-            handle(event)
-        };
         let thread = threads::spawn(&format!("watch-{}", resource.resource), move || {
             if catch_unwind(AssertUnwindSafe(|| reflector.run(&stopped, &mut handle))).is_err() {
                 error!("a fault in this program: a watch panicked");
@@ -196,12 +180,7 @@ impl Watch {
                 let _ = handle(WatchEvent::Died);
             }
         })?;
-        Ok(Watch { thread, _stop, failing_since })
-    }
-
-    /// Whether listing or watching the resource has been failing for at least a minute.
-    pub fn is_failing(&self) -> bool {
-        lock(&self.failing_since).is_some_and(|since| FAILING_MAX <= since.elapsed())
+        Ok(Watch { thread, _stop })
     }
 }
 

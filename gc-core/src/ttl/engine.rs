@@ -95,21 +95,6 @@ pub enum Stage {
     Confirming,
 }
 
-/// The number of jobs in each state.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
-    /// Jobs that are not due yet.
-    pub waiting: usize,
-    /// Jobs that are due and wait for a worker.
-    pub due: usize,
-    /// Jobs with a running attempt.
-    pub in_flight: usize,
-    /// Jobs that are backing off after an error.
-    pub retrying: usize,
-    /// Deleted jobs that wait for a confirming watch event.
-    pub confirming: usize,
-}
-
 /// The finished jobs of one profile that wait for their TTL.
 ///
 /// A job takes about 200 bytes including its name, and up to 300 just after the tables have grown. Objects that do not
@@ -370,18 +355,19 @@ impl Engine {
         }
     }
 
-    /// The number of jobs in each state. This scans all jobs, so use it for metrics and not for each event.
-    pub fn counts(&self, now_ms: i64) -> Counts {
-        let mut counts = Counts::default();
+    /// The number of jobs in each [`Stage`], by metric label. Waiting jobs whose time has come count as `due`. This
+    /// scans all jobs, so do not call it for each event.
+    pub fn counts(&self, now_ms: i64) -> [(&'static str, i64); 5] {
+        let mut counts = ["waiting", "due", "in_flight", "retrying", "confirming"].map(|label| (label, 0));
+        let [waiting, due, in_flight, retrying, confirming] = &mut counts;
         for job in self.jobs.values() {
-            let count = match job.stage {
-                Stage::Waiting if job.at_ms <= now_ms => &mut counts.due,
-                Stage::Waiting => &mut counts.waiting,
-                Stage::InFlight => &mut counts.in_flight,
-                Stage::Retrying => &mut counts.retrying,
-                Stage::Confirming => &mut counts.confirming,
-            };
-            *count += 1;
+            match job.stage {
+                Stage::Waiting if job.at_ms <= now_ms => due.1 += 1,
+                Stage::Waiting => waiting.1 += 1,
+                Stage::InFlight => in_flight.1 += 1,
+                Stage::Retrying => retrying.1 += 1,
+                Stage::Confirming => confirming.1 += 1,
+            }
         }
         counts
     }

@@ -68,10 +68,8 @@ mod spec;
 mod verdict;
 
 pub use attempt::{Attempt, Gone, Outcome};
-pub use engine::{Counts, Engine, Job, Limits, Stage};
+pub use engine::{Engine, Job, Limits, Stage};
 pub use profile::Profile;
 pub use report::{Reason, Report};
-pub use spec::{
-    DefaultSpec, FinishedSpec, ProfileError, ProfileSpec, SECONDS_MAX, SecondsSpec, TtlSpec, parse_path,
-};
+pub use spec::{DefaultSpec, FinishedSpec, ProfileSpec, SecondsSpec, TtlSpec, parse_path};
 pub use verdict::{End, Finished, Verdict};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use crate::Propagation;
-use crate::ttl::spec::{ProfileError, ProfileSpec, propagation};
+use crate::api::{ApiResource, Propagation};
+use crate::ttl::spec::{ProfileSpec, propagation};
 
 /// A kind whose objects are deleted some time after they have finished (T1).
 ///
@@ -23,6 +23,7 @@ use crate::ttl::spec::{ProfileError, ProfileSpec, propagation};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Profile {
     name: Arc<str>,
+    resource: ApiResource,
     pub(crate) spec: ProfileSpec,
     paths: Vec<Vec<String>>,
     // The indexes of these fields in `paths`. The first path is always the conditions or the phase.
@@ -37,7 +38,7 @@ impl Profile {
     /// # Errors
     ///
     /// The first problem in the description, in one line that begins with the name of the key.
-    pub fn new(spec: &ProfileSpec) -> Result<Profile, ProfileError> {
+    pub fn new(spec: &ProfileSpec) -> Result<Profile, String> {
         spec.check()?;
         Ok(Profile::build(spec))
     }
@@ -53,15 +54,12 @@ impl Profile {
     }
 
     fn build(spec: &ProfileSpec) -> Profile {
-        let name = if spec.group.is_empty() {
-            spec.resource.clone()
-        } else {
-            format!("{}.{}", spec.resource, spec.group)
-        };
+        let resource = ApiResource::new(&spec.group, &spec.version, &spec.resource, "");
         let keyed = spec.all_paths();
         let index_of = |wanted: &str| keyed.iter().position(|(key, _)| *key == wanted);
         Profile {
-            name: name.into(),
+            name: resource.to_string().into(),
+            resource,
             spec: spec.clone(),
             time_field: index_of("finished.time"),
             ttl_field: index_of("ttl.path"),
@@ -94,19 +92,9 @@ impl Profile {
         &self.name
     }
 
-    /// Empty for the core group.
-    pub fn group(&self) -> &str {
-        &self.spec.group
-    }
-
-    /// For example `v1`.
-    pub fn version(&self) -> &str {
-        &self.spec.version
-    }
-
-    /// The plural name, for example `jobs`.
-    pub fn resource(&self) -> &str {
-        &self.spec.resource
+    /// The group, the version and the plural name of the resource. Only discovery can provide its other fields.
+    pub fn resource(&self) -> &ApiResource {
+        &self.resource
     }
 
     /// The propagation policy for deleting expired objects.

@@ -1,14 +1,12 @@
 //! The description of a profile as written by the user, and its validation (T1).
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::Propagation;
 use crate::ttl::End;
 
 /// The longest TTL that a profile may set. It is the maximum of Kubernetes' `ttlSecondsAfterFinished`, 68 years.
-pub const SECONDS_MAX: i64 = i32::MAX as i64;
+const SECONDS_MAX: i64 = i32::MAX as i64;
 /// The maximum number of keys in a path. No Kubernetes object is nested deeper, and the decoder needs memory for each
 /// key.
 const PATH_KEYS_MAX: usize = 16;
@@ -46,7 +44,7 @@ const DEFAULTS_MAX: usize = 10_000;
 /// assert_eq!(Profile::new(&spec).unwrap().name(), "workflows.argoproj.io");
 ///
 /// let error = Profile::new(&ProfileSpec { propagation: Some("foreground".into()), ..spec }).unwrap_err();
-/// assert_eq!(error.to_string(), "propagation: \"foreground\" is not one of Foreground, Background, Orphan");
+/// assert_eq!(error, "propagation: \"foreground\" is not one of Foreground, Background, Orphan");
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
@@ -159,6 +157,15 @@ impl SecondsSpec {
             End::Failure => self.failure,
         }
     }
+
+    fn check(self, key: &str) -> Result<(), String> {
+        for value in [self.success, self.failure].into_iter().flatten() {
+            if !(0..=SECONDS_MAX).contains(&value) {
+                return Err(format!("{key}: {value} is not a number of seconds from 0 to {SECONDS_MAX}"));
+            }
+        }
+        Ok(())
+    }
 }
 
 impl ProfileSpec {
@@ -199,8 +206,8 @@ impl ProfileSpec {
         }
     }
 
-    /// Validates the spec, and returns the first error.
-    pub(crate) fn check(&self) -> Result<(), ProfileError> {
+    /// Validates the spec. Returns the first error, as one line that begins with the key.
+    pub(crate) fn check(&self) -> Result<(), String> {
         check_name("version", &self.version, "v1")?;
         check_name("resource", &self.resource, "jobs")?;
         if !self.group.is_empty() {
@@ -210,7 +217,7 @@ impl ProfileSpec {
         match (&self.ttl.path, &self.ttl.seconds) {
             (Some(path), None) => check_path("ttl.path", path)?,
             (None, Some(seconds)) => seconds.check("ttl.seconds")?,
-            _ => return Err(error("ttl", "needs either path or seconds")),
+            _ => return Err("ttl: needs either path or seconds".into()),
         }
         if self.ttl.seconds == Some(SecondsSpec::default()) {
             return Err(missing("ttl.seconds", "3600"));
@@ -230,9 +237,9 @@ impl ProfileSpec {
         self.check_overlap()
     }
 
-    fn check_defaults(&self) -> Result<(), ProfileError> {
+    fn check_defaults(&self) -> Result<(), String> {
         if DEFAULTS_MAX < self.defaults.len() {
-            return Err(error("defaults", &format!("has more than {DEFAULTS_MAX} entries")));
+            return Err(format!("defaults: has more than {DEFAULTS_MAX} entries"));
         }
         let mut seen = hashbrown::HashSet::new();
         for default in &self.defaults {
@@ -242,19 +249,19 @@ impl ProfileSpec {
             }
             if !seen.insert(&default.namespace) {
                 let value = default.namespace.as_deref().map_or("all namespaces".into(), shorten);
-                return Err(error("defaults.namespace", &format!("{value} is listed twice")));
+                return Err(format!("defaults.namespace: {value} is listed twice"));
             }
         }
         Ok(())
     }
 
     /// Rejects a path that is a prefix of another path, because the decoder stores each value only once.
-    fn check_overlap(&self) -> Result<(), ProfileError> {
+    fn check_overlap(&self) -> Result<(), String> {
         let paths = self.all_paths();
         for (i, (key, path)) in paths.iter().enumerate() {
             for (other_key, other) in &paths[..i] {
                 if path.starts_with(other) || other.starts_with(path) {
-                    return Err(error(key, &format!("is a part of {other_key}, or the same")));
+                    return Err(format!("{key}: is a part of {other_key}, or the same"));
                 }
             }
         }
@@ -284,17 +291,15 @@ impl ProfileSpec {
 }
 
 impl FinishedSpec {
-    fn check(&self) -> Result<(), ProfileError> {
+    fn check(&self) -> Result<(), String> {
         match (&self.conditions, &self.phase) {
             (Some(path), None) => check_path("finished.conditions", path)?,
             (None, Some(path)) => check_path("finished.phase", path)?,
-            _ => return Err(error("finished", "needs either conditions or phase")),
+            _ => return Err("finished: needs either conditions or phase".into()),
         }
         match &self.time {
             Some(path) => check_path("finished.time", path)?,
-            None if self.phase.is_some() => {
-                return Err(missing("finished.time", "status.finishedAt"));
-            }
+            None if self.phase.is_some() => return Err(missing("finished.time", "status.finishedAt")),
             None => {}
         }
         if self.success.is_empty() && self.failure.is_empty() {
@@ -302,7 +307,7 @@ impl FinishedSpec {
         }
         for (key, ends) in [("finished.success", &self.success), ("finished.failure", &self.failure)] {
             if ENDS_MAX < ends.len() {
-                return Err(error(key, &format!("has more than {ENDS_MAX} entries")));
+                return Err(format!("{key}: has more than {ENDS_MAX} entries"));
             }
             for (i, end) in ends.iter().enumerate() {
                 if end.is_empty() || NAME_BYTES_MAX < end.len() {
@@ -310,20 +315,8 @@ impl FinishedSpec {
                 }
                 let is_success = key == "finished.failure" && self.success.contains(end);
                 if is_success || ends[..i].contains(end) {
-                    return Err(error(key, &format!("{} is listed twice", shorten(end))));
+                    return Err(format!("{key}: {} is listed twice", shorten(end)));
                 }
-            }
-        }
-        Ok(())
-    }
-}
-
-impl SecondsSpec {
-    fn check(self, key: &str) -> Result<(), ProfileError> {
-        for value in [self.success, self.failure].into_iter().flatten() {
-            if !(0..=SECONDS_MAX).contains(&value) {
-                let problem = format!("{value} is not a number of seconds from 0 to {SECONDS_MAX}");
-                return Err(error(key, &problem));
             }
         }
         Ok(())
@@ -356,7 +349,7 @@ pub(crate) fn propagation(text: &str) -> Option<Propagation> {
         .find(|policy| policy.as_str() == text)
 }
 
-fn check_path(key: &str, text: &str) -> Result<(), ProfileError> {
+fn check_path(key: &str, text: &str) -> Result<(), String> {
     let keys = parse_path(text);
     let is_odd = |key: &String| {
         key.is_empty() || NAME_BYTES_MAX + 64 < key.len() || key.contains(['[', ']', '{', '}'])
@@ -367,20 +360,16 @@ fn check_path(key: &str, text: &str) -> Result<(), ProfileError> {
     Ok(())
 }
 
-fn error(key: &str, problem: &str) -> ProfileError {
-    ProfileError(format!("{key}: {problem}"))
+fn missing(key: &str, example: &str) -> String {
+    format!("{key}: is missing, for example {example}")
 }
 
-fn missing(key: &str, example: &str) -> ProfileError {
-    error(key, &format!("is missing, for example {example}"))
-}
-
-fn invalid(key: &str, value: &str, expected: &str) -> ProfileError {
-    error(key, &format!("{:?} is not {expected}", shorten(value)))
+fn invalid(key: &str, value: &str, expected: &str) -> String {
+    format!("{key}: {:?} is not {expected}", shorten(value))
 }
 
 /// Checks the name of a group, version, resource or namespace. These names become part of a URL.
-fn check_name(key: &str, text: &str, example: &str) -> Result<(), ProfileError> {
+fn check_name(key: &str, text: &str, example: &str) -> Result<(), String> {
     if text.is_empty() {
         return Err(missing(key, example));
     }
@@ -400,15 +389,3 @@ pub(crate) fn shorten(text: &str) -> String {
     }
     text.chars().take(CHARS_MAX).chain(['…']).collect()
 }
-
-/// A problem in a [`ProfileSpec`], as one line that begins with the key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProfileError(String);
-
-impl fmt::Display for ProfileError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for ProfileError {}

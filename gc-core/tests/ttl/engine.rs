@@ -427,11 +427,11 @@ fn t2_jobs_are_counted_by_state() {
         until 12:00:10",
     );
     let now_ms = super::world::time_ms("12:00:20").unwrap();
-    expect!["Counts { waiting: 1, due: 1, in_flight: 0, retrying: 1, confirming: 2 }"]
+    expect![[r#"[("waiting", 1), ("due", 1), ("in_flight", 0), ("retrying", 1), ("confirming", 2)]"#]]
         .assert_eq(&format!("{:?}", world.engine().counts(now_ms)));
     let mut due = Vec::new();
     world.engine().take_due(now_ms, usize::MAX, &mut due);
-    expect!["Counts { waiting: 1, due: 0, in_flight: 2, retrying: 0, confirming: 2 }"]
+    expect![[r#"[("waiting", 1), ("due", 0), ("in_flight", 2), ("retrying", 0), ("confirming", 2)]"#]]
         .assert_eq(&format!("{:?}", world.engine().counts(now_ms)));
 }
 

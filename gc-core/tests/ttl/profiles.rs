@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 fn t1_fields_read_by_the_built_in_profiles() {
     let shown = |profile: &Profile| {
         let paths: Vec<String> = profile.paths().iter().map(|path| path.join(".")).collect();
-        format!("{} {} {}\n", profile.name(), profile.version(), paths.join(" "))
+        format!("{} {} {}\n", profile.name(), profile.resource().version, paths.join(" "))
     };
     let text = shown(&Profile::batch_job()) + &shown(&Profile::volcano_job());
     expect![[r#"
@@ -166,7 +166,7 @@ fn check_longest(key: &str, bytes: usize, set: impl Fn(&mut ProfileSpec, String)
     set(&mut spec, "a".repeat(bytes));
     assert_eq!(Profile::new(&spec).err(), None);
     set(&mut spec, "a".repeat(bytes + 1));
-    let error = Profile::new(&spec).unwrap_err().to_string();
+    let error = Profile::new(&spec).unwrap_err();
     assert!(error.starts_with(&format!("{key}: ")), "{error}");
 }
 

@@ -209,8 +209,8 @@ impl World {
     pub fn new(profiles: [(&'static str, Profile); 3], limits: Limits) -> World {
         let kinds = profiles.map(|(short, profile)| {
             let profile = Arc::new(profile);
-            let resource = crate::resource(profile.group(), profile.resource(), "Job");
-            let resource = Arc::new(ApiResource { version: profile.version().into(), ..resource });
+            let ApiResource { group, version, resource, .. } = profile.resource().clone();
+            let resource = Arc::new(ApiResource { version, ..crate::resource(&group, &resource, "Job") });
             let engine = Engine::new(profile.clone(), limits);
             Kind { short, engine, profile, resource }
         });

@@ -37,11 +37,17 @@ impl KindsCache {
 
 fn read(client: &Client) -> Result<NamespacedKinds, Error> {
     let discovery = discover(client)?;
-    let crds = defining("apiextensions.k8s.io", "customresourcedefinitions", "CustomResourceDefinition");
+    // These two resources have the same paths on every API server, so they can be listed even if discovery omits them.
+    let crds = ApiResource::new(
+        "apiextensions.k8s.io",
+        "v1",
+        "customresourcedefinitions",
+        "CustomResourceDefinition",
+    );
     let mut definitions = Vec::new();
     let listed = client.list(&crds, "", &mut |meta| definitions.push(meta.name.to_owned()));
     unless_unserved(&discovery, &crds, listed)?;
-    let api_services = defining("apiregistration.k8s.io", "apiservices", "APIService");
+    let api_services = ApiResource::new("apiregistration.k8s.io", "v1", "apiservices", "APIService");
     let listed = list_api_services(client, &api_services);
     let api_services = unless_unserved(&discovery, &api_services, listed)?.unwrap_or_default();
     let mut kinds = NamespacedKinds::new(&discovery, &definitions, &api_services);
@@ -53,12 +59,6 @@ fn read(client: &Client) -> Result<NamespacedKinds, Error> {
         }
     }
     Ok(kinds)
-}
-
-/// Builds the `ApiResource` for CRDs or APIServices. Their paths are the same on every API server, so they can be
-/// listed even if discovery omits them.
-fn defining(group: &str, resource: &str, kind: &str) -> ApiResource {
-    ApiResource::new(group, "v1", resource, kind)
 }
 
 /// Converts a 404 to `None` if `resource` is also missing from discovery. This is normal for API servers that do not

@@ -12,7 +12,6 @@ mod kinds;
 mod worker;
 
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -24,7 +23,7 @@ use gc_queue::Queue;
 use hashbrown::HashMap;
 use log::{debug, warn};
 
-use crate::controller::Context;
+use crate::controller::{Context, WatchStatus};
 use crate::readers::Watch;
 use crate::threads::{self, lock};
 use kinds::KindsCache;
@@ -46,7 +45,7 @@ struct Shared {
     /// The terminating namespaces. An entry is removed when its namespace is gone, which bounds the size of the map.
     terminations: Mutex<HashMap<Uid, Termination>>,
     kinds: KindsCache,
-    is_listed: AtomicBool,
+    status: Mutex<WatchStatus>,
     /// The wall-clock time at `start`. Decisions need a monotonic clock, and status conditions need the date.
     start_since_epoch: Duration,
     start: Instant,
@@ -73,7 +72,7 @@ impl NamespaceController {
             queue,
             terminations: Mutex::default(),
             kinds: KindsCache::default(),
-            is_listed: AtomicBool::new(false),
+            status: Mutex::default(),
             start_since_epoch: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(),
             start: Instant::now(),
         });
@@ -93,7 +92,7 @@ impl NamespaceController {
 
     /// Whether all namespaces have been listed and are watched.
     pub fn is_watched(&self) -> bool {
-        self.shared.is_listed.load(Ordering::SeqCst) && !self.watch.is_failing()
+        lock(&self.shared.status).works()
     }
 
     /// Drops the queue items of namespaces that no longer exist (F3). On a standby instance, no worker drains the
@@ -117,6 +116,7 @@ impl NamespaceController {
 
 impl Shared {
     fn observe(&self, event: &WatchEvent<MetaRef<'_>>) {
+        let was_listed = lock(&self.status).update(event);
         match event {
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) if meta.being_deleted => {
                 let uid = Uid::new(meta.uid);
@@ -131,9 +131,8 @@ impl Shared {
                 }
             }
             WatchEvent::Deleted(meta) => _ = lock(&self.terminations).remove(&Uid::new(meta.uid)),
-            WatchEvent::ListDone(_) => self.is_listed.store(true, Ordering::SeqCst),
-            WatchEvent::Failed(error) if !self.is_listed.load(Ordering::SeqCst) => {
-                warn!("namespaces cannot be listed; will retry: {error}");
+            WatchEvent::Failed(error) if !was_listed => {
+                warn!("namespaces cannot be listed; will retry: {error}")
             }
             WatchEvent::Failed(error) => {
                 debug!("the watch of terminating namespaces failed and will be tried again: {error}");

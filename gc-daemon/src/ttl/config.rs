@@ -2,13 +2,12 @@
 //!
 //! Errors are one line with the file, the profile and the key (R7).
 
-use std::path::Path;
-
 use gc_client::Fields;
 use gc_core::ttl::{FinishedSpec, Profile, ProfileSpec, SecondsSpec, TtlSpec};
 use serde::Deserialize;
 
 use crate::config_file;
+use crate::flags::Flags;
 use crate::ttl::eligible;
 
 /// The default minimum time, in seconds, that a finished object is kept, so that its result can still be read (T7). A
@@ -24,26 +23,30 @@ struct File {
     profiles: Vec<ProfileSpec>,
 }
 
-/// The resources that are exempt from the safety checks in [`eligible`].
-#[derive(Clone, Copy, Debug)]
-pub enum Allowed<'a> {
-    /// All resources. This is safe for `--ttl-list`, which only reads.
-    All,
-    /// The resources in `--ttl-allowed-resources`.
-    These(&'a [String]),
-}
+/// The resources that are exempt from the safety checks in [`eligible`]. `None` exempts all resources, which is safe
+/// for `--ttl-list`, because it only reads.
+type Allowed<'a> = Option<&'a [String]>;
 
-/// Reads the profiles from a file.
+/// Reads the profiles of `--ttl-config`. There are none without this flag.
 ///
 /// # Errors
 ///
 /// A one-line message with the file, the key and the problem.
-pub fn read(file: &Path, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
+pub fn read(flags: &Flags, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
+    let Some(file) = &flags.ttl_config else { return Ok(Vec::new()) };
     let error = |what: &str| format!("--ttl-config {}: {what}", file.display());
     let bytes = gc_client::read_file(file, "check the path").map_err(|it| error(&it))?;
     let text = String::from_utf8(bytes)
         .map_err(|_| error("it is not a text file; write profiles in YAML, see docs/ttl.md"))?;
     parse(&text, allowed).map_err(|what| error(&what))
+}
+
+/// Adds the built-in profiles. A given profile replaces the built-in one for the same resource.
+pub fn with_built_in(given: Vec<Profile>) -> Vec<Profile> {
+    let mut profiles = vec![Profile::batch_job(), Profile::volcano_job()];
+    profiles.retain(|built_in| given.iter().all(|profile| profile.name() != built_in.name()));
+    profiles.extend(given);
+    profiles
 }
 
 /// Parses the profiles in `text`. Returns a one-line message on error.
@@ -72,7 +75,7 @@ pub(crate) fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, St
         Fields::new(profile.paths()).map_err(|error| format!("profiles[{index}]: {error}"))?;
         profiles.push(profile);
     }
-    if let Allowed::These(names) = allowed
+    if let Some(names) = allowed
         && let Some(name) = names.iter().find(|name| profiles.iter().all(|it| it.name() != *name))
     {
         return Err(format!("profiles: there is none for {name}; remove it from --ttl-allowed-resources"));
@@ -82,47 +85,37 @@ pub(crate) fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, St
 
 /// Validates a spec and builds its profile. Error messages begin with the offending key.
 fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, String> {
-    add_built_in(&mut spec);
-    let profile = Profile::new(&spec).map_err(|error| error.to_string())?;
-    if let Allowed::These(names) = allowed
+    let mut built_in = [ProfileSpec::batch_job(), ProfileSpec::volcano_job()].into_iter();
+    let built_in = built_in.find(|it| (&it.group, &it.resource) == (&spec.group, &spec.resource));
+    let is_built_in = built_in.is_some();
+    // The built-in profile provides the keys that the file omits.
+    if let Some(built_in) = built_in.filter(|it| it.version == spec.version) {
+        if spec.finished == FinishedSpec::default() {
+            spec.finished = built_in.finished;
+        }
+        if spec.ttl == TtlSpec::default() {
+            spec.ttl = built_in.ttl;
+        }
+    }
+    let profile = Profile::new(&spec)?;
+    if let Some(names) = allowed
         && names.iter().all(|name| name != profile.name())
         && let Some((key, why)) = eligible::objection(&spec)
     {
         let name = profile.name();
         return Err(format!("{key}: {why}; to delete them anyway, add --ttl-allowed-resources {name}"));
     }
-    set_min_age(&mut spec)?;
-    Profile::new(&spec).map_err(|error| error.to_string())
-}
-
-/// If the resource has a built-in profile, copies its `finished` and `ttl` to `spec` where they are unset.
-fn add_built_in(spec: &mut ProfileSpec) {
-    for built_in in [ProfileSpec::batch_job(), ProfileSpec::volcano_job()] {
-        if is_same_resource(spec, &built_in) && spec.version == built_in.version {
-            if spec.finished == FinishedSpec::default() {
-                spec.finished = built_in.finished;
-            }
-            if spec.ttl == TtlSpec::default() {
-                spec.ttl = built_in.ttl;
-            }
-        }
-    }
-}
-
-fn is_same_resource(a: &ProfileSpec, b: &ProfileSpec) -> bool {
-    (&a.group, &a.resource) == (&b.group, &b.resource)
+    set_min_age(&mut spec, is_built_in)?;
+    Profile::new(&spec)
 }
 
 /// Sets the default minimum age, and rejects TTLs in the file that are shorter than the minimum. Resources with a
 /// built-in profile get no default minimum: their users set a TTL on each job, and 0 is valid there.
-fn set_min_age(spec: &mut ProfileSpec) -> Result<(), String> {
+fn set_min_age(spec: &mut ProfileSpec, is_built_in: bool) -> Result<(), String> {
     let min = SecondsSpec {
         success: spec.min.success.or(Some(MIN_AGE_S)),
         failure: spec.min.failure.or(Some(MIN_AGE_S)),
     };
-    let is_built_in = [ProfileSpec::batch_job(), ProfileSpec::volcano_job()]
-        .iter()
-        .any(|built_in| is_same_resource(spec, built_in));
     if !is_built_in {
         if min.success == Some(0) || min.failure == Some(0) {
             return Err(format!(
@@ -160,7 +153,7 @@ mod tests {
             README.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         assert!(2 <= examples.len());
         for example in examples {
-            let parsed = parse(example, Allowed::These(&[]));
+            let parsed = parse(example, Some(&[]));
             assert!(parsed.is_ok(), "{example}: {:?}", parsed.err());
         }
     }
@@ -170,7 +163,7 @@ mod tests {
         let only_min = parse(
             "profiles:\n- {group: batch.volcano.sh, version: v1alpha1, resource: jobs, min: 30}\n\
              - {group: batch, version: v1, resource: jobs, propagation: Background}\n",
-            Allowed::These(&[]),
+            Some(&[]),
         );
         let profiles = only_min.unwrap();
         assert_eq!(profiles[0].paths(), Profile::volcano_job().paths());
@@ -187,7 +180,7 @@ mod tests {
     /// Regression test: this profile must be rejected. It once deleted all namespaces of a cluster within a second.
     #[test]
     fn t7_a_profile_for_namespaces_is_refused() {
-        let parse = |text: &str, names: &[String]| parse(text, Allowed::These(names)).map(|it| it.len());
+        let parse = |text: &str, names: &[String]| parse(text, Some(names)).map(|it| it.len());
         let with_age = NAMESPACES.replace("seconds: 0", "seconds: 60");
         assert_eq!(parse(&with_age, &["namespaces".into()]), Ok(1));
         expect!["profiles[0].ttl.seconds: 0 is below the minimum age of 60 seconds; raise it, or lower min"]
@@ -208,7 +201,7 @@ mod tests {
         crate::script::check(script, |line| {
             let text =
                 line.replace("JOB", "group: batch, version: v1, resource: jobs").replace("REPORT", report);
-            parse(&text, Allowed::These(&[])).map_or_else(
+            parse(&text, Some(&[])).map_or_else(
                 |error| error,
                 |profiles| {
                     let shown = format!("{:?}", profiles[0]);

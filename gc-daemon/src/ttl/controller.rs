@@ -16,8 +16,8 @@ use gc_graph::{Coordinate, Uid};
 use gc_queue::{Guard, Queue};
 use log::{debug, info, trace, warn};
 
-use super::{Settings, now_ms, unserved_profile};
-use crate::controller::Context;
+use super::{controller_of, now_ms, unserved_profile, workers};
+use crate::controller::{Context, WatchStatus};
 use crate::readers::Watch;
 use crate::requests;
 use crate::threads::lock;
@@ -33,12 +33,11 @@ const CLOCK_CHECK_MS: i64 = 5_000;
 /// A controller that deletes the finished jobs of one resource when their TTL has expired.
 #[derive(Debug)]
 pub(super) struct TtlController {
+    /// The name of the equivalent controller in kube-controller-manager or Volcano. It is the source of Events.
     name: &'static str,
     profile: Arc<Profile>,
     fields: Fields,
     context: Arc<Context>,
-    /// Whether the resource is in `--ttl-allowed-resources`, which is required if it is cluster-scoped (T7).
-    is_allowed: bool,
     /// The jobs that are due.
     queue: Queue<Job>,
     state: Mutex<State>,
@@ -51,51 +50,42 @@ struct State {
     engine: Engine,
     /// The resource as of the last discovery, or `None` if it is not served.
     resource: Option<Arc<ApiResource>>,
-    status: Status,
+    /// Whether the next discovery must set up the watch even if the resource is unchanged. This is the case at the
+    /// start, and after the watch has died or could not be started.
+    needs_setup: bool,
+    /// `None` if the resource is not served, or must not be deleted (T7).
     watch: Option<Watch>,
+    status: WatchStatus,
     /// The generation of the current watch. Events from earlier generations are ignored.
-    watches: u64,
+    generation: u64,
     /// When [`TtlController::schedule`] checks for due jobs again, in Unix milliseconds.
     wakes_at_ms: i64,
     /// Whether the number of jobs may have changed since the last update of the metrics.
     has_changed: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Status {
-    /// There was no discovery response yet, or the watch could not be started.
-    Unknown,
-    NotServed,
-    /// The resource is served, but it is cluster-scoped and not in `--ttl-allowed-resources` (T7).
-    Refused,
-    /// Served, but the first list is not complete yet.
-    Listing,
-    Listed,
-}
-
 impl TtlController {
     /// Creates a controller. Its watch starts after the first discovery.
-    pub(super) fn new(settings: Settings, context: &Arc<Context>) -> Result<TtlController, String> {
-        let Settings { name, workers, profile, is_allowed } = settings;
+    pub(super) fn new(profile: Profile, context: &Arc<Context>) -> Result<TtlController, String> {
+        let in_flight_max = workers(&context.flags, &profile) * IN_FLIGHT_PER_WORKER;
         let profile = Arc::new(profile);
         let fields = Fields::new(profile.paths()).map_err(|e| format!("{}: {e}", profile.name()))?;
         context.metrics.ttl.begin(profile.name());
-        let limits = Limits { in_flight_max: workers * IN_FLIGHT_PER_WORKER, ..Limits::default() };
         let state = State {
-            engine: Engine::new(profile.clone(), limits),
+            engine: Engine::new(profile.clone(), Limits { in_flight_max, ..Limits::default() }),
             resource: None,
-            status: Status::Unknown,
+            needs_setup: true,
             watch: None,
-            watches: 0,
+            status: WatchStatus::default(),
+            generation: 0,
             wakes_at_ms: 0,
             has_changed: false,
         };
         Ok(TtlController {
-            name,
+            name: controller_of(&profile).name(),
             profile,
             fields,
             context: context.clone(),
-            is_allowed,
             queue: Queue::default(),
             state: Mutex::new(state),
             has_earlier_job: Condvar::new(),
@@ -183,14 +173,14 @@ impl TtlController {
         self.after_change(&mut state, reports);
     }
 
-    /// Handles a watch event. `watch` is the generation of the watch that sent it.
-    fn handle_event(&self, watch: u64, event: &WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
+    /// Handles a watch event. `generation` identifies the watch that sent it.
+    fn handle_event(&self, generation: u64, event: &WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
         let (mut guard, mut reports) = (lock(&self.state), Vec::new());
         let state = &mut *guard;
-        if state.watches != watch || state.watch.is_none() {
+        if state.generation != generation || state.watch.is_none() {
             return ControlFlow::Break(());
         }
-        let name = self.profile.name();
+        let (name, was_listed) = (self.profile.name(), state.status.update(event));
         match event {
             WatchEvent::ListStarted => state.engine.begin_list(),
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) => {
@@ -205,23 +195,18 @@ impl TtlController {
             WatchEvent::Deleted(meta) => state.engine.delete(now_ms(), &Uid::new(meta.uid)),
             WatchEvent::ListDone(_) => {
                 state.engine.end_list();
-                if state.status == Status::Listing {
+                if !was_listed {
                     info!("{}: {name} are listed and watched", self.name);
-                    state.status = Status::Listed;
                 }
             }
             WatchEvent::NamespacesListed(namespaces) => state.engine.end_list_by_namespace(namespaces),
-            WatchEvent::Failed(error) if state.status == Status::Listing => {
+            WatchEvent::Failed(error) if !was_listed => {
                 warn!("{}: {name} cannot be listed; will retry: {error}", self.name);
             }
             WatchEvent::Failed(error) => {
                 debug!("{}: the watch of {name} failed and will be tried again: {error}", self.name);
             }
-            WatchEvent::Died => {
-                // The watch is started again after the next discovery.
-                state.watch = None;
-                state.status = Status::Unknown;
-            }
+            WatchEvent::Died => (state.watch, state.needs_setup) = (None, true),
             // Ignore events about the watch's progress. A stale watch is harmless, because each job is reread before it
             // is deleted.
             WatchEvent::Bookmark(_)
@@ -239,71 +224,53 @@ impl TtlController {
     pub(super) fn discovered(self: &Arc<Self>, discovery: &Discovery) {
         let (mut guard, name) = (lock(&self.state), self.profile.name());
         let state = &mut *guard;
-        if state.watches == 0 && state.status == Status::Unknown {
+        if state.generation == 0 {
             unserved_profile(&self.profile, discovery).iter().for_each(|message| warn!("{message}"));
         }
-        let found = self.find_resource(discovery, state.resource.as_ref());
-        if state.status != Status::Unknown && state.resource == found {
+        let wanted = self.profile.resource();
+        let found = if discovery.failed.iter().any(|(failed, _)| *failed == wanted.api_version()) {
+            // A failed discovery does not show that the resource is gone.
+            state.resource.clone()
+        } else {
+            let path = (&wanted.group, &wanted.version, &wanted.resource);
+            let mut served = discovery.resources.iter();
+            served.find(|it| (&it.group, &it.version, &it.resource) == path).cloned().map(Arc::new)
+        };
+        if !state.needs_setup && state.resource == found {
             return;
         }
         if state.watch.take().is_some() {
             info!("{}: {name} is no longer served as it was", self.name);
         }
         state.engine.stop();
-        state.watches += 1;
+        state.generation += 1;
         state.resource = found.clone();
-        state.status = match found {
-            None => {
-                info!("{}: {name} is not served yet", self.name);
-                Status::NotServed
-            }
-            Some(resource) if !resource.namespaced && !self.is_allowed => {
-                warn!(
-                    "{name} are not deleted: they are cluster-scoped, and finished jobs are not; to delete them \
-                     anyway, add --ttl-allowed-resources {name}"
-                );
-                Status::Refused
-            }
-            Some(resource) => match self.watch(state.watches, &resource) {
-                Ok(watch) => {
-                    state.watch = Some(watch);
-                    Status::Listing
-                }
+        (state.needs_setup, state.status) = (false, WatchStatus::default());
+        let is_allowed = self.context.flags.ttl_allowed_resources.iter().any(|it| it == name);
+        match found {
+            None => info!("{}: {name} is not served yet", self.name),
+            Some(resource) if !resource.namespaced && !is_allowed => warn!(
+                "{name} are not deleted: they are cluster-scoped, and finished jobs are not; to delete them anyway, \
+                 add --ttl-allowed-resources {name}"
+            ),
+            Some(resource) => match self.watch(state.generation, &resource) {
+                Ok(watch) => state.watch = Some(watch),
                 Err(error) => {
-                    // The next discovery tries again.
                     warn!("{}: {name} is not watched: {error}", self.name);
-                    Status::Unknown
+                    state.needs_setup = true;
                 }
             },
-        };
-    }
-
-    /// Finds the profile's resource in a discovery result. Returns `known` if the discovery of its group failed.
-    fn find_resource(
-        &self,
-        discovery: &Discovery,
-        known: Option<&Arc<ApiResource>>,
-    ) -> Option<Arc<ApiResource>> {
-        let profile = &self.profile;
-        let group_version = ApiResource::new(profile.group(), profile.version(), "", "").api_version();
-        if discovery.failed.iter().any(|(failed, _)| *failed == group_version) {
-            return known.cloned();
         }
-        let found = discovery.resources.iter().find(|it| {
-            (it.group.as_str(), it.version.as_str(), it.resource.as_str())
-                == (profile.group(), profile.version(), profile.resource())
-        });
-        found.cloned().map(Arc::new)
     }
 
-    fn watch(self: &Arc<Self>, number: u64, resource: &ApiResource) -> Result<Watch, String> {
+    fn watch(self: &Arc<Self>, generation: u64, resource: &ApiResource) -> Result<Watch, String> {
         let options = ReflectorOptions {
             fields: Some(self.fields.clone()),
             page_size: PAGE_SIZE,
             ..ReflectorOptions::default()
         };
         let controller = Arc::clone(self);
-        let handle = move |event: WatchEvent<MetaRef<'_>>| controller.handle_event(number, &event);
+        let handle = move |event: WatchEvent<MetaRef<'_>>| controller.handle_event(generation, &event);
         Watch::start(&self.context.client, resource, options, handle)
     }
 
@@ -329,8 +296,7 @@ impl TtlController {
     /// Whether the resource has been listed and is watched, or needs no watch because it is not served or was refused.
     pub(super) fn is_watched(&self) -> bool {
         let state = lock(&self.state);
-        matches!(state.status, Status::Listed | Status::NotServed | Status::Refused)
-            && !state.watch.as_ref().is_some_and(Watch::is_failing)
+        !state.needs_setup && (state.watch.is_none() || state.status.works())
     }
 
     /// Updates the metrics. This goes through all jobs, so call it about once per second.

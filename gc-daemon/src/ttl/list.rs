@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 
-use gc_client::{ApiResource, Client, Config, Error, Fields, MetaRef, Options};
+use gc_client::{Client, Config, Error, Fields, MetaRef, Options};
 use gc_core::ttl::{Profile, Verdict};
 use gc_graph::printable;
 use jiff::Timestamp;
@@ -18,15 +18,7 @@ use crate::ttl::{config, now_ms};
 ///
 /// Returns a one-line message if the configuration is invalid or a list fails.
 pub fn list(flags: &Flags, out: &mut dyn Write) -> Result<(), String> {
-    let given = flags
-        .ttl_config
-        .as_deref()
-        .map(|file| config::read(file, config::Allowed::All))
-        .transpose()?
-        .unwrap_or_default();
-    let mut profiles = vec![Profile::batch_job(), Profile::volcano_job()];
-    profiles.retain(|built_in| given.iter().all(|profile| profile.name() != built_in.name()));
-    profiles.extend(given);
+    let profiles = config::with_built_in(config::read(flags, None)?);
     let config =
         Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(|e| e.to_string())?;
     let client = Client::new(&config, &Options::default()).map_err(|e| e.to_string())?;
@@ -47,10 +39,9 @@ const HEAD: [&str; 7] = ["PROFILE", "NAMESPACE", "NAME", "PHASE", "FINISHED", "T
 
 /// Returns a line for each object of a profile.
 fn list_one(client: &Client, profile: &Profile) -> Result<String, String> {
-    let fields = Fields::new(profile.paths()).map_err(|error| error.to_string())?;
-    let resource = ApiResource::new(profile.group(), profile.version(), profile.resource(), "");
+    let fields = Fields::new(profile.paths())?;
     let mut rows = String::new();
-    let listed = client.list_fields(&resource, "", Some(&fields), &mut |meta: MetaRef<'_>| {
+    let listed = client.list_fields(profile.resource(), "", Some(&fields), &mut |meta: MetaRef<'_>| {
         rows += &(row(profile, &meta, now_ms()).join("\t") + "\n");
         ControlFlow::Continue(())
     });

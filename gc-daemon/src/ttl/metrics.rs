@@ -1,7 +1,7 @@
 //! The metrics of the TTL controllers, by profile. The label `profile`, such as `jobs.batch`, has one value per
 //! configured profile.
 
-use gc_core::ttl::{Counts, Profile};
+use gc_core::ttl::Profile;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -15,51 +15,35 @@ use crate::metrics::{Labels, register};
 pub struct TtlMetrics {
     /// The deletion delay histogram that kube-controller-manager also exports. It has no labels and covers only
     /// `batch/v1` Jobs.
-    reference: Family<Labels<0>, Histogram, fn() -> Histogram>,
-    lateness: Family<Labels<1>, Histogram, fn() -> Histogram>,
+    of_batch_jobs: Family<Labels<0>, Histogram>,
+    lateness: Family<Labels<1>, Histogram>,
     outcomes: Family<Labels<2>, Counter>,
     jobs: Family<Labels<2>, Gauge>,
 }
 
-/// The buckets of kube-controller-manager: 14 bounds, from 0.1 s to 819 s.
-fn lateness() -> Histogram {
-    Histogram::new(exponential_buckets(0.1, 2.0, 14))
+/// Histograms with the buckets of kube-controller-manager: 14 bounds, from 0.1 s to 819 s.
+fn lateness_histograms<const N: usize>() -> Family<Labels<N>, Histogram> {
+    Family::new_with_constructor(|| Histogram::new(exponential_buckets(0.1, 2.0, 14)))
 }
 
 impl TtlMetrics {
-    pub(crate) fn register(registry: &mut Registry) -> TtlMetrics {
-        TtlMetrics {
-            reference: register(
-                registry,
-                "ttl_after_finished_controller_job_deletion_duration_seconds",
-                "The time it took to delete the job since it became eligible for deletion",
-                Family::new_with_constructor(lateness),
-            ),
-            lateness: register(
-                registry,
-                "gc_ttl_deletion_duration_seconds",
-                "The time it took to delete an object since its TTL had expired, by profile",
-                Family::new_with_constructor(lateness),
-            ),
-            outcomes: register(
-                registry,
-                "gc_ttl_attempts",
-                "How attempts at objects whose TTL had expired ended, by profile and outcome",
-                Family::default(),
-            ),
-            jobs: register(
-                registry,
-                "gc_ttl_jobs",
-                "Finished objects that wait for their TTL, by profile and state; a second old at most",
-                Family::default(),
-            ),
-        }
+    pub fn register(registry: &mut Registry) -> TtlMetrics {
+        let name = "ttl_after_finished_controller_job_deletion_duration_seconds";
+        let help = "The time it took to delete the job since it became eligible for deletion";
+        let of_batch_jobs = register(registry, name, help, lateness_histograms());
+        let help = "The time it took to delete an object since its TTL had expired, by profile";
+        let lateness = register(registry, "gc_ttl_deletion_duration_seconds", help, lateness_histograms());
+        let help = "How attempts at objects whose TTL had expired ended, by profile and outcome";
+        let outcomes = register(registry, "gc_ttl_attempts", help, Family::default());
+        let help = "Finished objects that wait for their TTL, by profile and state; a second old at most";
+        let jobs = register(registry, "gc_ttl_jobs", help, Family::default());
+        TtlMetrics { of_batch_jobs, lateness, outcomes, jobs }
     }
 
     /// Initializes the time series of a profile to zero.
-    pub(crate) fn begin(&self, profile: &str) {
+    pub fn begin(&self, profile: &str) {
         if profile == Profile::batch_job().name() {
-            drop(self.reference.get_or_create(&[]));
+            drop(self.of_batch_jobs.get_or_create(&[]));
         }
         drop(self.lateness.get_or_create(&[("profile", profile.into())]));
         for outcome in ["deleted", "refused"] {
@@ -68,30 +52,22 @@ impl TtlMetrics {
     }
 
     /// Counts an attempt to delete an object.
-    pub(crate) fn outcome(&self, profile: &str, outcome: &'static str) {
+    pub fn outcome(&self, profile: &str, outcome: &'static str) {
         self.outcomes.get_or_create(&[("profile", profile.into()), ("outcome", outcome.into())]).inc();
     }
 
     /// Records how long after the end of its TTL an object was deleted.
-    pub(crate) fn late(&self, profile: &str, lateness_ms: i64) {
+    pub fn late(&self, profile: &str, lateness_ms: i64) {
         let seconds = lateness_ms as f64 / 1e3;
         if profile == Profile::batch_job().name() {
-            self.reference.get_or_create(&[]).observe(seconds);
+            self.of_batch_jobs.get_or_create(&[]).observe(seconds);
         }
         self.lateness.get_or_create(&[("profile", profile.into())]).observe(seconds);
     }
 
     /// Sets the number of objects in each state.
-    pub(crate) fn jobs(&self, profile: &str, counts: Counts) {
-        let Counts { waiting, due, in_flight, retrying, confirming } = counts;
-        for (state, count) in [
-            ("waiting", waiting),
-            ("due", due),
-            ("in_flight", in_flight),
-            ("retrying", retrying),
-            ("confirming", confirming),
-        ] {
-            let count = i64::try_from(count).unwrap_or(i64::MAX);
+    pub fn jobs(&self, profile: &str, counts: [(&str, i64); 5]) {
+        for (state, count) in counts {
             self.jobs.get_or_create(&[("profile", profile.into()), ("state", state.into())]).set(count);
         }
     }

@@ -21,27 +21,57 @@ use std::thread::JoinHandle;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_client::{ApiResource, Discovery};
+use gc_core::Propagation;
 use gc_core::ttl::Profile;
 use gc_graph::Uid;
 use gc_queue::Queue;
 
 use crate::controller::Context;
-use crate::flags::Controller;
+use crate::flags::{Controller, Flags};
 use crate::namespaces::NamespaceController;
 use crate::threads;
 use controller::TtlController;
 
-/// The settings of the TTL controller of one resource.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// The name of the equivalent controller in kube-controller-manager or Volcano. It is used as the source of Events.
-    pub name: &'static str,
-    /// The number of workers.
-    pub workers: usize,
-    /// Describes the resource, and when its objects are deleted.
-    pub profile: Profile,
-    /// Whether the resource is in `--ttl-allowed-resources`, which is required if it is cluster-scoped (T7).
-    pub is_allowed: bool,
+/// The profiles of the TTL controllers that the flags enable.
+///
+/// # Errors
+///
+/// A one-line message if `--ttl-config` is invalid, or conflicts with another flag.
+pub fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, String> {
+    let given = config::read(flags, Some(&flags.ttl_allowed_resources))?;
+    if let Some(profile) = given.iter().find(|it| !flags.runs(controller_of(it))) {
+        let (profile, name) = (profile.name(), controller_of(profile).name());
+        return Err(format!(
+            "--ttl-config: has a profile for {profile}, but --controllers leaves out {name}"
+        ));
+    }
+    let mut profiles = config::with_built_in(given);
+    profiles.retain(|profile| flags.runs(controller_of(profile)));
+    // With Foreground or Orphan, objects stay terminating for ever unless the garbage collector watches them.
+    for profile in profiles.iter().filter(|_| flags.runs(Controller::GarbageCollector)) {
+        let (resource, name, policy) = (profile.name(), controller_of(profile).name(), profile.propagation());
+        if policy != Propagation::Background && flags.gc_ignored_resources.iter().any(|it| it == resource) {
+            return Err(format!(
+                "--gc-ignored-resources {resource}: {name} deletes them with the policy {policy}, which needs the \
+                 garbage collector; remove the resource here, or set `propagation: Background` in --ttl-config"
+            ));
+        }
+    }
+    Ok(profiles)
+}
+
+/// The entry of `--controllers` that enables a profile.
+fn controller_of(profile: &Profile) -> Controller {
+    let is_volcano = profile.name() == Profile::volcano_job().name();
+    if is_volcano { Controller::VolcanoGc } else { Controller::TtlAfterFinished }
+}
+
+/// The number of workers for a profile.
+pub fn workers(flags: &Flags, profile: &Profile) -> usize {
+    match controller_of(profile) {
+        Controller::VolcanoGc => flags.worker_threads_for_gc,
+        _ => flags.concurrent_ttl_after_finished_syncs,
+    }
 }
 
 /// The running TTL controllers and the namespace controller.
@@ -60,14 +90,14 @@ impl Controllers {
     ///
     /// Returns a one-line message if a field path in a profile is invalid or a thread cannot be started.
     pub fn start(
-        settings: Vec<Settings>,
+        profiles: Vec<Profile>,
         context: &Arc<Context>,
         namespaces: &Queue<Uid>,
     ) -> Result<Controllers, String> {
         let mut controllers = Controllers::default();
-        for settings in settings {
-            let workers = settings.workers;
-            let controller = Arc::new(TtlController::new(settings, context)?);
+        for profile in profiles {
+            let workers = workers(&context.flags, &profile);
+            let controller = Arc::new(TtlController::new(profile, context)?);
             controllers.running.push(controller.clone());
             for i in 0..workers {
                 let controller = controller.clone();
@@ -119,7 +149,7 @@ impl Controllers {
 /// Returns a warning if the profile's unserved resource looks like a typo: the server serves another version or a
 /// similar name. Otherwise returns `None`, because the resource may be installed later (T4).
 fn unserved_profile(profile: &Profile, discovery: &Discovery) -> Option<String> {
-    let (name, version) = (profile.name(), profile.version());
+    let (name, version) = (profile.name(), profile.resource().version.as_str());
     let is_it = |it: &&ApiResource| it.to_string() == name;
     let served: Vec<&str> = discovery.resources.iter().filter(is_it).map(|it| it.version.as_str()).collect();
     let is_built_in = [Profile::batch_job(), Profile::volcano_job()].iter().any(|it| it.name() == name);

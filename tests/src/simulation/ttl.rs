@@ -49,14 +49,8 @@ impl TtlController {
         let limits = Limits { in_flight_max: WORKERS, ..Limits::default() };
         let engine = Engine::new(profile.clone(), limits);
         let fields = Fields::new(profile.paths().iter().cloned()).ok()?;
-        let resource = Arc::new(ApiResource {
-            group: profile.group().into(),
-            version: profile.version().into(),
-            resource: profile.resource().into(),
-            kind: JOB.kind.into(),
-            namespaced: true,
-            ..ApiResource::default()
-        });
+        let resource =
+            Arc::new(ApiResource { kind: JOB.kind.into(), namespaced: true, ..profile.resource().clone() });
         let workers = (0..WORKERS).map(|_| None).collect();
         Some(TtlController { engine, profile, fields, resource, workers, last_clock_read: (now, 0) })
     }
