@@ -1,6 +1,7 @@
 //! Messages and Lease annotations for cascading deletions that are held because they exceed `--cascade-limit` (R5).
 
 use gc_core::{CASCADE_LIMIT_MAX, CascadeCause, HeldCascade};
+use gc_graph::Coordinate;
 
 use crate::text::list_names;
 
@@ -25,9 +26,9 @@ pub fn name(cascade: &HeldCascade) -> String {
     }
 }
 
-/// The command that releases a cascade, if there is one. `lease` is the namespace and the name of the Lease.
-pub fn release_command(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> Option<String> {
-    let (release, (namespace, name)) = (cascade.release()?, lease?);
+/// The command that releases a cascade, if there is one.
+pub fn release_command(cascade: &HeldCascade, lease: Option<&Coordinate>) -> Option<String> {
+    let (release, Coordinate { namespace, name, .. }) = (cascade.release()?, lease?);
     Some(format!("kubectl -n {namespace} annotate lease {name} --overwrite {RELEASE_ANNOTATION}={release}"))
 }
 
@@ -47,9 +48,9 @@ pub fn from_annotation(text: &str) -> Vec<HeldCascade> {
     })
 }
 
-/// Returns a message that describes a held cascade and how to release it. `lease` is the namespace and name of the
-/// leader election Lease, if there is one.
-pub fn describe(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> String {
+/// Returns a message that describes a held cascade and how to release it. `lease` is the Lease of the leader
+/// election, if there is one.
+pub fn describe(cascade: &HeldCascade, lease: Option<&Coordinate>) -> String {
     let (what, size) = (name(cascade), &cascade.size);
     let count = match size.objects {
         count @ ..=CASCADE_LIMIT_MAX => count.to_string(),
@@ -84,7 +85,7 @@ pub fn describe(cascade: &HeldCascade, lease: Option<(&str, &str)>) -> String {
 mod tests {
     use expect_test::expect;
     use gc_core::CascadeSize;
-    use gc_graph::{Coordinate, Uid};
+    use gc_graph::Uid;
 
     use super::*;
 
@@ -104,7 +105,8 @@ mod tests {
             HeldCascade::new(CascadeCause::Owner(owner(uid)), uid.to_owned(), namespace, size)
         };
         let cascade = held("0d5f-1", size.clone());
-        let lease = Some(("kube-system", "gc-daemon"));
+        let lease = Coordinate { namespace: "kube-system".into(), name: "gc-daemon".into(), ..owner("") };
+        let lease = Some(&lease);
         expect!["5001 dependents of Deployment.apps/v1 shop/web (0d5f-1) are not deleted with it, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; to delete them, run: kubectl -n kube-system annotate lease gc-daemon --overwrite gc-daemon/release-cascade=0d5f-1:5001"].assert_eq(&describe(&cascade, lease));
         expect!["5001 dependents of Deployment.apps/v1 shop/web (0d5f-1) are not deleted with it, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; to delete them, restart gc-daemon with a higher --cascade-limit"].assert_eq(&describe(&cascade, None));
         let restored = HeldCascade { cause: CascadeCause::Restored, ..cascade };

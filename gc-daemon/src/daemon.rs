@@ -128,7 +128,7 @@ fn pages(flags: &Flags, sources: &Sources, metrics: &Arc<Metrics>) -> Pages {
     let state = Arc::clone(&sources.state);
     Pages {
         sources: sources.clone(),
-        lease: flags.lease().map(|(namespace, name)| (namespace.to_owned(), name.to_owned())),
+        lease: flags.lease(),
         flags: Arc::new(flags.values.clone().into()),
         metrics: Arc::clone(metrics),
         graph_dot: Arc::new(move |uids| {

@@ -2,19 +2,17 @@
 //! CustomResourceDefinitions and APIServices whose resources are missing from the discovery response (S8).
 
 use std::ops::ControlFlow;
-use std::thread::JoinHandle;
 use std::time::Instant;
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
-use gc_client::{ApiResource, Client, Discovery, Error, Fields, Request, discover};
+use gc_client::{ApiResource, Client, Error, Fields, Request, discover};
 use gc_core::recording::Entry;
 use gc_core::watches::{DiscoveryResult, DiscoveryTrigger, Schedule};
 use log::{debug, info, warn};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::metrics::Metrics;
-use crate::threads;
+use crate::controller::Context;
 
 /// The minimum pause before a triggered discovery, as a multiple of the previous discovery's duration. This limits the
 /// load on the server while hundreds of definitions change.
@@ -31,61 +29,31 @@ pub enum Question {
     ApiServices(ApiResource),
 }
 
-/// An answer for the event loop. Only discovery errors are reported, because the event loop repeats other unanswered
-/// questions after each discovery response.
-#[derive(Debug)]
-pub enum Answer {
-    /// The served resources.
-    Discovery(Result<Discovery, Error>),
-    /// An [`Entry::Definition`] or an [`Entry::ApiServices`].
-    Found(Entry),
-}
-
-/// Starts the thread. It ends when one of the channels is disconnected.
+/// The body of the thread. It ends when one of the channels is disconnected.
 ///
-/// # Errors
-///
-/// A one-line message if the thread cannot be spawned.
-pub fn spawn(
-    client: &Client,
-    questions: Receiver<Question>,
-    answers: Sender<Answer>,
-) -> Result<JoinHandle<()>, String> {
-    let client = client.clone();
-    threads::spawn("discovery", move || run(&client, &questions, &answers))
-}
-
-/// Returns the discovery response, or logs and counts the error. `is_failing` tracks whether the last discovery failed.
-pub fn check(
-    answer: Result<Discovery, Error>,
-    metrics: &Metrics,
-    is_failing: &mut bool,
-) -> Option<Discovery> {
-    match answer {
-        Ok(discovery) => {
-            if std::mem::take(is_failing) {
-                info!("discovery works again");
-            }
-            Some(discovery)
-        }
-        Err(error) => {
-            warn!("discovery failed and will be retried: {error}{}", hint(&error));
-            metrics.sync_errors.inc();
-            *is_failing = true;
-            None
-        }
-    }
-}
-
-fn run(client: &Client, questions: &Receiver<Question>, answers: &Sender<Answer>) {
-    let mut schedule = Schedule::default();
+/// Failed reads produce no answer. The event loop repeats its unanswered questions after each discovery response.
+pub fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Entry>) {
+    let (client, mut schedule, mut is_failing) = (&context.client, Schedule::default(), false);
     loop {
         let began = Instant::now();
         let answer = discover(client);
         let next_allowed_at = Instant::now() + began.elapsed().saturating_mul(PAUSE_PER_DISCOVERY);
         let outcome = DiscoveryResult::of(answer.as_ref());
-        if answers.send(Answer::Discovery(answer)).is_err() {
-            return;
+        let was_failing = std::mem::replace(&mut is_failing, answer.is_err());
+        match answer {
+            _ if context.is_stopping() => return,
+            Ok(discovery) => {
+                if was_failing {
+                    info!("discovery works again");
+                }
+                if answers.send(Entry::Discovery(discovery)).is_err() {
+                    return;
+                }
+            }
+            Err(error) => {
+                warn!("discovery failed and will be retried: {error}{}", hint(&error));
+                context.metrics.sync_errors.inc();
+            }
         }
         let mut next = Instant::now() + schedule.next(outcome);
         loop {
@@ -102,7 +70,7 @@ fn run(client: &Client, questions: &Receiver<Question>, answers: &Sender<Answer>
                 Err(RecvTimeoutError::Timeout) => break,
                 Err(RecvTimeoutError::Disconnected) => return,
             };
-            if answer.is_some_and(|answer| answers.send(Answer::Found(answer)).is_err()) {
+            if answer.is_some_and(|answer| answers.send(answer).is_err()) {
                 return;
             }
         }
@@ -112,16 +80,13 @@ fn run(client: &Client, questions: &Receiver<Question>, answers: &Sender<Answer>
 fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> Option<Entry> {
     let read = Definition::read(client, definitions, &name);
     let read = read.inspect_err(|error| debug!("cannot read the definition {name}: {error}")).ok()?;
-    Some(Entry::Definition {
-        name,
-        is_served: read.is_served(),
-        resource_version: read.metadata.resource_version,
-    })
+    let is_served = read.is_served();
+    Some(Entry::Definition { name, is_served, resource_version: read.metadata.resource_version })
 }
 
 /// A CustomResourceDefinition without its schemas, which can be a megabyte in size.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Definition {
+pub struct Definition {
     metadata: DefinitionMeta,
     spec: DefinitionSpec,
     #[serde(default)]
@@ -148,7 +113,7 @@ struct DefinitionVersion {
 }
 
 impl Definition {
-    pub(crate) fn read(client: &Client, definitions: &ApiResource, name: &str) -> Result<Definition, Error> {
+    pub fn read(client: &Client, definitions: &ApiResource, name: &str) -> Result<Definition, Error> {
         let path = definitions.path("", name);
         let response = client.send_without_waiting(&Request::get(&path, "application/json"))?;
         let undecodable = |cause: String| Error::Decode { request: format!("GET {path}"), cause };
@@ -163,22 +128,19 @@ impl Definition {
 
     /// Whether the server has accepted the definition and serves any of its versions. Otherwise discovery never returns
     /// the resource, and its objects cannot be read.
-    pub(crate) fn is_served(&self) -> bool {
+    pub fn is_served(&self) -> bool {
         let mut conditions = self.status["conditions"].as_array().into_iter().flatten();
         conditions.any(|condition| condition["type"] == "Established" && condition["status"] == "True")
             && self.spec.versions.iter().any(|version| version.served)
     }
 
-    pub(crate) fn is_namespaced(&self) -> bool {
+    pub fn is_namespaced(&self) -> bool {
         self.spec.scope != "Cluster"
     }
 }
 
 /// Returns the name of each APIService, and whether it refers to a Service.
-pub(crate) fn list_api_services(
-    client: &Client,
-    api_services: &ApiResource,
-) -> Result<Vec<(String, bool)>, Error> {
+pub fn list_api_services(client: &Client, api_services: &ApiResource) -> Result<Vec<(String, bool)>, Error> {
     let fields = Fields::new([["spec", "service"]]).map_err(|error| Error::Invalid {
         request: format!("GET {}", api_services.path("", "")),
         cause: error.to_string(),
@@ -195,16 +157,14 @@ pub(crate) fn list_api_services(
 /// Advice for the user after a failed discovery, beginning with a semicolon. It is empty if the error message is
 /// sufficient, or if the error may be temporary.
 pub fn hint(error: &Error) -> &'static str {
-    match error {
-        Error::Status(status) => match status.code {
-            401 => "; the server does not accept these credentials: renew them in the kubeconfig",
-            403 => "; grant this user the permissions in deploy/rbac.yaml",
-            404 => "; check the server's URL in the kubeconfig, and its path",
-            400 if status.message.contains("HTTPS server") => {
-                "; write https:// instead of http:// in the server's URL in the kubeconfig"
-            }
-            _ => "",
-        },
+    let Error::Status(status) = error else { return "" };
+    match status.code {
+        401 => "; the server does not accept these credentials: renew them in the kubeconfig",
+        403 => "; grant this user the permissions in deploy/rbac.yaml",
+        404 => "; check the server's URL in the kubeconfig, and its path",
+        400 if status.message.contains("HTTPS server") => {
+            "; write https:// instead of http:// in the server's URL in the kubeconfig"
+        }
         _ => "",
     }
 }

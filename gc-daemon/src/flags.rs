@@ -18,6 +18,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, CommandFactory, FromArgMatches, Parser};
 use gc_core::leader_election::Timing;
 use gc_core::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
+use gc_graph::Coordinate;
 use hashbrown::HashSet;
 use jiff::SignedDuration;
 
@@ -585,10 +586,15 @@ impl Flags {
         }
     }
 
-    /// The namespace and the name of the Lease, if there is a leader election.
-    pub fn lease(&self) -> Option<(&str, &str)> {
-        let lease = (&*self.leader_elect_resource_namespace, &*self.leader_elect_resource_name);
-        (self.leader_elect && !self.dry_run).then_some(lease)
+    /// The Lease, without a UID, if there is a leader election.
+    pub(crate) fn lease(&self) -> Option<Coordinate> {
+        (self.leader_elect && !self.dry_run).then(|| Coordinate {
+            api_version: "coordination.k8s.io/v1".into(),
+            kind: "Lease".into(),
+            namespace: self.leader_elect_resource_namespace.clone(),
+            name: self.leader_elect_resource_name.clone(),
+            ..Coordinate::default()
+        })
     }
 
     /// The durations of the leader election.

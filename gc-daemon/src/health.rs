@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use gc_client::ApiResource;
@@ -17,50 +17,38 @@ use crate::threads::lock;
 
 /// After this time without a heartbeat, the event loop is considered stuck, and `/livez` fails. A restart loses
 /// nothing (S6). The loop normally sends a heartbeat at least once a second, even when it is idle.
-pub const BEAT_LIMIT: Duration = Duration::from_secs(60);
+const BEAT_LIMIT: Duration = Duration::from_secs(60);
 
 /// The maximum number of kind names in a response, to keep probe messages short. If all aggregated APIs are down,
 /// hundreds of kinds can fail to list.
 const NAMED_KINDS_MAX: usize = 20;
 
 /// The health state of one daemon, shared between its threads.
-///
-/// ```
-/// use std::time::{Duration, Instant};
-/// use gc_daemon::health::Health;
-///
-/// let start = Instant::now();
-/// let health = Health::new(start);
-/// assert_eq!(health.readyz(start).code(), 503);
-///
-/// health.set_ready();
-/// health.set_missing_kinds(&["widgets.example.com".to_owned()]);
-/// assert_eq!(health.readyz(start).code(), 503, "no kind is listed");
-///
-/// // No beat for a minute: the loop hangs.
-/// assert_eq!(health.livez(start + Duration::from_secs(60)).code(), 500);
-/// ```
 #[derive(Debug)]
 pub struct Health {
     last_beat: Mutex<Instant>,
     state: Mutex<State>,
 }
 
+/// What the event loop reports.
 #[derive(Debug, Default)]
-struct State {
+pub struct State {
     /// Why the daemon is not collecting garbage. `None` while it is.
-    not_ready: Option<String>,
-    /// Why some served kinds are not watched, if this process has too few threads or file descriptors.
-    shortage: Option<String>,
+    pub not_ready: Option<String>,
+    /// Why some served kinds are not watched, if this process has too few threads or file descriptors. The daemon
+    /// is not ready then, because only the operator can fix it (F4).
+    pub shortage: Option<String>,
     /// The watched kinds by `resource.group`.
     kinds: BTreeMap<String, Kind>,
     /// Kinds that are defined (for example by a CRD) but not served, each with the time when this was first noticed.
     missing: Vec<(String, String)>,
-    /// The number of owners whose Orphan deletion is blocked, and the kinds that must be listed to unblock them.
-    waiting_owners: (usize, Vec<String>),
-    malformed: Malformed,
-    /// A message that says who the leader is, or `Err` if there is no leader. `None` without leader election.
-    leader: Option<Result<String, String>>,
+    /// The number of owners whose Orphan deletion is blocked, and the kinds that must be listed to unblock them (O3).
+    pub waiting_owners: (usize, Vec<String>),
+    /// The number of malformed objects, and the names of some of them. They are never deleted (S9).
+    pub malformed: (usize, Vec<String>),
+    /// A message that says who the leader is, or `Err` if there is no leader. `None` without leader election. A
+    /// standby instance is ready, because it can take over (R3).
+    pub leader: Option<Result<String, String>>,
 }
 
 /// A watched kind.
@@ -75,20 +63,16 @@ struct Kind {
     error: String,
 }
 
-/// Malformed objects. They are never deleted, because they cannot be read completely (S9).
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Malformed {
-    /// The number of malformed objects.
-    pub count: usize,
-    /// The names of some malformed objects.
-    pub names: Vec<String>,
-}
-
 impl Health {
     /// Creates the initial health state: alive, but not ready.
     pub fn new(now: Instant) -> Health {
         let state = State { not_ready: Some("starting".to_owned()), ..State::default() };
         Health { last_beat: Mutex::new(now), state: Mutex::new(state) }
+    }
+
+    /// Locks the state, to read or set its fields.
+    pub fn state(&self) -> MutexGuard<'_, State> {
+        lock(&self.state)
     }
 
     /// Records a heartbeat. The event loop calls this at least once a second, even when it is idle.
@@ -99,19 +83,12 @@ impl Health {
 
     /// Records that garbage collection has started or resumed (S4).
     pub fn set_ready(&self) {
-        lock(&self.state).not_ready = None;
+        self.state().not_ready = None;
     }
 
     /// Records why the daemon does not collect, such as `waiting for the first lists` or `stopping`.
     pub fn set_not_ready(&self, reason: &str) {
-        lock(&self.state).not_ready = Some(reason.to_owned());
-    }
-
-    /// Records why some kinds cannot be watched for lack of threads or file descriptors, or `None` if there is no
-    /// shortage. During a shortage the daemon is not ready, because only the operator can fix it (F4). Returns the
-    /// previous reason.
-    pub fn set_shortage(&self, reason: Option<String>) -> Option<String> {
-        std::mem::replace(&mut lock(&self.state).shortage, reason)
+        self.state().not_ready = Some(reason.to_owned());
     }
 
     /// Records whether the objects of a watched kind have been listed. Until they are, the daemon is degraded: it
@@ -119,41 +96,30 @@ impl Health {
     pub fn set_kind_listed(&self, resource: &ApiResource, is_listed: bool) {
         let kind =
             Kind { resource: resource.clone(), is_listed, since: current_time(), error: String::new() };
-        lock(&self.state).kinds.insert(resource.to_string(), kind);
+        self.state().kinds.insert(resource.to_string(), kind);
     }
 
     /// Records why a kind, given as `resource.group`, cannot be listed.
     pub fn set_kind_error(&self, kind: &str, error: &str) {
-        if let Some(kind) = lock(&self.state).kinds.get_mut(kind) {
+        if let Some(kind) = self.state().kinds.get_mut(kind) {
             error.clone_into(&mut kind.error);
         }
     }
 
     /// The watched kinds, and whether their objects have been listed.
     pub fn kinds(&self) -> Vec<(ApiResource, bool)> {
-        lock(&self.state).kinds.values().map(|kind| (kind.resource.clone(), kind.is_listed)).collect()
-    }
-
-    /// Updates the count and the names of the malformed objects.
-    pub fn set_malformed(&self, malformed: Malformed) {
-        lock(&self.state).malformed = malformed;
-    }
-
-    /// Stores the leader election status; `Err` means that there is no leader. A standby instance is ready, because it
-    /// can take over (R3).
-    pub fn set_leader(&self, leader: Option<Result<String, String>>) {
-        lock(&self.state).leader = leader;
+        self.state().kinds.values().map(|kind| (kind.resource.clone(), kind.is_listed)).collect()
     }
 
     /// Removes a kind, given as `resource.group`, that is no longer served.
     pub fn forget_kind(&self, kind: &str) {
-        lock(&self.state).kinds.remove(kind);
+        self.state().kinds.remove(kind);
     }
 
     /// Sets the kinds, given as `resource.group`, that are defined but not served. `/readyz` reports them as not listed
     /// (S8).
     pub fn set_missing_kinds(&self, kinds: &[String]) {
-        let mut state = lock(&self.state);
+        let mut state = self.state();
         if state.missing.iter().map(|(kind, _)| kind).ne(kinds) {
             let before = std::mem::take(&mut state.missing);
             let since =
@@ -165,7 +131,7 @@ impl Health {
     /// Updates the watch error of each listed kind from `errors`, which is keyed by `resource.group`. `/readyz` ignores
     /// watch errors, because all watches fail briefly when the API server restarts.
     pub fn set_watch_errors(&self, errors: &BTreeMap<String, String>) {
-        for (name, kind) in lock(&self.state).kinds.iter_mut().filter(|(_, kind)| kind.is_listed) {
+        for (name, kind) in self.state().kinds.iter_mut().filter(|(_, kind)| kind.is_listed) {
             let error = errors.get(name).cloned().unwrap_or_default();
             if kind.error.is_empty() != error.is_empty() {
                 kind.since = current_time();
@@ -174,37 +140,40 @@ impl Health {
         }
     }
 
-    /// Records that the Orphan deletion of `count` owners is blocked until `kinds` have been listed (O3).
-    pub fn set_waiting_owners(&self, count: usize, kinds: Vec<String>) {
-        lock(&self.state).waiting_owners = (count, kinds);
-    }
-
     /// The response of `/livez` and the older `/healthz`. If it fails, the process should be restarted.
     pub fn livez(&self, now: Instant) -> Report {
-        Report { checks: vec![ping(), self.event_loop(now)], failed_code: 500 }
+        let silence = now.saturating_duration_since(*lock(&self.last_beat));
+        let stuck = format!("no progress for {} s", silence.as_secs());
+        let result = if silence < BEAT_LIMIT { Ok(String::new()) } else { Err(stuck) };
+        // `ping` always succeeds. kube-controller-manager has it, too.
+        let ping = Check { name: "ping", result: Ok(String::new()) };
+        Report { checks: vec![ping, Check { name: "event-loop", result }], failed_code: 500 }
     }
 
     /// The response of `/readyz`: whether the daemon is collecting garbage. Unlisted kinds fail the check only if they
     /// are the majority.
     pub fn readyz(&self, now: Instant) -> Report {
-        let state = lock(&self.state);
+        let state = self.state();
         let result = match (&state.not_ready, &state.shortage) {
             (Some(reason), _) | (None, Some(reason)) => Err(reason.clone()),
             (None, None) => check_kinds(&state),
         };
-        let collecting = Check { name: "collecting", result };
-        let malformed = state.malformed.check();
-        let leader = state.leader.clone().map(|result| Check { name: "leader-election", result });
-        drop(state);
-        let checks = [ping(), self.event_loop(now), collecting].into_iter();
-        let checks = checks.chain(leader).chain(malformed).collect();
+        let mut checks = self.livez(now).checks;
+        checks.push(Check { name: "collecting", result });
+        checks.extend(state.leader.clone().map(|result| Check { name: "leader-election", result }));
+        if let (count @ 1.., names) = &state.malformed {
+            let objects = if *count == 1 { "object is" } else { "objects are" };
+            let names = list_names(names, *count, names.len());
+            let result = Ok(format!("{count} {objects} malformed and never deleted: {names}"));
+            checks.push(Check { name: "objects", result });
+        }
         Report { checks, failed_code: 503 }
     }
 
     /// Returns a `Status` in which only the health fields are filled in.
-    pub(crate) fn status(&self, now: Instant) -> Status {
+    pub fn status(&self, now: Instant) -> Status {
         let failed = self.readyz(now).checks.into_iter().find_map(|check| check.result.err());
-        let state = lock(&self.state);
+        let state = self.state();
         let failing = state.kinds.iter().filter(|(_, kind)| !kind.is_listed || !kind.error.is_empty());
         let failing = failing.map(|(name, kind)| {
             let message = match (kind.is_listed, &kind.error) {
@@ -220,41 +189,16 @@ impl Health {
         });
         let failing: Vec<Problem> = failing.chain(missing).collect();
         let message = "is never deleted, because its metadata cannot be read in full";
-        let malformed = state.malformed.names.iter().map(|name| Problem::of(name, message.into()));
+        let (malformed_count, names) = &state.malformed;
+        let malformed = names.iter().map(|name| Problem::of(name, message.into()));
         Status {
             not_ready: failed.unwrap_or_default(),
             leader: state.leader.clone().map(|leader| leader.unwrap_or_else(|nobody| nobody)),
             failing_kinds: Problems::new(failing.len(), failing.into_iter()),
-            malformed_objects: Problems::new(state.malformed.count, malformed),
+            malformed_objects: Problems::new(*malformed_count, malformed),
             ..Status::default()
         }
     }
-
-    fn event_loop(&self, now: Instant) -> Check {
-        let silence = now.saturating_duration_since(*lock(&self.last_beat));
-        let result = if silence < BEAT_LIMIT {
-            Ok(String::new())
-        } else {
-            Err(format!("no progress for {} s", silence.as_secs()))
-        };
-        Check { name: "event-loop", result }
-    }
-}
-
-impl Malformed {
-    /// Names the malformed objects, if there are any. This check never fails.
-    fn check(&self) -> Option<Check> {
-        let Malformed { count, names } = self;
-        let objects = if *count == 1 { "object is" } else { "objects are" };
-        let names = list_names(names, *count, names.len());
-        let remark = format!("{count} {objects} malformed and never deleted: {names}");
-        (0 < *count).then_some(Check { name: "objects", result: Ok(remark) })
-    }
-}
-
-/// A check that always succeeds. kube-controller-manager has it, too.
-fn ping() -> Check {
-    Check { name: "ping", result: Ok(String::new()) }
 }
 
 /// Reports the kinds that have not been listed, and the owners that wait for these lists. Fails if more than half of
@@ -364,7 +308,7 @@ mod tests {
         health.set_ready();
         health.set_kind_listed(&kind("pods"), true);
         health.set_missing_kinds(&["gadgets.example.com".to_owned()]);
-        health.set_waiting_owners(2, vec!["gadgets.example.com".to_owned()]);
+        health.state().waiting_owners = (2, vec!["gadgets.example.com".to_owned()]);
         expect!["ok, 2 owners being orphaned wait for gadgets.example.com, degraded: 1 kind not listed: gadgets.example.com"]
             .assert_eq(&health.readyz(Instant::now()).body("readyz", false));
     }
@@ -450,9 +394,9 @@ mod tests {
     fn f4_not_ready_while_threads_or_descriptors_are_missing() {
         let health = Health::new(Instant::now());
         health.set_ready();
-        health.set_shortage(Some("1 of 300 kinds is not watched: no more threads".into()));
+        health.state().shortage = Some("1 of 300 kinds is not watched: no more threads".into());
         assert_eq!((health.readyz(Instant::now()).code(), health.livez(Instant::now()).code()), (503, 200));
-        health.set_shortage(None);
+        health.state().shortage = None;
         assert_eq!(health.readyz(Instant::now()).code(), 200);
     }
 

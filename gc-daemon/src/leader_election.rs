@@ -126,13 +126,13 @@ impl Leadership {
         if self.is_leader() { Ok(()) } else { Err("this instance is not the leader".to_owned()) }
     }
 
-    fn update(&self, elector: &LeaderElector, lease: &LeaseClient) {
+    fn update(&self, elector: &LeaderElector, client: &LeaseClient) {
         let holder = elector.holder().unwrap_or_default();
         let mut state = lock(&self.state);
         state.leader_until = elector.leader_until();
         state.known_until = elector.known_until();
-        lease.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
-        lease.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
+        client.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
+        client.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
         if state.leader_until.is_none() {
             // Discard the value on losing leadership, because the next leader may change the held cascades.
             state.held_to_save = None;
@@ -161,8 +161,8 @@ pub struct Election {
     pub leadership: Arc<Leadership>,
     /// Receives a message when this instance gains or loses leadership.
     pub changes: Receiver<()>,
-    namespace: String,
-    name: String,
+    /// The Lease that the instances compete for.
+    pub lease: Coordinate,
     /// Wakes the election thread when a watch reports a change to the Lease.
     lease_changed: Sender<()>,
     /// Dropped to release the Lease.
@@ -180,7 +180,7 @@ impl Election {
     pub fn start(
         config: &Config,
         options: &Options,
-        (namespace, name): (&str, &str),
+        lease: Coordinate,
         timing: Timing,
     ) -> Result<Election, String> {
         // Use half of the renew deadline, so that a renewal that times out can still be retried.
@@ -189,24 +189,14 @@ impl Election {
         let client = Client::new(config, &options).map_err(|error| error.to_string())?;
         let elector = LeaderElector::new(&identity(), timing);
         let writer = Writer::new(client.clone());
-        let lease =
-            LeaseClient { client, writer, namespace: namespace.into(), name: name.into(), last: Value::Null };
+        let client = LeaseClient { client, writer, lease: lease.clone(), last: Value::Null };
         let leadership = Arc::new(Leadership::new(None));
         let (changes_in, changes) = bounded(1);
         let (lease_changed, notifications) = bounded(1);
         let (stop, stopped) = bounded(0);
-        let candidate =
-            Candidate { elector, lease, leadership: Arc::clone(&leadership), changes: changes_in };
+        let candidate = Candidate { elector, client, leadership: leadership.clone(), changes: changes_in };
         let thread = threads::spawn("election", move || candidate.run(&notifications, &stopped))?;
-        let (namespace, name) = (namespace.to_owned(), name.to_owned());
-        Ok(Election { leadership, changes, namespace, name, lease_changed, stop, thread })
-    }
-
-    /// The Lease's coordinate, without a UID, for use as the `involvedObject` of an event.
-    pub fn coordinate(&self) -> Coordinate {
-        let (namespace, name) = (self.namespace.clone(), self.name.clone());
-        let (api_version, kind) = ("coordination.k8s.io/v1".into(), "Lease".into());
-        Coordinate { api_version, kind, namespace, name, ..Coordinate::default() }
+        Ok(Election { leadership, changes, lease, lease_changed, stop, thread })
     }
 
     /// Wakes the election thread if this watch event concerns its Lease, so that a standby takes over a released Lease
@@ -214,7 +204,7 @@ impl Election {
     pub fn handle_event(&self, event: &WatchEvent<MetaBatch>) {
         let (WatchEvent::Applied(leases) | WatchEvent::Deleted(leases)) = event else { return };
         leases.for_each(|lease| {
-            if lease.name == self.name && lease.namespace == self.namespace {
+            if lease.name == self.lease.name && lease.namespace == self.lease.namespace {
                 // If the channel is full, a wakeup is already pending.
                 _ = self.lease_changed.try_send(());
             }
@@ -239,7 +229,7 @@ fn identity() -> String {
 /// The state of the election thread.
 struct Candidate {
     elector: LeaderElector,
-    lease: LeaseClient,
+    client: LeaseClient,
     leadership: Arc<Leadership>,
     changes: Sender<()>,
 }
@@ -251,9 +241,9 @@ impl Candidate {
             let now = current_time();
             let next = self.elector.next(now);
             if let Next::Send(request) = &next {
-                let reply = self.lease.send(request, self.leadership.held_to_save().as_deref());
+                let reply = self.client.send(request, self.leadership.held_to_save().as_deref());
                 self.elector.handle(current_time(), reply);
-                self.leadership.update(&self.elector, &self.lease);
+                self.leadership.update(&self.elector, &self.client);
             }
             let is_leader = self.leadership.is_leader();
             if is_leader != was_leader {
@@ -278,8 +268,8 @@ impl Candidate {
         let holder = self.elector.holder().unwrap_or_default().to_owned();
         let Some(LeaseRequest::Update(released)) = self.elector.release() else { return };
         let held = self.leadership.held_to_save();
-        self.leadership.update(&self.elector, &self.lease);
-        let mut send = |request| self.lease.send(&request, held.as_deref());
+        self.leadership.update(&self.elector, &self.client);
+        let mut send = |request| self.client.send(&request, held.as_deref());
         // Retry once after a conflict: somebody may have annotated the Lease since its last renewal.
         if send(LeaseRequest::Update(released.clone())) == LeaseReply::Conflict
             && let LeaseReply::Lease(current) = send(LeaseRequest::Read)
@@ -295,16 +285,16 @@ struct LeaseClient {
     client: Client,
     /// Not restricted to the leader, because writing the Lease is how an instance becomes the leader.
     writer: Writer,
-    namespace: String,
-    name: String,
+    lease: Coordinate,
     /// The Lease as last seen. Updates keep the fields that this program does not know.
     last: Value,
 }
 
 impl LeaseClient {
     fn send(&mut self, request: &LeaseRequest, held: Option<&str>) -> LeaseReply {
-        let collection = format!("/apis/coordination.k8s.io/v1/namespaces/{}/leases", self.namespace);
-        let path = format!("{collection}/{}", self.name);
+        let Coordinate { namespace, name, .. } = &self.lease;
+        let collection = format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases");
+        let path = format!("{collection}/{name}");
         let write = |method, path: &str, lease: &Lease| {
             self.writer.send_ok(&Request::json(method, path, self.body(lease, held).as_bytes()))
         };
@@ -321,9 +311,7 @@ impl LeaseClient {
             }
             Err(Error::Status(status)) if status.code == 409 => LeaseReply::Conflict,
             // Check the name, because a 404 can also mean that the namespace or the Lease API is missing.
-            Err(Error::Status(status)) if status.code == 404 && status.name == self.name => {
-                LeaseReply::NotFound
-            }
+            Err(Error::Status(status)) if status.code == 404 && status.name == *name => LeaseReply::NotFound,
             Err(error) => {
                 let hint = match status_code::<()>(&Err(error.clone())) {
                     403 => "; deploy/rbac.yaml has the permissions that it needs",
@@ -333,7 +321,7 @@ impl LeaseClient {
                     }
                     _ => "",
                 };
-                warn!("leader election: the Lease {}/{}: {error}{hint}", self.namespace, self.name);
+                warn!("leader election: the Lease {namespace}/{name}: {error}{hint}");
                 LeaseReply::Failed
             }
         }
@@ -344,7 +332,7 @@ impl LeaseClient {
     }
 
     fn body(&self, lease: &Lease, held: Option<&str>) -> String {
-        let mut object = with_spec(&self.last, lease, &self.namespace, &self.name);
+        let mut object = self.with_spec(lease);
         // Default to the last value seen, so that the annotation survives if the Lease is deleted and recreated.
         let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
         let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
@@ -355,28 +343,26 @@ impl LeaseClient {
         object["metadata"]["annotations"] = annotations.into();
         object.to_string()
     }
-}
 
-/// Returns a copy of `last` with the spec of `lease`, or a new Lease object if `lease` has no UID.
-fn with_spec(last: &Value, lease: &Lease, namespace: &str, name: &str) -> Value {
-    let now = format!("{:.6}", Timestamp::now());
-    let mut object = last.clone();
-    if lease.uid.is_empty() {
-        object = json!({
-            "apiVersion": "coordination.k8s.io/v1",
-            "kind": "Lease",
-            "metadata": { "namespace": namespace, "name": name },
-        });
-    } else {
-        object["metadata"]["uid"] = lease.uid.as_str().into();
-        object["metadata"]["resourceVersion"] = lease.resource_version.as_str().into();
+    /// Returns the Lease as last seen with the spec of `lease`, or a new Lease object if `lease` has no UID.
+    fn with_spec(&self, lease: &Lease) -> Value {
+        let Coordinate { api_version, kind, namespace, name, .. } = &self.lease;
+        let now = format!("{:.6}", Timestamp::now());
+        let mut object = self.last.clone();
+        if lease.uid.is_empty() {
+            let metadata = json!({ "namespace": namespace, "name": name });
+            object = json!({ "apiVersion": api_version, "kind": kind, "metadata": metadata });
+        } else {
+            object["metadata"]["uid"] = lease.uid.as_str().into();
+            object["metadata"]["resourceVersion"] = lease.resource_version.as_str().into();
+        }
+        object["spec"]["holderIdentity"] = lease.holder.as_str().into();
+        object["spec"]["leaseDurationSeconds"] = lease.duration.as_secs().into();
+        object["spec"]["leaseTransitions"] = lease.transitions.into();
+        object["spec"]["acquireTime"] = lease.acquire_time.as_deref().unwrap_or(&now).into();
+        object["spec"]["renewTime"] = now.as_str().into();
+        object
     }
-    object["spec"]["holderIdentity"] = lease.holder.as_str().into();
-    object["spec"]["leaseDurationSeconds"] = lease.duration.as_secs().into();
-    object["spec"]["leaseTransitions"] = lease.transitions.into();
-    object["spec"]["acquireTime"] = lease.acquire_time.as_deref().unwrap_or(&now).into();
-    object["spec"]["renewTime"] = now.as_str().into();
-    object
 }
 
 /// Returns `None` if the object has no UID or no resourceVersion.

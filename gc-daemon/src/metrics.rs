@@ -11,27 +11,29 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use gc_client::Error;
-use gc_core::{Propagation, State};
+use gc_core::{Request, State};
 use gc_graph::Uid;
 use gc_queue::{Queue, Snapshot};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{
-    DescriptorEncoder, EncodeGaugeValue, MetricEncoder, NoLabelSet, prometheus_text, text,
+    DescriptorEncoder, EncodeCounterValue, EncodeGaugeValue, EncodeLabelSet, EncodeMetric, MetricEncoder,
+    NoLabelSet, prometheus_text, text,
 };
 use prometheus_client::metrics::MetricType;
-use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Metric, Registry};
 
+use crate::cascades::LARGE;
 use crate::deletion_log::DeletionLog;
 use crate::health::Health;
 use crate::journal::SharedJournal;
 use crate::lag::WatchLag;
 use crate::permits::Permits;
+use crate::readers::GraphChanges;
 use crate::requests::status_code;
-use crate::run::GraphChanges;
 use crate::searches::WaitingOwners;
 use crate::status::Failures;
 use crate::threads::lock;
@@ -64,7 +66,7 @@ pub struct Sources {
     /// Why objects were deleted or changed.
     pub journal: Arc<SharedJournal>,
     /// The objects whose attempts keep failing.
-    pub(crate) failures: Arc<Failures>,
+    pub failures: Arc<Failures>,
 }
 
 impl Sources {
@@ -85,7 +87,7 @@ impl Sources {
     }
 
     /// The queues, with the names that kube-controller-manager gives them.
-    pub(crate) fn queues(&self) -> [(&'static str, Snapshot); 4] {
+    pub fn queues(&self) -> [(&'static str, Snapshot); 4] {
         [
             ("garbage_collector_attempt_to_delete", self.to_delete.metrics()),
             ("garbage_collector_attempt_to_orphan", self.to_orphan.metrics()),
@@ -108,7 +110,7 @@ pub struct Metrics {
     /// Failures to update the discovered resources or the set of watches.
     pub sync_errors: Counter,
     requests: Family<Labels<2>, Counter>,
-    request_duration: Family<Labels<1>, Histogram, fn() -> Histogram>,
+    request_duration: Family<Labels<1>, Histogram>,
     deletes: Family<Labels<1>, Counter>,
     patches: Family<Labels<1>, Counter>,
     patch_conflicts: Family<Labels<1>, Counter>,
@@ -126,7 +128,7 @@ pub struct Metrics {
 }
 
 /// The names and values of labels.
-pub(crate) type Labels<const N: usize> = [(&'static str, String); N];
+pub type Labels<const N: usize> = [(&'static str, String); N];
 
 impl Metrics {
     /// Registers all metrics. The current time is reported as the start time of the process.
@@ -214,19 +216,16 @@ impl Metrics {
         answer
     }
 
-    /// Counts a deletion, labeled with its propagation policy.
-    pub fn deleted(&self, policy: Propagation) {
-        self.deletes.get_or_create(&[("policy", policy.to_string())]).inc();
-    }
-
-    /// Counts a patch. `op` is `owner_references` or `finalizers`.
-    pub fn patched(&self, op: &'static str) {
-        self.patches.get_or_create(&[("op", op.into())]).inc();
-    }
-
-    /// Counts a patch that the server refused because the object had changed (kubernetes/kubernetes#64536).
-    pub fn patch_conflict(&self, op: &'static str) {
-        self.patch_conflicts.get_or_create(&[("op", op.into())]).inc();
+    /// Counts a deletion or a patch by its result. `code` is the status code of the response.
+    pub fn write(&self, request: &Request, code: u16) {
+        let (counters, label, value) = match (request, code) {
+            (Request::Delete { policy, .. }, 200) => (&self.deletes, "policy", policy.as_str()),
+            (Request::Patch { change, .. }, 200) => (&self.patches, "op", change.as_str()),
+            // The object has changed since it was read (kubernetes/kubernetes#64536).
+            (Request::Patch { change, .. }, 409) => (&self.patch_conflicts, "op", change.as_str()),
+            _ => return,
+        };
+        counters.get_or_create(&[(label, value.into())]).inc();
     }
 
     /// Records whether this instance holds the Lease named `lease`.
@@ -256,7 +255,7 @@ fn request_duration() -> Histogram {
 }
 
 /// Adds a metric to the registry, and returns it.
-pub(crate) fn register<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &str, metric: M) -> M {
+pub fn register<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &str, metric: M) -> M {
     registry.register(name, help, metric.clone());
     metric
 }
@@ -269,160 +268,139 @@ struct ScrapeCollector {
 }
 
 impl Collector for ScrapeCollector {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
-        encode_queues(&mut encoder, &self.sources)?;
-        encode_state(&mut encoder, &self.sources)?;
-        encode_cascades(&mut encoder, &self.sources.journal)?;
-        encode_kinds(&mut encoder, &self.sources.health)?;
-        gauge(
-            &mut encoder,
-            "process_start_time_seconds",
-            "Start time of the process since the Unix epoch in seconds",
-            &self.start_time_seconds,
-        )?;
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let mut page = Page(encoder);
+        page.queues(&self.sources)?;
+        page.state(&self.sources)?;
+        let help = "Owners that have taken more than this number of objects along within the last week";
+        let cascades = self.sources.journal.cascades_of_owners();
+        let over = |limit| cascades.iter().filter(|it| limit < it.objects).count();
+        page.gauges("gc_large_cascades", help, LARGE.map(|limit| ([("over", limit)], over(limit))))?;
+        let help = "Whether the objects of a watched kind have been listed";
+        let kinds = self.sources.health.kinds().into_iter().map(|(it, is_listed)| {
+            ([("group", it.group), ("version", it.version), ("resource", it.resource)], is_listed.into())
+        });
+        page.gauges("gc_kind_synced", help, kinds)?;
+        let help = "Start time of the process since the Unix epoch in seconds";
+        page.gauge("process_start_time_seconds", help, self.start_time_seconds)?;
         // This file exists only on Linux.
         let status = std::fs::read("/proc/self/status").unwrap_or_default();
         if let Some(bytes) = resident_bytes(&String::from_utf8_lossy(&status)) {
-            gauge(&mut encoder, "process_resident_memory_bytes", "Resident memory size in bytes", &bytes)?;
+            page.gauge("process_resident_memory_bytes", "Resident memory size in bytes", bytes)?;
         }
-        let cpu_time = crate::os::cpu_time().unwrap_or_default();
-        let help = "Total user and system CPU time spent in seconds";
-        encoder
-            .encode_descriptor("process_cpu_seconds", help, None, MetricType::Counter)?
-            .encode_counter::<NoLabelSet, _, f64>(&cpu_time.as_secs_f64(), None)
+        let seconds = crate::os::cpu_time().unwrap_or_default().as_secs_f64();
+        page.counter("process_cpu_seconds", "Total user and system CPU time spent in seconds", seconds)
     }
 }
 
-/// The seven metrics of client-go's work queue, with the same buckets and equivalent help texts.
-fn encode_queues(encoder: &mut DescriptorEncoder<'_>, sources: &Sources) -> Result<(), fmt::Error> {
-    let queues = &sources.queues();
-    per_queue(encoder, "depth", "Current depth of workqueue", MetricType::Gauge, queues, |out, queue| {
-        out.encode_gauge(&(queue.depth + queue.pending_again))
-    })?;
-    let help = "Total number of adds handled by workqueue";
-    per_queue(encoder, "adds", help, MetricType::Counter, queues, |out, queue| {
-        out.encode_counter::<NoLabelSet, _, f64>(&queue.adds_total, None)
-    })?;
-    let help = "Total number of retries handled by workqueue";
-    per_queue(encoder, "retries", help, MetricType::Counter, queues, |out, queue| {
-        out.encode_counter::<NoLabelSet, _, f64>(&queue.retries_total, None)
-    })?;
-    let help = "How long in seconds an item stays in workqueue before being requested";
-    per_queue(encoder, "queue_duration_seconds", help, MetricType::Histogram, queues, |out, queue| {
-        encode_histogram(out, &queue.queue_duration_seconds)
-    })?;
-    let help = "How long in seconds processing an item from workqueue takes";
-    per_queue(encoder, "work_duration_seconds", help, MetricType::Histogram, queues, |out, queue| {
-        encode_histogram(out, &queue.work_duration_seconds)
-    })?;
-    let help =
-        "Seconds of work that is in progress and not yet in work_duration; large values mean stuck workers";
-    per_queue(encoder, "unfinished_work_seconds", help, MetricType::Gauge, queues, |out, queue| {
-        out.encode_gauge(&queue.unfinished_work_seconds)
-    })?;
-    let help = "How many seconds the longest running processor for workqueue has been running";
-    per_queue(encoder, "longest_running_processor_seconds", help, MetricType::Gauge, queues, |out, queue| {
-        out.encode_gauge(&queue.longest_running_processor_seconds)
-    })
-}
+/// Writes the values of one scrape.
+struct Page<'e>(DescriptorEncoder<'e>);
 
-/// Encodes the metric `workqueue_…` with a value for each queue.
-fn per_queue(
-    encoder: &mut DescriptorEncoder<'_>,
-    name: &str,
-    help: &str,
-    metric_type: MetricType,
-    queues: &[(&str, Snapshot)],
-    encode: impl Fn(&mut MetricEncoder<'_>, &Snapshot) -> Result<(), fmt::Error>,
-) -> Result<(), fmt::Error> {
-    let name = format!("workqueue_{name}");
-    let mut metric = encoder.encode_descriptor(&name, help, None, metric_type)?;
-    for (queue, numbers) in queues {
-        encode(&mut metric.encode_family(&[("name", *queue)])?, numbers)?;
+impl Page<'_> {
+    /// The seven metrics of client-go's work queue, with the same buckets and equivalent help texts.
+    fn queues(&mut self, sources: &Sources) -> fmt::Result {
+        let queues = sources.queues();
+        let mut add = |name, metric_type, help, encode: fn(MetricEncoder<'_>, &Snapshot) -> fmt::Result| {
+            let mut metric = self.0.encode_descriptor(name, help, None, metric_type)?;
+            queues
+                .iter()
+                .try_for_each(|(name, queue)| encode(metric.encode_family(&[("name", *name)])?, queue))
+        };
+        add("workqueue_depth", MetricType::Gauge, "Current depth of workqueue", |mut out, queue| {
+            out.encode_gauge(&(queue.depth + queue.pending_again))
+        })?;
+        add(
+            "workqueue_adds",
+            MetricType::Counter,
+            "Total number of adds handled by workqueue",
+            |out, queue| ConstCounter::new(queue.adds_total).encode(out),
+        )?;
+        let help = "Total number of retries handled by workqueue";
+        add("workqueue_retries", MetricType::Counter, help, |out, queue| {
+            ConstCounter::new(queue.retries_total).encode(out)
+        })?;
+        let help = "How long in seconds an item stays in workqueue before being requested";
+        add("workqueue_queue_duration_seconds", MetricType::Histogram, help, |out, queue| {
+            encode_histogram(out, &queue.queue_duration_seconds)
+        })?;
+        let help = "How long in seconds processing an item from workqueue takes";
+        add("workqueue_work_duration_seconds", MetricType::Histogram, help, |out, queue| {
+            encode_histogram(out, &queue.work_duration_seconds)
+        })?;
+        let help = "Seconds of work that is in progress and not yet in work_duration; large values mean stuck workers";
+        add("workqueue_unfinished_work_seconds", MetricType::Gauge, help, |mut out, queue| {
+            out.encode_gauge(&queue.unfinished_work_seconds)
+        })?;
+        let help = "How many seconds the longest running processor for workqueue has been running";
+        add("workqueue_longest_running_processor_seconds", MetricType::Gauge, help, |mut out, queue| {
+            out.encode_gauge(&queue.longest_running_processor_seconds)
+        })
     }
-    Ok(())
+
+    fn state(&mut self, sources: &Sources) -> fmt::Result {
+        let state = lock(&sources.state);
+        let graph = state.graph();
+        let help = "Nodes of the ownership graph; virtual ones are owners that no watch has reported";
+        let nodes = [("observed", graph.len() - graph.virtual_len()), ("virtual", graph.virtual_len())];
+        self.gauges("gc_graph_nodes", help, nodes.map(|(state, count)| ([("state", state)], count)))?;
+        let help = "Objects whose metadata cannot be read in full, so that they are never deleted";
+        self.gauge("gc_malformed_objects", help, graph.malformed_len())?;
+        let help = "Objects that fail again and again, up to 100; /status names them";
+        self.gauge("gc_failing_objects", help, sources.failures.count_in(graph))?;
+        self.gauge(
+            "gc_graph_bytes",
+            "Estimated memory of the ownership graph in bytes",
+            graph.memory_bytes(),
+        )?;
+        self.gauge("gc_absent_owner_cache_entries", "Owners remembered as absent", state.absent_len())?;
+        let help = "Owners being orphaned that keep their finalizer until all kinds have been listed";
+        self.gauge("gc_orphaning_owners_waiting", help, state.watches().orphaning_len())?;
+        let help =
+            "Cascades that are not deleted, because they have more objects than --cascade-limit allows";
+        self.gauge("gc_held_cascades", help, state.held_cascades_len())?;
+        let help = "Kinds that are defined and not served";
+        self.gauge("gc_kinds_missing", help, state.watches().missing_kinds_len())?;
+        let help = "Entries in each cache that grows with the number of objects, besides the graph";
+        let caches = state.cache_entries().into_iter().chain([
+            ("attempt_to_delete_items", sources.to_delete.items_len()),
+            ("attempt_to_orphan_items", sources.to_orphan.items_len()),
+            ("owners_waiting_for_search", sources.waiting_owners.len()),
+            ("terminating_namespaces", sources.namespaces.items_len()),
+            ("journal", sources.journal.entry_count()),
+        ]);
+        self.gauges("gc_cache_entries", help, caches.map(|(cache, count)| ([("cache", cache)], count)))?;
+        let help = "Entries of the journal that could not be written to --journal-file";
+        self.counter("gc_journal_file_lost_entries", help, sources.journal.lost_count())?;
+        let help = "Resources whose requests are not answered in time; objects that depend on them wait";
+        self.gauge("gc_unanswering_resources", help, sources.permits.broken_len())?;
+        let help = "Reads that did not find an owner that the graph has, so that nothing was deleted";
+        self.counter("gc_absence_unconfirmed", help, state.absence_unconfirmed_total())
+    }
+
+    fn gauge(&mut self, name: &str, help: &str, value: impl EncodeGaugeValue) -> fmt::Result {
+        self.0.encode_descriptor(name, help, None, MetricType::Gauge)?.encode_gauge(&value)
+    }
+
+    fn counter(&mut self, name: &str, help: &str, value: impl EncodeCounterValue) -> fmt::Result {
+        ConstCounter::new(value).encode(self.0.encode_descriptor(name, help, None, MetricType::Counter)?)
+    }
+
+    /// Writes a gauge that has a value for each set of labels.
+    fn gauges<L: EncodeLabelSet>(
+        &mut self,
+        name: &str,
+        help: &str,
+        values: impl IntoIterator<Item = (L, usize)>,
+    ) -> fmt::Result {
+        let mut metric = self.0.encode_descriptor(name, help, None, MetricType::Gauge)?;
+        values.into_iter().try_for_each(|(labels, value)| metric.encode_family(&labels)?.encode_gauge(&value))
+    }
 }
 
-fn encode_histogram(out: &mut MetricEncoder<'_>, histogram: &gc_queue::Histogram) -> Result<(), fmt::Error> {
+fn encode_histogram(mut out: MetricEncoder<'_>, histogram: &gc_queue::Histogram) -> fmt::Result {
     let bounds = gc_queue::Histogram::BOUNDS_SECONDS.into_iter().chain([f64::INFINITY]);
     let buckets: Vec<(f64, u64)> = bounds.zip(histogram.counts()).collect();
     out.encode_histogram::<NoLabelSet>(histogram.sum_seconds(), histogram.count(), &buckets, None)
-}
-
-fn encode_state(encoder: &mut DescriptorEncoder<'_>, sources: &Sources) -> Result<(), fmt::Error> {
-    let state = lock(&sources.state);
-    let graph = state.graph();
-    let help = "Nodes of the ownership graph; virtual ones are owners that no watch has reported";
-    let mut nodes = encoder.encode_descriptor("gc_graph_nodes", help, None, MetricType::Gauge)?;
-    nodes.encode_family(&[("state", "observed")])?.encode_gauge(&(graph.len() - graph.virtual_len()))?;
-    nodes.encode_family(&[("state", "virtual")])?.encode_gauge(&graph.virtual_len())?;
-    let help = "Objects whose metadata cannot be read in full, so that they are never deleted";
-    gauge(encoder, "gc_malformed_objects", help, &graph.malformed_len())?;
-    let help = "Objects that fail again and again, up to 100; /status names them";
-    gauge(encoder, "gc_failing_objects", help, &sources.failures.count_in(graph))?;
-    let help = "Estimated memory of the ownership graph in bytes";
-    gauge(encoder, "gc_graph_bytes", help, &graph.memory_bytes())?;
-    let help = "Owners remembered as absent";
-    gauge(encoder, "gc_absent_owner_cache_entries", help, &state.absent_len())?;
-    let help = "Owners being orphaned that keep their finalizer until all kinds have been listed";
-    gauge(encoder, "gc_orphaning_owners_waiting", help, &state.watches().orphaning_len())?;
-    let help = "Cascades that are not deleted, because they have more objects than --cascade-limit allows";
-    gauge(encoder, "gc_held_cascades", help, &state.held_cascades_len())?;
-    let help = "Kinds that are defined and not served";
-    gauge(encoder, "gc_kinds_missing", help, &state.watches().missing_kinds_len())?;
-    let help = "Entries in each cache that grows with the number of objects, besides the graph";
-    let mut caches = encoder.encode_descriptor("gc_cache_entries", help, None, MetricType::Gauge)?;
-    let of_queues = [
-        ("attempt_to_delete_items", sources.to_delete.items_len()),
-        ("attempt_to_orphan_items", sources.to_orphan.items_len()),
-        ("owners_waiting_for_search", sources.waiting_owners.len()),
-        ("terminating_namespaces", sources.namespaces.items_len()),
-        ("journal", sources.journal.entry_count()),
-    ];
-    for (cache, entries) in state.cache_entries().into_iter().chain(of_queues) {
-        caches.encode_family(&[("cache", cache)])?.encode_gauge(&entries)?;
-    }
-    let help = "Entries of the journal that could not be written to --journal-file";
-    encoder
-        .encode_descriptor("gc_journal_file_lost_entries", help, None, MetricType::Counter)?
-        .encode_counter::<NoLabelSet, _, u64>(&sources.journal.lost_count(), None)?;
-    let help = "Resources whose requests are not answered in time; objects that depend on them wait";
-    gauge(encoder, "gc_unanswering_resources", help, &sources.permits.broken_len())?;
-    let help = "Reads that did not find an owner that the graph has, so that nothing was deleted";
-    encoder
-        .encode_descriptor("gc_absence_unconfirmed", help, None, MetricType::Counter)?
-        .encode_counter::<NoLabelSet, _, f64>(&state.absence_unconfirmed_total(), None)
-}
-
-fn encode_cascades(encoder: &mut DescriptorEncoder<'_>, journal: &SharedJournal) -> Result<(), fmt::Error> {
-    let cascades = journal.cascades_of_owners();
-    let help = "Owners that have taken more than this number of objects along within the last week";
-    let mut metric = encoder.encode_descriptor("gc_large_cascades", help, None, MetricType::Gauge)?;
-    for limit in crate::cascades::LARGE {
-        let count = cascades.iter().filter(|it| limit < it.objects).count();
-        metric.encode_family(&[("over", limit.to_string())])?.encode_gauge(&count)?;
-    }
-    Ok(())
-}
-
-fn encode_kinds(encoder: &mut DescriptorEncoder<'_>, health: &Health) -> Result<(), fmt::Error> {
-    let help = "Whether the objects of a watched kind have been listed";
-    let mut metric = encoder.encode_descriptor("gc_kind_synced", help, None, MetricType::Gauge)?;
-    for (resource, is_listed) in health.kinds() {
-        let labels =
-            [("group", &resource.group), ("version", &resource.version), ("resource", &resource.resource)];
-        metric.encode_family(&labels)?.encode_gauge(&i64::from(is_listed))?;
-    }
-    Ok(())
-}
-
-fn gauge(
-    encoder: &mut DescriptorEncoder<'_>,
-    name: &str,
-    help: &str,
-    value: &impl EncodeGaugeValue,
-) -> Result<(), fmt::Error> {
-    encoder.encode_descriptor(name, help, None, MetricType::Gauge)?.encode_gauge(value)
 }
 
 /// The resident memory from /proc/self/status, which has a line such as `VmRSS:   1234 kB`.
@@ -475,9 +453,9 @@ mod tests {
         metrics.request("DELETE", 200, Duration::from_millis(3));
         metrics.request("DELETE", 200, Duration::from_millis(25));
         metrics.request("DELETE", 200, Duration::from_secs(61));
-        metrics.deleted(Propagation::Background);
-        metrics.patched("finalizers");
-        metrics.patch_conflict("finalizers");
+        metrics.deletes.get_or_create(&[("policy", "Background".into())]).inc();
+        metrics.patches.get_or_create(&[("op", "finalizers".into())]).inc();
+        metrics.patch_conflicts.get_or_create(&[("op", "finalizers".into())]).inc();
         metrics.watch_restarts.inc();
         metrics.watch_failures.inc();
         metrics.events_dropped.inc();

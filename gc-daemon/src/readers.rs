@@ -3,8 +3,8 @@
 use std::hash::{BuildHasher, RandomState};
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Instant;
 
@@ -12,13 +12,18 @@ use crossbeam_channel::{Receiver, Sender, bounded};
 use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
 use gc_core::api::MetaBatch;
 use gc_core::watches::MonitorId;
-use hashbrown::{HashMap, HashSet};
+use gc_queue::Snapshot;
+use hashbrown::HashMap;
 use log::error;
 
 use crate::open_files;
-use crate::run::GraphChanges;
-use crate::threads;
+use crate::threads::{self, lock};
 
+/// The capacity of the channel for watch events. If the graph is slower than the watches, the watches block (S5). A
+/// longer queue would only need more memory.
+const EVENTS_MAX: usize = 128;
+/// The maximum number of large events in the channel. Each can have several megabytes.
+const LARGE_EVENTS_MAX: usize = 4;
 /// The maximum number of listed objects in a batch. Waking the event loop for each object would cost more than decoding
 /// the object. Larger batches need more memory and are not faster.
 const BATCH_OBJECTS_MAX: usize = 128;
@@ -48,9 +53,29 @@ impl Received {
         self.event.objects().map_or(1, MetaBatch::len)
     }
 
-    /// Whether the event counts towards the limit of large events; see [`EventSender::large`].
+    /// Whether the event counts towards the limit of large events; see `EventSender::large`.
     pub fn is_large(&self) -> bool {
         self.event.objects().is_some_and(|objects| LARGE_BYTES < objects.bytes())
+    }
+}
+
+/// Work queue metrics for the channel between the watches and the graph.
+#[derive(Debug, Default)]
+pub struct GraphChanges {
+    /// The number of objects that were sent or are about to be.
+    pub sent: AtomicU64,
+    /// The metrics of the objects that the graph has received.
+    pub received: Mutex<Snapshot>,
+}
+
+impl GraphChanges {
+    /// The metrics of the queue.
+    pub fn metrics(&self) -> Snapshot {
+        let mut metrics = lock(&self.received).clone();
+        // Read `sent` last, so that it is never smaller than the number of received objects.
+        let received = std::mem::replace(&mut metrics.adds_total, self.sent.load(Ordering::Relaxed));
+        metrics.depth = metrics.adds_total.saturating_sub(received) as usize;
+        metrics
     }
 }
 
@@ -59,13 +84,14 @@ impl Received {
 pub struct Readers {
     client: Client,
     sender: EventSender,
-    /// The stop channel of each reader, by source ID. Dropping the sender stops the reader.
-    stops: HashMap<u16, Sender<()>>,
+    /// The receiving end of [`EventSender::large`]. Dropping it wakes the readers that wait to send a large event.
+    large_events: Receiver<()>,
+    /// The stop channel of each reader, by source ID, or `None` if the reader could not be started. Dropping the sender
+    /// stops the reader.
+    stops: HashMap<u16, Option<Sender<()>>>,
     threads: Vec<JoinHandle<()>>,
     /// The maximum number of readers that the limit on open files allows.
     max: usize,
-    /// The sources whose reader could not be started.
-    unwatched: HashSet<u16>,
     /// The most recent error from starting a reader.
     shortage: String,
     /// A pool of empty batches, implemented as a channel.
@@ -73,57 +99,41 @@ pub struct Readers {
 }
 
 impl Readers {
-    /// Creates an empty set of readers, which can grow to `max`.
-    pub fn new(client: Client, sender: EventSender, max: usize) -> Readers {
-        Readers {
-            client,
-            sender,
-            stops: HashMap::new(),
-            threads: Vec::new(),
-            max,
-            unwatched: HashSet::new(),
-            shortage: String::new(),
-            spares: bounded(SPARE_BATCHES_MAX),
-        }
+    /// Creates an empty set of readers, which can grow to `max`. Also returns the channel with their events.
+    pub fn new(client: Client, changes: Arc<GraphChanges>, max: usize) -> (Readers, Receiver<Received>) {
+        let (sender, events) = bounded(EVENTS_MAX);
+        let (large, large_events) = bounded(LARGE_EVENTS_MAX);
+        let sender = EventSender { sender, large, changes };
+        let (stops, threads, shortage) = Default::default();
+        let spares = bounded(SPARE_BATCHES_MAX);
+        (Readers { client, sender, large_events, stops, threads, max, shortage, spares }, events)
     }
 
     /// Starts a reader, and ends the previous reader of the same source. Returns whether the new one could be started.
     pub fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
         self.threads.retain(|thread| !thread.is_finished());
-        self.stops.remove(&id.source.0);
-        // Stopped readers count towards the limit until they exit, because each keeps its connection open until its
-        // next event.
-        let watch = if self.threads.len() < self.max {
-            self.watch(resource, id)
-        } else {
-            Err(open_files::too_few(open_files::limit()))
-        };
-        match watch {
-            Ok(Watch { thread, _stop, .. }) => {
-                self.stops.insert(id.source.0, _stop);
-                self.threads.push(thread);
-                self.unwatched.remove(&id.source.0);
-                true
-            }
-            Err(reason) => {
-                self.unwatched.insert(id.source.0);
-                self.shortage = reason;
-                false
-            }
-        }
+        self.end(id);
+        let stop = self.spawn(resource, id).map_err(|reason| self.shortage = reason).ok();
+        let is_started = stop.is_some();
+        self.stops.insert(id.source.0, stop);
+        is_started
     }
 
-    /// The number of resources that have no reader for lack of threads or file descriptors, and the reason. Starting
-    /// their readers is retried after each discovery, every 30 s.
-    pub fn shortage(&self) -> Option<(usize, &str)> {
-        let count = self.unwatched.len();
-        (0 < count).then_some((count, self.shortage.as_str()))
+    /// Says how many of the `served` kinds have no reader for lack of threads or file descriptors. Starting their
+    /// readers is retried after each discovery, every 30 s.
+    pub fn shortage(&self, served: usize) -> Option<String> {
+        let count = self.stops.values().filter(|stop| stop.is_none()).count();
+        (0 < count).then(|| format!("{count} of {served} kinds are not watched: {}", self.shortage))
     }
 
     /// Tells the reader for `id` to stop.
     pub fn end(&mut self, id: MonitorId) {
         self.stops.remove(&id.source.0);
-        self.unwatched.remove(&id.source.0);
+    }
+
+    /// Allows the readers to send another large event. Call this after a large event has been applied.
+    pub fn release_large_event(&self) {
+        _ = self.large_events.try_recv();
     }
 
     /// Returns a batch to the pool, so that the next list can reuse its memory.
@@ -140,11 +150,20 @@ impl Readers {
         self.threads
     }
 
-    fn watch(&self, resource: &ApiResource, id: MonitorId) -> Result<Watch, String> {
+    /// Starts the thread of a reader, and returns its stop channel.
+    fn spawn(&mut self, resource: &ApiResource, id: MonitorId) -> Result<Sender<()>, String> {
+        // Stopped readers count towards the limit until they exit, because each keeps its connection open until its
+        // next event.
+        if self.max <= self.threads.len() {
+            return Err(open_files::too_few(open_files::limit()));
+        }
         let (sender, spares) = (self.sender.clone(), self.spares.1.clone());
         let batch = MetaBatch::default();
         let mut batcher = Batcher { sender, spares, monitor: id, at: Instant::now(), batch };
-        Watch::start(&self.client, resource, ReflectorOptions::default(), move |event| batcher.handle(event))
+        let options = ReflectorOptions::default();
+        let watch = Watch::start(&self.client, resource, options, move |event| batcher.handle(event))?;
+        self.threads.push(watch.thread);
+        Ok(watch.stop)
     }
 }
 
@@ -154,7 +173,7 @@ pub struct Watch {
     /// The thread, which also exits when the client is shut down.
     pub thread: JoinHandle<()>,
     /// Nothing is sent on this channel. Dropping it ends the watch.
-    _stop: Sender<()>,
+    stop: Sender<()>,
 }
 
 impl Watch {
@@ -169,7 +188,7 @@ impl Watch {
         options: ReflectorOptions,
         mut handle: impl FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()> + Send + 'static,
     ) -> Result<Watch, String> {
-        let (_stop, stopped) = bounded(0);
+        let (stop, stopped) = bounded(0);
         // With a random seed for the jitter, two replicas do not send their requests at the same time.
         let options = ReflectorOptions { seed: RandomState::new().hash_one(0), ..options };
         let reflector = Reflector::new(client.clone(), resource.clone(), options);
@@ -180,29 +199,29 @@ impl Watch {
                 let _ = handle(WatchEvent::Died);
             }
         })?;
-        Ok(Watch { thread, _stop })
+        Ok(Watch { thread, stop })
     }
 }
 
 /// Sends events to the event loop.
 #[derive(Clone, Debug)]
-pub struct EventSender {
+struct EventSender {
     /// The bounded channel to the event loop. It fills up if events arrive faster than they are applied to the graph.
-    pub sender: Sender<Received>,
+    sender: Sender<Received>,
     /// A semaphore that holds one message for each queued large event. An object may have megabytes of metadata, so a
     /// limit on the total number of events would not be enough (F3).
-    pub large: Sender<()>,
+    large: Sender<()>,
     /// The queue metrics.
-    pub changes: Arc<GraphChanges>,
+    changes: Arc<GraphChanges>,
 }
 
 impl EventSender {
     /// Blocks while a channel is full. This applies backpressure to watches that are faster than the graph (S5).
     fn send(&self, received: Received) -> ControlFlow<()> {
         self.changes.sent.fetch_add(received.count() as u64, Ordering::Relaxed);
-        let is_stopping =
+        let isstopping =
             (received.is_large() && self.large.send(()).is_err()) || self.sender.send(received).is_err();
-        if is_stopping { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        if isstopping { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 }
 
@@ -222,9 +241,9 @@ impl Batcher {
         let WatchEvent::Listed(meta) = &event else {
             // Take the timestamp first: sending the batch may block, and the event must not look newer than it is.
             let at = Instant::now();
-            let batch = std::mem::take(&mut self.batch);
-            self.send_batch(batch)?;
-            return self.send(at, event.map(|meta| MetaBatch::from(&meta)));
+            self.flush(MetaBatch::default())?;
+            let event = event.map(|meta| MetaBatch::from(&meta));
+            return self.sender.send(Received { at, monitor: self.monitor, event });
         };
         if self.batch.is_empty() {
             self.at = Instant::now();
@@ -233,21 +252,16 @@ impl Batcher {
         if self.batch.len() < BATCH_OBJECTS_MAX && self.batch.bytes() < BATCH_BYTES {
             return ControlFlow::Continue(());
         }
-        let spare = self.spares.try_recv().unwrap_or_default();
-        let batch = std::mem::replace(&mut self.batch, spare);
-        self.send_batch(batch)
+        self.flush(self.spares.try_recv().unwrap_or_default())
     }
 
-    fn send_batch(&self, batch: MetaBatch) -> ControlFlow<()> {
+    /// Sends the batch unless it is empty, and continues with the batch `next`.
+    fn flush(&mut self, next: MetaBatch) -> ControlFlow<()> {
+        let batch = std::mem::replace(&mut self.batch, next);
         if batch.is_empty() {
-            ControlFlow::Continue(())
-        } else {
-            self.send(self.at, WatchEvent::Listed(batch))
+            return ControlFlow::Continue(());
         }
-    }
-
-    fn send(&self, at: Instant, event: WatchEvent<MetaBatch>) -> ControlFlow<()> {
-        self.sender.send(Received { at, monitor: self.monitor, event })
+        self.sender.send(Received { at: self.at, monitor: self.monitor, event: WatchEvent::Listed(batch) })
     }
 }
 

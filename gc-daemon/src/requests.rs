@@ -1,13 +1,12 @@
 //! Sends the requests of attempts, and converts the server's answers to replies.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_client::{DeleteOptions, Error, Fields};
 use gc_core::journal::Reason;
 use gc_core::{Reply, Request, RequestEnd};
 
 use crate::controller::Context;
-use crate::metrics::Metrics;
 
 /// Sends a request, without retries, and returns the reply and its classification for the circuit breaker. Writes are
 /// recorded in the journal with their reason, and deletions are logged. Reads also return the requested `fields`; if
@@ -27,26 +26,27 @@ pub fn send(
         let target = request.target();
         let (resource, namespace, name) =
             (&*target.resource, target.namespace.as_str(), target.name.as_str());
-        let begun = Instant::now();
+        let metrics = &context.metrics;
         let answer = match (request, &writer) {
-            (Request::Read(_), _) => match fields {
+            (Request::Read(_), _) => metrics.measure("GET", || match fields {
                 Some(fields) => client.read_fields(resource, namespace, name, fields).map(Reply::Fields),
                 None => client.read(resource, namespace, name).map(Reply::from),
-            },
+            }),
             (_, None) => {
-                context.metrics.dry_run_writes.inc();
+                metrics.dry_run_writes.inc();
                 return (Reply::DryRun, RequestEnd::NotSent);
             }
             (Request::Delete { uid, resource_version, policy, .. }, Some(writer)) => {
                 let uid = uid.to_string();
                 let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
-                writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted)
+                let send = || writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted);
+                metrics.measure("DELETE", send)
             }
-            (Request::Patch { kind, body, .. }, Some(writer)) => {
+            (Request::Patch { kind, body, .. }, Some(writer)) => metrics.measure("PATCH", || {
                 writer.patch(resource, namespace, name, *kind, body.as_bytes()).map(Reply::from)
-            }
+            }),
         };
-        count(&context.metrics, request, &answer, begun);
+        metrics.write(request, status_code(&answer));
         let error = answer.as_ref().err().cloned();
         let reply = answer.unwrap_or_else(|error| Reply::from_error(target, &error));
         let end = end_of(error.as_ref(), &reply);
@@ -65,22 +65,6 @@ pub fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
         (Some(Error::Invalid { .. }), _) => RequestEnd::NotSent,
         (Some(Error::Status(status)), _) if status.code < 500 => RequestEnd::Answered,
         _ => RequestEnd::Failed,
-    }
-}
-
-fn count(metrics: &Metrics, request: &Request, answer: &Result<Reply, Error>, begun: Instant) {
-    let code = status_code(answer);
-    let verb = match request {
-        Request::Read(_) => "GET",
-        Request::Delete { .. } => "DELETE",
-        Request::Patch { .. } => "PATCH",
-    };
-    metrics.request(verb, code, begun.elapsed());
-    match (request, code) {
-        (Request::Delete { policy, .. }, 200) => metrics.deleted(*policy),
-        (Request::Patch { change, .. }, 200) => metrics.patched(change.as_str()),
-        (Request::Patch { change, .. }, 409) => metrics.patch_conflict(change.as_str()),
-        _ => {}
     }
 }
 

@@ -7,8 +7,7 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -24,24 +23,19 @@ use hashbrown::{HashMap, HashSet};
 use log::{debug, error, info, warn};
 
 use crate::controller::Context;
-use crate::discovery::{Answer, Question};
+use crate::discovery::Question;
 use crate::flags::{Controller, Flags};
-use crate::health::{Health, Malformed};
+use crate::health::Health;
 use crate::lag::WatchLag;
 use crate::leader_election::Election;
 use crate::metrics::Sources;
-use crate::readers::{EventSender, Readers, Received};
+use crate::readers::{Readers, Received};
 use crate::text::{list_names, shorten};
 use crate::threads::{self, lock};
 use crate::ttl::Controllers;
 use crate::workers::{self, Shared};
 use crate::{cascades, discovery, similar};
 
-/// The capacity of the channel for watch events. If the graph is slower than the watches, the watches block (S5). A
-/// longer queue would only need more memory.
-const EVENTS_MAX: usize = 128;
-/// The maximum number of large events in the channel. Each can have several megabytes.
-const LARGE_EVENTS_MAX: usize = 4;
 /// The capacity of the discovery thread's request queue. When it is full, requests are dropped and sent again after the
 /// next discovery.
 const QUESTIONS_MAX: usize = 16;
@@ -77,7 +71,7 @@ enum Event {
     /// A worker has found that an object does not exist.
     Finding(Finding),
     /// The discovery thread has answered.
-    Answer(Answer),
+    Answer(Entry),
     /// This instance has gained or lost leadership.
     LeadershipChanged,
     /// The configuration file has changed.
@@ -105,33 +99,30 @@ pub fn run(
     election: Option<&Election>,
     stop: &Receiver<()>,
 ) -> Result<(), String> {
-    let (sender, events) = bounded(EVENTS_MAX);
-    let (large, large_events) = bounded(LARGE_EVENTS_MAX);
-    let sender = EventSender { sender, large, changes: sources.changes.clone() };
+    let (readers, events) = Readers::new(context.client.clone(), sources.changes.clone(), watches_max);
     let (findings_in, findings) = bounded(FINDINGS_MAX);
-    let shared = &Arc::new(Shared::new(sources, context, findings_in));
+    let shared = &Arc::new(Shared::new(sources, context.clone(), findings_in));
     let (answers_in, answers) = bounded(1);
     let (questions, received_questions) = bounded(QUESTIONS_MAX);
-    let discovery = discovery::spawn(&shared.context.client, received_questions, answers_in)?;
-    let health = &*shared.sources.health;
+    let discovery =
+        threads::spawn("discovery", move || discovery::run(&context, &received_questions, &answers_in))?;
+    let (context, health) = (&*shared.context, &*shared.sources.health);
     let mut daemon = Loop {
         shared,
+        context,
         health,
-        builder: GraphBuilder::new(shared.context.flags.ignored_resources()),
-        readers: Readers::new(shared.context.client.clone(), sender, watches_max),
+        builder: GraphBuilder::new(context.flags.ignored_resources()),
+        readers,
         questions,
         workers: Vec::new(),
-        is_discovery_failing: false,
         unserved: Vec::new(),
-        unchecked_names: shared.context.flags.named_resources(),
+        unchecked_names: context.flags.named_resources(),
         reported_kinds: HashSet::new(),
         unwatched_kinds: HashMap::new(),
         malformed: Vec::new(),
-        large_events,
         ttl,
         election,
         lease_monitor: None,
-        is_ready: false,
         is_leader: election.is_none(),
         output: Output::default(),
     };
@@ -168,26 +159,6 @@ pub fn run(
     outcome
 }
 
-/// Work queue metrics for the channel between the watches and the graph.
-#[derive(Debug, Default)]
-pub struct GraphChanges {
-    /// The number of objects that were sent or are about to be.
-    pub sent: AtomicU64,
-    /// The metrics of the objects that the graph has received.
-    received: Mutex<Snapshot>,
-}
-
-impl GraphChanges {
-    /// The metrics of the queue.
-    pub fn metrics(&self) -> Snapshot {
-        let mut metrics = lock(&self.received).clone();
-        // Read `sent` last, so that it is never smaller than the number of received objects.
-        let received = std::mem::replace(&mut metrics.adds_total, self.sent.load(Ordering::Relaxed));
-        metrics.depth = metrics.adds_total.saturating_sub(received) as usize;
-        metrics
-    }
-}
-
 /// Updates the queue metrics for a batch of `count` objects.
 fn record(received: &mut Snapshot, count: usize, waited: Duration, worked: Duration) {
     let each = worked / u32::try_from(count).unwrap_or(u32::MAX).max(1);
@@ -199,24 +170,20 @@ fn record(received: &mut Snapshot, count: usize, waited: Duration, worked: Durat
 /// The state of the event loop.
 struct Loop<'a> {
     shared: &'a Arc<Shared>,
+    context: &'a Context,
     health: &'a Health,
     builder: GraphBuilder,
     readers: Readers,
     questions: Sender<Question>,
     workers: Vec<JoinHandle<()>>,
-    is_discovery_failing: bool,
     /// Kinds for which a list or watch failure was logged as a warning. Their recovery is logged, too.
     reported_kinds: HashSet<String>,
     /// Kinds that were listed but whose watch is failing, and when the failures began.
     unwatched_kinds: HashMap<String, Instant>,
     /// Some of the malformed objects, and why they cannot be read.
     malformed: Vec<(Coordinate, String)>,
-    /// See [`EventSender::large`].
-    large_events: Receiver<()>,
     ttl: Controllers,
     election: Option<&'a Election>,
-    /// Whether the watches of the TTL and namespace controllers work. Used only if the garbage collector is disabled.
-    is_ready: bool,
     /// The watch of all Leases.
     lease_monitor: Option<MonitorId>,
     /// Only the leader adds effects to the queues. A standby discards them.
@@ -241,19 +208,19 @@ impl Loop<'_> {
             let (count, is_large) = (received.count(), received.is_large());
             let Received { at, monitor, event } = received;
             let waited = last.saturating_duration_since(at);
-            record_deletions(&self.shared.context.metrics.watch_lag, &event, last);
+            record_deletions(&self.context.metrics.watch_lag, &event, last);
             if Some(monitor) == self.lease_monitor && !self.is_leader {
                 self.election.iter().for_each(|election| election.handle_event(&event));
             }
             // Skip events of a stopped watch, because its source ID may have been reused for another resource.
             if self.builder.monitors().get(monitor).is_some() {
-                self.shared.context.journal.observe(&state, monitor.source, &event);
+                self.context.journal.observe(&state, monitor.source, &event);
             }
             let entry = Entry::Watch { monitor, received_at: self.shared.time(at), event };
             entry.apply(&mut state, &mut self.builder, &mut self.output);
             let began = std::mem::replace(&mut last, Instant::now());
             record(&mut received_metrics, count, waited, last.saturating_duration_since(began));
-            if self.shared.context.recording.is_some() {
+            if self.context.recording.is_some() {
                 self.shared.record(&state, || entry);
             } else if let Entry::Watch {
                 event: WatchEvent::Listed(batch) | WatchEvent::Applied(batch), ..
@@ -262,8 +229,7 @@ impl Loop<'_> {
                 self.readers.reuse(batch);
             }
             if is_large {
-                // Release the semaphore slot that the reader took for this event.
-                _ = self.large_events.try_recv();
+                self.readers.release_large_event();
             }
             objects += count;
             let is_full = OBJECTS_AT_ONCE <= objects || EFFECTS_AT_ONCE <= self.output.effects.len();
@@ -290,32 +256,26 @@ impl Loop<'_> {
         self.apply_output();
     }
 
-    fn handle_answer(&mut self, answer: Answer) {
+    fn handle_answer(&mut self, answer: Entry) {
+        if let Entry::Definition { name, is_served: false, .. } = &answer {
+            info!(
+                "the definition {name} is not accepted by the server or has no served version: it is ignored"
+            );
+        }
         match answer {
-            Answer::Discovery(answer) => self.handle_discovery(answer),
-            Answer::Found(entry) => {
-                if let Entry::Definition { name, is_served: false, .. } = &entry {
-                    info!(
-                        "the definition {name} is not accepted by the server or has no served version: it is ignored"
-                    );
-                }
-                self.change(&mut self.shared.state(), entry);
-            }
+            Entry::Discovery(discovery) => self.handle_discovery(discovery),
+            answer => self.change(&mut self.shared.state(), answer),
         }
         self.apply_output();
     }
 
-    fn handle_discovery(&mut self, answer: Result<Discovery, Error>) {
-        let metrics = &self.shared.context.metrics;
-        let Some(discovery) = discovery::check(answer, metrics, &mut self.is_discovery_failing) else {
-            return;
-        };
+    fn handle_discovery(&mut self, discovery: Discovery) {
         for (group_version, why) in &discovery.failed {
             debug!("discovery of {group_version} failed, its watches stay as they are: {why}");
         }
         self.ttl.discovered(&discovery);
-        if !self.shared.context.flags.runs(Controller::GarbageCollector) {
-            if !self.is_ready {
+        if !self.context.flags.runs(Controller::GarbageCollector) {
+            if self.health.state().not_ready.is_some() {
                 self.health.set_not_ready("waiting for the first lists");
             }
             return;
@@ -335,15 +295,15 @@ impl Loop<'_> {
     }
 
     fn report_leader(&self) {
-        let Some((_, lease)) = self.shared.context.flags.lease() else { return };
-        self.health.set_leader(self.shared.context.leadership.describe());
-        self.shared.context.metrics.set_leader(lease, self.is_leader);
+        let Some(election) = self.election else { return };
+        self.health.state().leader = self.context.leadership.describe();
+        self.context.metrics.set_leader(&election.lease.name, self.is_leader);
     }
 
     /// Handles gaining or losing leadership. A new leader queues all unfinished work from the graph, as after a restart
     /// (S6).
     fn leadership_changed(&mut self) {
-        self.is_leader = self.shared.context.leadership.is_leader();
+        self.is_leader = self.context.leadership.is_leader();
         self.report_leader();
         if self.is_leader {
             self.inherit_cascades();
@@ -353,7 +313,7 @@ impl Loop<'_> {
             // Post the Events for malformed objects now. A standby cannot post Events, and these objects are not
             // reported a second time.
             for (object, why) in &self.malformed {
-                self.shared.context.recorder.malformed(object.clone(), why);
+                self.context.recorder.malformed(object.clone(), why);
             }
         }
     }
@@ -384,7 +344,7 @@ impl Loop<'_> {
                 Notice::VersionsKeepDecreasing(id) => self.versions_keep_decreasing(id),
                 Notice::NothingServed => {
                     warn!("discovery returned no resources; continuing with the previous ones");
-                    self.shared.context.metrics.sync_errors.inc();
+                    self.context.metrics.sync_errors.inc();
                 }
                 Notice::Discovered => {
                     info!("{} resources are watched", self.builder.monitors().iter().count());
@@ -447,7 +407,7 @@ impl Loop<'_> {
     /// Counts and logs a failed list or watch. `is_other` is true if `error` differs from the previous error.
     fn watch_failed(&mut self, id: MonitorId, error: &Error, is_other: bool) {
         let Some(monitor) = self.builder.monitors().get(id) else { return };
-        self.shared.context.metrics.watch_failures.inc();
+        self.context.metrics.watch_failures.inc();
         let name = monitor.resource.to_string();
         if !monitor.is_synced() {
             self.health.set_kind_error(&name, &error.to_string());
@@ -469,7 +429,7 @@ impl Loop<'_> {
         debug!("{object} is malformed: {why}");
         let why = shorten(why, MALFORMED_REASON_BYTES_MAX);
         if self.is_leader {
-            self.shared.context.recorder.malformed(object.clone(), &why);
+            self.context.recorder.malformed(object.clone(), &why);
         }
         if self.malformed.len() < NAMED_OBJECTS_MAX {
             self.malformed.push((object, why));
@@ -484,7 +444,7 @@ impl Loop<'_> {
         drop(state);
         let name =
             |(object, _): &(Coordinate, _)| format!("{} {}/{}", object.kind, object.namespace, object.name);
-        self.health.set_malformed(Malformed { count, names: self.malformed.iter().map(name).collect() });
+        self.health.state().malformed = (count, self.malformed.iter().map(name).collect());
     }
 
     fn versions_keep_decreasing(&self, id: MonitorId) {
@@ -498,7 +458,7 @@ impl Loop<'_> {
         let name = monitor.resource.to_string();
         if !is_first {
             debug!("{name} is listed again");
-            self.shared.context.metrics.watch_restarts.inc();
+            self.context.metrics.watch_restarts.inc();
             return;
         }
         match self.reported_kinds.take(&name) {
@@ -546,7 +506,7 @@ impl Loop<'_> {
         let mut names: BTreeSet<String> = missing.map(|monitor| monitor.resource.to_string()).collect();
         names.extend(monitors.missing().iter().cloned());
         if !names.is_empty() {
-            self.shared.context.metrics.sync_errors.inc_by(names.len() as u64);
+            self.context.metrics.sync_errors.inc_by(names.len() as u64);
             warn!("collecting without {}", list_names(&names, names.len(), NAMED_KINDS_MAX));
         }
     }
@@ -585,7 +545,7 @@ impl Loop<'_> {
 
     /// The number of workers for both queues together.
     fn workers_wanted(&self) -> usize {
-        2 * (self.shared.context.flags.concurrent_gc_syncs + SPARE_WORKERS)
+        2 * (self.context.flags.concurrent_gc_syncs + SPARE_WORKERS)
     }
 
     /// The name of a required thread that has ended.
@@ -596,10 +556,9 @@ impl Loop<'_> {
     /// Logs the start and the end of a shortage of threads or file descriptors that leaves some kinds unwatched (F4).
     fn report_shortage(&mut self) {
         let served = self.builder.monitors().iter().count();
-        let shortage = self.readers.shortage();
-        let shortage =
-            shortage.map(|(count, why)| format!("{count} of {served} kinds are not watched: {why}"));
-        match (self.health.set_shortage(shortage.clone()), shortage) {
+        let shortage = self.readers.shortage(served);
+        let before = std::mem::replace(&mut self.health.state().shortage, shortage.clone());
+        match (before, shortage) {
             (None, Some(shortage)) => warn!("{shortage}"),
             (Some(_), None) => info!("all {served} kinds are watched now"),
             _ => {}
@@ -612,27 +571,26 @@ impl Loop<'_> {
         let waits = state.take_long_waits(REPORTED_WAITS_MAX);
         let (waiting, kinds) = (state.watches().orphaning_len(), state.watches().waited_for());
         drop(state);
-        self.health.set_waiting_owners(waiting, kinds.clone());
+        self.health.state().waiting_owners = (waiting, kinds.clone());
         let Some(first) = waits.first() else { return };
         warn!(
-            "{} keeps the finalizer orphan until these kinds have been listed, because they may hold its dependents: {}; \
+            "{first} keeps the finalizer orphan until these kinds have been listed, because they may hold its dependents: {}; \
              {} other owners wait too",
-            first,
             kinds.join(", "),
             waiting.saturating_sub(1)
         );
         for owner in waits {
-            self.shared.context.recorder.orphaning_waits(owner, &kinds);
+            self.context.recorder.orphaning_waits(owner, &kinds);
         }
     }
 
     /// Takes over the held cascades of the previous leader (R5g).
     fn inherit_cascades(&mut self) {
-        let cascades = cascades::from_annotation(&self.shared.context.leadership.inherited_cascades());
+        let cascades = cascades::from_annotation(&self.context.leadership.inherited_cascades());
         if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
             let mut state = self.shared.state();
             self.change(&mut state, Entry::Inherited(cascades));
-            self.shared.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
+            self.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
         }
     }
 
@@ -645,7 +603,7 @@ impl Loop<'_> {
         self.inherit_cascades();
         // Only the leader acts on approvals. A former leader still rechecks its held cascades, to drop any that the new
         // leader has completed.
-        let releases = if self.is_leader { self.shared.context.leadership.releases() } else { String::new() };
+        let releases = if self.is_leader { self.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
         if state.has_cascades_to_recheck() || !releases.is_empty() {
             self.change(&mut state, Entry::Releases(releases));
@@ -653,9 +611,9 @@ impl Loop<'_> {
         if !self.is_leader {
             return;
         }
-        let lease = self.shared.context.flags.lease();
+        let lease = self.election.map(|election| &election.lease);
         let held = state.take_held_cascades(REPORTED_WAITS_MAX);
-        self.shared.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
+        self.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
         drop(state);
         self.apply_output();
         for cascade in held {
@@ -663,10 +621,10 @@ impl Loop<'_> {
             warn!("{message}");
             let object = match cascade.cause {
                 CascadeCause::Owner(owner) => Some(owner),
-                CascadeCause::Kind(_) | CascadeCause::Restored => self.election.map(Election::coordinate),
+                CascadeCause::Kind(_) | CascadeCause::Restored => lease.cloned(),
             };
             if let Some(object) = object {
-                self.shared.context.recorder.cascade_held(object, &message);
+                self.context.recorder.cascade_held(object, &message);
             }
         }
     }
@@ -679,8 +637,8 @@ impl Loop<'_> {
 
     /// When the garbage collector is disabled, the daemon is ready as long as the other controllers' watches work.
     fn update_readiness(&mut self) {
-        let is_ready = self.ttl.are_watched();
-        match (std::mem::replace(&mut self.is_ready, is_ready), is_ready) {
+        let is_ready = self.health.state().not_ready.is_none();
+        match (is_ready, self.ttl.are_watched()) {
             (false, true) => self.health.set_ready(),
             (true, false) => self.health.set_not_ready("the resources cannot be watched"),
             _ => {}
@@ -689,7 +647,7 @@ impl Loop<'_> {
 
     /// Rotates the recording file when it is due, but not during a list (R5d).
     fn continue_recording(&self) {
-        if let Some(recording) = self.shared.context.recording.as_ref().filter(|it| it.needs_file()) {
+        if let Some(recording) = self.context.recording.as_ref().filter(|it| it.needs_file()) {
             let state = self.shared.state();
             if !state.watches().is_listing() {
                 recording.begin_file(&state, &self.builder);
@@ -699,7 +657,7 @@ impl Loop<'_> {
 
     fn tick(&mut self) {
         // If this process was suspended, the Lease can expire and be renewed without a `LeadershipChanged` event.
-        if self.is_leader != self.shared.context.leadership.is_leader() {
+        if self.is_leader != self.context.leadership.is_leader() {
             self.leadership_changed();
         }
         self.report_leader();
@@ -712,14 +670,14 @@ impl Loop<'_> {
         self.report_unwatched_kinds();
         self.report_long_waits();
         self.recheck_cascades();
-        self.shared.context.metrics.watch_lag.tick(Instant::now());
-        self.shared.context.metrics.deletion_log.tick(&self.shared.context.journal);
-        self.shared.context.journal.tick();
+        self.context.metrics.watch_lag.tick(Instant::now());
+        self.context.metrics.deletion_log.tick(&self.context.journal);
+        self.context.journal.tick();
         self.show_malformed();
         self.shared.drop_stale_items();
         self.shared.searches.start_next();
         self.ttl.tick();
-        if !self.shared.context.flags.runs(Controller::GarbageCollector) {
+        if !self.context.flags.runs(Controller::GarbageCollector) {
             self.update_readiness();
         }
         let unsynced = self.builder.monitors().iter().filter(|monitor| !monitor.is_synced()).count();
@@ -730,8 +688,6 @@ impl Loop<'_> {
 
     /// Stops all threads (R6).
     fn stop(self, discovery: JoinHandle<()>) {
-        // Wakes the threads that wait to send a large event.
-        drop(self.large_events);
         self.health.set_not_ready("stopping");
         self.shared.stop();
         let (ttl_threads, mut others) = self.ttl.stop();
@@ -739,8 +695,8 @@ impl Loop<'_> {
         drop(self.questions);
         others.push(discovery);
         others.extend(self.readers.stop());
-        self.shared.context.end_stop(workers, others);
-        let leadership = &self.shared.context.leadership;
+        self.context.end_stop(workers, others);
+        let leadership = &self.context.leadership;
         // Do not overwrite the previous leader's held cascades in the Lease if this instance has not loaded them yet.
         if leadership.inherited_cascades().is_empty() {
             leadership.save_cascades(cascades::to_annotation(&self.shared.state().cascades_to_save()));

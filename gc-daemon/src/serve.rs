@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 
 use gc_client::StatusCode;
 use gc_core::explain::Remaining;
-use gc_graph::Uid;
+use gc_graph::{Coordinate, Uid};
 use rustls::ServerConnection;
 use serde::Serialize;
 
@@ -29,7 +29,7 @@ use crate::health::Report;
 use crate::logging;
 use crate::metrics::{self, Metrics, Sources};
 use crate::reload::FlagValues;
-use crate::status::{Lease, Status};
+use crate::status::Status;
 use crate::threads::{STACK_BYTES, lock};
 use crate::{config_file, flags};
 use access::{Access, Viewer};
@@ -114,7 +114,7 @@ pub struct Pages {
     /// For the debug graph.
     pub graph_dot: GraphDot,
     /// For `/status`.
-    pub lease: Lease,
+    pub lease: Option<Coordinate>,
     /// For `/flagz` and `/configz`.
     pub flags: FlagValues,
     /// Whether health check responses include failure reasons. False on the secure port, where unauthenticated clients
@@ -562,7 +562,7 @@ fn statusz(uptime: Duration) -> String {
 /// Renders the page at this path.
 fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
     let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, has_reasons, .. } = pages;
-    let status = || Status::new(&pages.sources, &pages.lease);
+    let status = || Status::new(&pages.sources, pages.lease.as_ref());
     let probe = |endpoint: &str, report: Report| {
         let report = if *has_reasons { report } else { report.without_reasons() };
         let body = report.body(endpoint, query.iter().any(|(key, _)| key == "verbose"));

@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use gc_core::journal::PastCascade;
-use gc_graph::{Graph, Uid, printable};
+use gc_graph::{Coordinate, Graph, Uid, printable};
 use hashbrown::HashMap;
 use jiff::Timestamp;
 use serde::Serialize;
@@ -19,15 +19,12 @@ use crate::threads::lock;
 /// The maximum number of items in each section of the page.
 const NAMED_MAX: usize = 100;
 /// An object counts as failing after this many failures in a row.
-pub(crate) const FAILURES_MIN: u32 = 8;
-
-/// The namespace and the name of the Lease, if there is one.
-pub(crate) type Lease = Option<(String, String)>;
+pub const FAILURES_MIN: u32 = 8;
 
 /// The content of the page.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Status {
+pub struct Status {
     pub version: &'static str,
     /// Why `/readyz` fails; empty if it succeeds.
     pub not_ready: String,
@@ -47,14 +44,14 @@ pub(crate) struct Status {
 
 /// One section of the page: the total number of problems, and a sample of them.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Problems {
+pub struct Problems {
     count: usize,
     items: Vec<Problem>,
 }
 
 /// A problem with an object or a kind.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Problem {
+pub struct Problem {
     /// The name of the object or the kind.
     pub name: String,
     /// When the problem began; empty if that is not known.
@@ -68,7 +65,7 @@ pub(crate) struct Problem {
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct QueueStatus {
+pub struct QueueStatus {
     name: &'static str,
     /// Objects that can be processed now.
     ready: usize,
@@ -82,7 +79,7 @@ pub(crate) struct QueueStatus {
 }
 
 impl Status {
-    pub fn new(sources: &Sources, lease: &Lease) -> Status {
+    pub fn new(sources: &Sources, lease: Option<&Coordinate>) -> Status {
         let health = sources.health.status(Instant::now());
         let queues = sources.queues().into_iter().map(|(name, queue)| QueueStatus {
             name,
@@ -107,7 +104,6 @@ impl Status {
         let waits_for = format!("waits for {}", state.watches().waited_for().join(", "));
         let owners = state.waiting_orphaning(NAMED_MAX).into_iter();
         let owners = owners.map(|owner| Problem::of(&owner, waits_for.clone()));
-        let lease = lease.as_ref().map(|(namespace, name)| (namespace.as_str(), name.as_str()));
         let cascades = state.held_cascades(NAMED_MAX).into_iter();
         let cascades = cascades.map(|it| Problem {
             command: cascades::release_command(&it, lease).unwrap_or_default(),
@@ -185,13 +181,13 @@ impl fmt::Display for Status {
 }
 
 /// The current time in RFC 3339 format, without fractional seconds.
-pub(crate) fn current_time() -> String {
+pub fn current_time() -> String {
     format!("{:.0}", Timestamp::now())
 }
 
 /// The objects whose attempts keep failing, each with the time of its last failure.
 #[derive(Debug, Default)]
-pub(crate) struct Failures(Mutex<HashMap<Uid, (Instant, Problem)>>);
+pub struct Failures(Mutex<HashMap<Uid, (Instant, Problem)>>);
 
 impl Failures {
     /// The number of failing objects that are still in the graph, up to [`NAMED_MAX`].
@@ -235,7 +231,7 @@ mod tests {
     fn r2b_status_escapes_names_and_messages() {
         let sources = Sources::new(State::new(gc_core::Options::default()), 1);
         sources.health.set_ready();
-        sources.health.set_leader(Some(Ok("a leads".into())));
+        sources.health.state().leader = Some(Ok("a leads".into()));
         let resource = ApiResource { resource: "widgets".into(), ..ApiResource::default() };
         sources.health.set_kind_listed(&resource, false);
         sources.health.set_kind_error("widgets", "<script>\n\u{1b}[31m");
@@ -244,7 +240,7 @@ mod tests {
         sources.failures.record(&Uid::new("u"), FAILURES_MIN - 1, Some("not yet"));
         sources.failures.record(&Uid::new("u"), FAILURES_MIN, Some("refused"));
         let status = |sources| {
-            let page = Status::new(sources, &None).to_string();
+            let page = Status::new(sources, None).to_string();
             // Remove the timestamp, which differs in each run.
             let line = |line: &str| match line.split_once(" since ") {
                 Some((name, rest)) => format!("{name} since {}\n", rest.split_once("Z: ").unwrap().1),
@@ -292,14 +288,14 @@ mod tests {
             sources.to_delete.add_to_flow(Uid::new(uid), flow);
             sources.to_delete.advance(std::time::Duration::from_secs(4));
         }
-        assert!(Status::new(&sources, &None).to_string().contains("have waited for 8 s"));
+        assert!(Status::new(&sources, None).to_string().contains("have waited for 8 s"));
     }
 
     #[test]
     fn r14_status_is_json() {
         let sources = Sources::new(State::new(gc_core::Options::default()), 1);
         sources.health.set_ready();
-        let status = Status { queues: Vec::new(), ..Status::new(&sources, &None) };
+        let status = Status { queues: Vec::new(), ..Status::new(&sources, None) };
         expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"largeCascades":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
     }
 }

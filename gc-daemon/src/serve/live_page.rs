@@ -78,7 +78,7 @@ impl View<'_> {
     /// Returns the status. Its messages can mention any object, so a client without access to `/status` gets only
     /// counts.
     fn status(&self) -> Value {
-        let mut status = json!(Status::new(&self.pages.sources, &self.pages.lease));
+        let mut status = json!(Status::new(&self.pages.sources, self.pages.lease.as_ref()));
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
             for (name, field) in fields {
                 match name.as_str() {
