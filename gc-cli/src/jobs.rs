@@ -33,11 +33,8 @@ struct Job {
 pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
     let mut jobs = Vec::new();
     for profile in [Profile::batch_job(), Profile::volcano_job()] {
-        let Some(resource) =
-            cluster.built_in(&profile.resource().group, &profile.resource().resource).cloned()
-        else {
-            continue;
-        };
+        let ApiResource { group, resource, .. } = profile.resource();
+        let Some(resource) = cluster.built_in(group, resource).cloned() else { continue };
         let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
         let namespace = cluster.searched_namespace();
         let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {

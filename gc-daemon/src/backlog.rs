@@ -2,13 +2,12 @@
 //! and the journal to its file.
 //!
 //! Standard error may block, for example if a terminal is stopped, a `tee` hangs, or the pipe of the container runtime
-//! is full. Other threads only add lines to a bounded queue. If the queue is full, lines are dropped, and the log says
-//! how many.
+//! is full. Other threads only add lines to a bounded queue. If the queue is full, lines are dropped and counted.
 
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
 
@@ -20,13 +19,18 @@ const WRITE_BYTES: usize = 64 << 10;
 /// The writer sleeps for this long after each write. Without the pause, waking it for each of 1,000 lines per second
 /// took a tenth of the daemon's CPU time.
 const WRITE_PAUSE: Duration = Duration::from_millis(5);
+/// The timeout for writing queued lines at shutdown. The whole shutdown may take 5 s (R6).
+pub const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
-/// A queue of log lines. Clones share the queue.
-#[derive(Clone, Debug)]
+/// A queue of lines.
+#[derive(Debug)]
 pub struct Backlog {
     /// The channel is unbounded, but `BACKLOG_BYTES_MAX` limits its contents.
     queue: Sender<Entry>,
-    counts: Arc<Counts>,
+    /// The size of the lines that are queued or are being written.
+    bytes: Arc<AtomicUsize>,
+    /// The number of lines that were dropped.
+    pub lost: Arc<AtomicU64>,
 }
 
 #[derive(Debug)]
@@ -36,93 +40,62 @@ enum Entry {
     Flush(Sender<()>),
 }
 
-#[derive(Debug, Default)]
-struct Counts {
-    /// The size of the lines that are queued or are being written.
-    bytes: AtomicUsize,
-    /// The number of lines that were dropped.
-    lost: AtomicU64,
-}
-
 impl Backlog {
     /// Starts the writer thread with this name. The thread ends with the process, because a blocked write cannot be
     /// interrupted.
     ///
-    /// `write` gets whole lines. `lost` formats the line that says how many lines were dropped.
+    /// `write` gets zero or more whole lines. Dropped lines are counted in `lost`.
     ///
     /// # Errors
     ///
     /// The system could not start a thread.
     pub fn start(
         thread: &str,
+        lost: Arc<AtomicU64>,
         write: impl FnMut(&[u8]) + Send + 'static,
-        lost: impl Fn(u64) -> String + Send + 'static,
     ) -> io::Result<Backlog> {
         let (queue, entries) = unbounded();
-        let counts = Arc::<Counts>::default();
-        let backlog = Backlog { queue, counts: Arc::clone(&counts) };
-        let run = move || counts.write_all(&entries, write, lost);
-        std::thread::Builder::new().name(thread.to_owned()).spawn(run)?;
+        let bytes = Arc::<AtomicUsize>::default();
+        let backlog = Backlog { queue, bytes: Arc::clone(&bytes), lost };
+        std::thread::Builder::new()
+            .name(thread.to_owned())
+            .spawn(move || write_all(&entries, &bytes, write))?;
         Ok(backlog)
     }
 
     /// Adds exactly one line to the queue. This never blocks.
     pub fn send(&self, line: Vec<u8>) {
         let length = line.len();
-        let bytes = self.counts.bytes.fetch_add(length, Ordering::Relaxed);
+        let bytes = self.bytes.fetch_add(length, Ordering::Relaxed);
         if BACKLOG_BYTES_MAX < bytes + length || self.queue.send(Entry::Line(line)).is_err() {
-            self.counts.bytes.fetch_sub(length, Ordering::Relaxed);
-            self.counts.lost.fetch_add(1, Ordering::Relaxed);
+            self.bytes.fetch_sub(length, Ordering::Relaxed);
+            self.lost.fetch_add(1, Ordering::Relaxed);
         }
-    }
-
-    /// The number of lines that were dropped.
-    pub fn lost_count(&self) -> u64 {
-        self.counts.lost.load(Ordering::Relaxed)
     }
 
     /// Blocks until all queued lines are written. Returns false on a timeout.
     pub fn drain(&self, within: Duration) -> bool {
         let (written, is_written) = bounded(1);
-        let deadline = Instant::now() + within;
-        self.queue.send(Entry::Flush(written)).is_ok() && is_written.recv_deadline(deadline).is_ok()
+        self.queue.send(Entry::Flush(written)).is_ok() && is_written.recv_timeout(within).is_ok()
     }
 }
 
-impl Counts {
-    fn write_all(
-        &self,
-        entries: &Receiver<Entry>,
-        mut write: impl FnMut(&[u8]),
-        lost: impl Fn(u64) -> String,
-    ) {
-        let mut reported = 0;
-        while let Ok(first) = entries.recv() {
-            let (mut text, mut flushes) = (Vec::new(), Vec::new());
-            let mut next = Some(first);
-            while let Some(entry) = next {
-                match entry {
-                    Entry::Line(line) => text.extend(line),
-                    Entry::Flush(written) => flushes.push(written),
-                }
-                next = if text.len() < WRITE_BYTES { entries.try_recv().ok() } else { None };
+fn write_all(entries: &Receiver<Entry>, bytes: &AtomicUsize, mut write: impl FnMut(&[u8])) {
+    while let Ok(first) = entries.recv() {
+        let (mut text, mut flushes) = (Vec::new(), Vec::new());
+        let mut next = Some(first);
+        while let Some(entry) = next {
+            match entry {
+                Entry::Line(line) => text.extend(line),
+                Entry::Flush(written) => flushes.push(written),
             }
-            if !text.is_empty() {
-                write(&text);
-            }
-            self.bytes.fetch_sub(text.len(), Ordering::Relaxed);
-            let total = self.lost.load(Ordering::Relaxed);
-            let count = total - std::mem::replace(&mut reported, total);
-            if 0 < count {
-                let line = lost(count);
-                if !line.is_empty() {
-                    write(line.as_bytes());
-                }
-            }
-            // The caller of `drain` may have timed out.
-            flushes.iter().for_each(|written| _ = written.try_send(()));
-            std::thread::sleep(WRITE_PAUSE);
+            next = if text.len() < WRITE_BYTES { entries.try_recv().ok() } else { None };
         }
+        write(&text);
+        bytes.fetch_sub(text.len(), Ordering::Relaxed);
+        // The caller of `drain` may have timed out.
+        flushes.iter().for_each(|written| _ = written.try_send(()));
+        std::thread::sleep(WRITE_PAUSE);
     }
 }
 
@@ -139,7 +112,7 @@ mod tests {
             let _ = allowed.recv();
             written.send(String::from_utf8_lossy(lines).into_owned()).unwrap();
         };
-        let backlog = Backlog::start("log", write, |count| format!("{count} lost\n")).unwrap();
+        let backlog = Backlog::start("log", Arc::default(), write).unwrap();
         let long = "x".repeat(BACKLOG_BYTES_MAX - 8) + "\n";
         // The writer is blocked from the first line on. None of these calls waits for it.
         for line in ["1\n", long.as_str(), "lost a\n", "lost b\n", "fits\n"] {
@@ -152,6 +125,7 @@ mod tests {
         let written: String = lines.try_iter().collect();
         let mut lines: Vec<&str> = written.lines().map(|line| &line[..line.len().min(9)]).collect();
         lines.sort_unstable();
-        assert_eq!(lines, ["1", "3 lost", "fits", "xxxxxxxxx"]);
+        assert_eq!(lines, ["1", "fits", "xxxxxxxxx"]);
+        assert_eq!(backlog.lost.load(Ordering::Relaxed), 3);
     }
 }

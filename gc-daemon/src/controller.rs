@@ -11,19 +11,24 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use gc_client::{Client, WatchEvent, Writer};
+use gc_client::{Client, Discovery, WatchEvent, Writer};
 use gc_core::recording::{ControllerInput, Entry};
+use gc_core::ttl::Profile;
 use gc_core::{Reply, Request, Step};
+use gc_graph::Uid;
 use gc_queue::{Guard, Queue};
 use log::{error, info};
 
 use crate::events::Recorder;
-use crate::flags::Flags;
+use crate::flags::{Controller, Flags};
 use crate::journal::SharedJournal;
 use crate::leader_election::Leadership;
 use crate::metrics::Metrics;
+use crate::namespaces::{self, NamespaceController};
+use crate::readers::Watch;
 use crate::recording::Recording;
 use crate::threads;
+use crate::ttl::{self, TtlController};
 
 /// How long workers may take to finish their current request before connections are closed. R6 allows 5 s for the whole
 /// shutdown.
@@ -77,11 +82,11 @@ pub struct Context {
     /// Why objects were deleted or changed.
     pub journal: Arc<SharedJournal>,
     /// Set with `--record` (R5d).
-    pub(crate) recording: Option<Recording>,
+    pub recording: Option<Recording>,
     /// Workers process nothing while another instance leads (R3).
     pub leadership: Arc<Leadership>,
     /// See [`Context::is_stopping`].
-    pub(crate) is_stopping: AtomicBool,
+    pub is_stopping: AtomicBool,
 }
 
 impl Context {
@@ -91,12 +96,12 @@ impl Context {
     }
 
     /// Copies the input of a decision if there is a recording. Pass the result to [`Context::record`].
-    pub(crate) fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
+    pub fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
         self.recording.is_some().then(input)
     }
 
     /// Records a decision about a finished job or a deleted namespace (R5d).
-    pub(crate) fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
+    pub fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
         if let Some((recording, input)) = self.recording.as_ref().zip(input) {
             recording.record(
                 self.journal.now(),
@@ -159,5 +164,91 @@ impl Context {
                 Step::Call(request) => reply = Some(send(&request)),
             }
         }
+    }
+}
+
+/// The running TTL controllers and the namespace controller.
+#[derive(Debug, Default)]
+pub struct Controllers {
+    ttl: Vec<Arc<TtlController>>,
+    /// If the thread of this watch ends, terminating namespaces are no longer noticed.
+    namespaces: Option<(Arc<NamespaceController>, Watch)>,
+    /// The worker threads, and the scheduler thread of each TTL controller.
+    threads: Vec<JoinHandle<()>>,
+}
+
+impl Controllers {
+    /// Starts the controllers. The TTL controllers are idle until the first call of [`Controllers::discovered`].
+    ///
+    /// # Errors
+    ///
+    /// Returns a one-line message if a field path in a profile is invalid or a thread cannot be started.
+    pub fn start(
+        profiles: Vec<Profile>,
+        context: &Arc<Context>,
+        namespace_queue: &Queue<Uid>,
+    ) -> Result<Controllers, String> {
+        let mut controllers = Controllers::default();
+        for profile in profiles {
+            let count = ttl::workers(&context.flags, &profile);
+            let controller = Arc::new(TtlController::new(profile, context)?);
+            controllers.ttl.push(controller.clone());
+            let worker = controller.clone();
+            controllers.start_workers("expire", count, move || worker.work())?;
+            controllers.threads.push(threads::spawn("ttl", move || controller.schedule())?);
+        }
+        if context.flags.runs(Controller::Namespace) {
+            let controller = Arc::new(NamespaceController::new(context, namespace_queue.clone())?);
+            let (count, worker) = (context.flags.concurrent_namespace_syncs, controller.clone());
+            controllers.start_workers("namespace", count, move || namespaces::work(&worker))?;
+            controllers.namespaces = Some((controller.clone(), controller.watch()?));
+        }
+        Ok(controllers)
+    }
+
+    fn start_workers(
+        &mut self,
+        name: &str,
+        count: usize,
+        work: impl Fn() + Clone + Send + 'static,
+    ) -> Result<(), String> {
+        for i in 0..count {
+            self.threads.push(threads::spawn(&format!("{name}-{i}"), work.clone())?);
+        }
+        Ok(())
+    }
+
+    /// Tells the controllers which resources are served (T4).
+    pub fn discovered(&self, discovery: &Discovery) {
+        self.ttl.iter().for_each(|controller| controller.discovered(discovery));
+    }
+
+    /// Whether all served resources have been listed and are watched.
+    pub fn are_watched(&self) -> bool {
+        self.ttl.iter().all(|controller| controller.is_watched())
+            && self.namespaces.iter().all(|(controller, _)| controller.is_watched())
+    }
+
+    /// The name of a thread that has ended although the controllers are not stopping.
+    pub fn ended_thread(&self) -> Option<String> {
+        let watch = self.namespaces.iter().map(|(_, watch)| &watch.thread);
+        threads::first_ended(self.threads.iter().chain(watch))
+    }
+
+    /// Updates the TTL metrics, and drops stale items from the namespace queue. Call this about once per second.
+    pub fn tick(&self) {
+        self.ttl.iter().for_each(|controller| controller.count_jobs());
+        self.namespaces.iter().for_each(|(controller, _)| controller.drop_stale_items());
+    }
+
+    /// Stops the controllers after `Context::begin_stop`. Returns the worker threads, which exit after their current
+    /// request, and the watch threads, which exit when the client is shut down.
+    pub fn stop(self) -> (Vec<JoinHandle<()>>, Vec<JoinHandle<()>>) {
+        let mut watches: Vec<_> = self.ttl.iter().filter_map(|controller| controller.stop()).collect();
+        if let Some((controller, watch)) = self.namespaces {
+            controller.stop();
+            watches.push(watch.thread);
+        }
+        (self.threads, watches)
     }
 }

@@ -10,25 +10,23 @@ use crossbeam_channel::Receiver;
 use gc_client::{Client, Config, Options, Writer};
 use gc_core::State;
 use gc_core::ttl::Profile;
-use gc_graph::Uid;
 use log::{info, warn};
 use serde_json::json;
 
-use crate::controller::Context;
+use crate::controller::{Context, Controllers};
 use crate::events::Recorder;
-use crate::flags::{Controller, Flags, MetricsBindAddress};
+use crate::flags::{Controller, Flags};
 use crate::leader_election::{Election, Leadership};
 use crate::metrics::{Metrics, Sources};
-use crate::namespaces;
-use crate::open_files;
 use crate::recording::Recording;
-use crate::reload;
 use crate::run::run;
 use crate::serve::access::Access;
 use crate::serve::certificate::{Certificate, Files};
 use crate::serve::{self, Pages, Security, Server};
 use crate::threads::{self, lock};
-use crate::ttl::{self, Controllers};
+use crate::{namespaces, open_files, reload, ttl};
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The number of requests that may be in flight per worker. A worker that orphans dependents sends several in parallel.
 const IN_FLIGHT_PER_WORKER: usize = 2;
@@ -68,9 +66,9 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     let permission = leadership.clone();
     let writer =
         (!flags.dry_run).then(|| Writer::with_permission(client.clone(), move || permission.permission()));
-    let recorder = Recorder::start(writer.as_ref(), &metrics)?;
+    let recorder = Recorder::start(writer.clone(), metrics.clone())?;
     let journal = sources.journal.clone();
-    let context = Context {
+    let context = Arc::new(Context {
         flags: flags.clone(),
         client,
         writer,
@@ -80,21 +78,15 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
         leadership,
         recording: flags.record.as_ref().map(|path| Recording::start(path, journal.start())).transpose()?,
         is_stopping: AtomicBool::new(false),
-    };
-    let context = Arc::new(context);
+    });
     let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
     let names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
-    info!(
-        "gc-daemon {} runs {} against {}{proxy}",
-        env!("CARGO_PKG_VERSION"),
-        names.join(", "),
-        config.server()
-    );
+    info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
     if flags.dry_run {
         info!("this is a dry run: nothing is changed");
     }
-    let ttl = Controllers::start(profiles, &context, &sources.namespaces)?;
-    let outcome = run(sources, context.clone(), watches_max, &reloads, ttl, election.as_ref(), stop);
+    let controllers = Controllers::start(profiles, &context, &sources.namespaces)?;
+    let outcome = run(sources, context.clone(), watches_max, &reloads, controllers, election.as_ref(), stop);
     if let Some(election) = election {
         // This instance has stopped writing, so release the Lease for another instance.
         threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
@@ -119,7 +111,7 @@ fn client_options(flags: &Flags, profiles: &[Profile]) -> Options {
             0 => flags.kube_api_qps.ceil() as u32,
             burst => burst,
         },
-        user_agent: format!("gc-daemon/{} garbage-collector", env!("CARGO_PKG_VERSION")),
+        user_agent: format!("gc-daemon/{VERSION} garbage-collector"),
         ..Options::default()
     }
 }
@@ -131,11 +123,8 @@ fn pages(flags: &Flags, sources: &Sources, metrics: &Arc<Metrics>) -> Pages {
         lease: flags.lease(),
         flags: Arc::new(flags.values.clone().into()),
         metrics: Arc::clone(metrics),
-        graph_dot: Arc::new(move |uids| {
-            let uids: Vec<Uid> = uids.iter().map(|uid| Uid::new(uid)).collect();
-            lock(&state).graph().dot(&uids)
-        }),
-        has_reasons: true,
+        graph_dot: Arc::new(move |uids| lock(&state).graph().dot(uids)),
+        is_secure: false,
     }
 }
 
@@ -152,7 +141,7 @@ fn serve_securely(
     let files = flags.tls_cert_file.clone().zip(flags.tls_private_key_file.clone());
     let files = files.map(|(certificate, key)| Files { certificate, key });
     let security = Security { certificate: Certificate::new(files)?, access: Access::new(config, options)? };
-    let pages = Pages { has_reasons: false, ..pages.clone() };
+    let pages = Pages { is_secure: true, ..pages.clone() };
     let address = SocketAddr::new(flags.bind_address, flags.secure_port);
     let server = Server::start(address, pages, Some(security))
         .map_err(|error| cannot_serve(&format!("--secure-port {}", flags.secure_port), &error))?;
@@ -172,16 +161,16 @@ fn cannot_serve(flag: &str, error: &io::Error) -> String {
 }
 
 fn serve(flags: &Flags, pages: Pages) -> Result<Option<Server>, String> {
-    let MetricsBindAddress::On(address) = flags.metrics_bind_address else {
+    let Some(address) = flags.metrics_bind_address else {
         info!("--metrics-bind-address is off: no pages over plain HTTP");
         return Ok(None);
     };
     let server = Server::start(address, pages, None)
         .map_err(|error| cannot_serve(&format!("--metrics-bind-address {address}"), &error))?;
-    info!("health, metrics and the debug graph are at http://{}", server.local_addr());
+    info!("health, metrics and the debug graph are at http://{}", server.local_addr);
     if address.port() == 0 {
         // Ignore the error if standard output is closed: the address is also logged.
-        let _ = writeln!(io::stdout(), "{}", json!({ "metricsBindAddress": server.local_addr() }));
+        let _ = writeln!(io::stdout(), "{}", json!({ "metricsBindAddress": server.local_addr }));
     }
     Ok(Some(server))
 }

@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{Receiver, Sender, bounded, select_biased};
+use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, select_biased};
 use gc_client::{Error, Writer};
 use gc_graph::{Coordinate, InvalidOwnerReference, Uid};
 use hashbrown::HashMap;
 use jiff::Timestamp;
+use prometheus_client::metrics::counter::Counter;
 use serde_json::{Value, json};
 
 use crate::metrics::Metrics;
@@ -41,7 +42,8 @@ const MESSAGE_BYTES_MAX: usize = 1_024;
 #[derive(Debug)]
 pub struct Recorder {
     queue: Sender<Note>,
-    metrics: Arc<Metrics>,
+    /// Counts the events that were not posted.
+    dropped: Counter,
     /// The thread, and a sender that is dropped to stop it.
     thread: Option<(JoinHandle<()>, Sender<()>)>,
 }
@@ -65,25 +67,23 @@ impl Recorder {
     /// # Errors
     ///
     /// A one-line message if the thread cannot be spawned.
-    pub fn start(writer: Option<&Writer>, metrics: &Arc<Metrics>) -> Result<Recorder, String> {
-        let writer = writer.cloned();
-        let counted = Arc::clone(metrics);
-        Recorder::start_with(metrics, move |namespace, event| {
+    pub fn start(writer: Option<Writer>, metrics: Arc<Metrics>) -> Result<Recorder, String> {
+        Recorder::start_with(metrics.events_dropped.clone(), move |namespace, event| {
             // A dry run records no events.
             let Some(writer) = &writer else { return Ok(()) };
-            counted.measure("POST", || writer.create_event(namespace, event))
+            metrics.measure("POST", || writer.create_event(namespace, event))
         })
     }
 
     fn start_with(
-        metrics: &Arc<Metrics>,
+        dropped: Counter,
         post: impl Fn(&str, &Value) -> Result<(), Error> + Send + 'static,
     ) -> Result<Recorder, String> {
         let (queue, notes) = bounded(QUEUE_MAX);
         let (stop, stopped) = bounded(0);
-        let poster = Poster { post, metrics: Arc::clone(metrics), stopped };
-        let thread = threads::spawn("events", move || poster.run(&notes))?;
-        Ok(Recorder { queue, metrics: Arc::clone(metrics), thread: Some((thread, stop)) })
+        let counter = dropped.clone();
+        let thread = threads::spawn("events", move || post_all(&notes, &stopped, &counter, post))?;
+        Ok(Recorder { queue, dropped, thread: Some((thread, stop)) })
     }
 
     /// Records the warning `OwnerRefInvalidNamespace` on a dependent whose owner is in another namespace (G4).
@@ -128,7 +128,7 @@ impl Recorder {
         let message = shorten(message, MESSAGE_BYTES_MAX);
         // Drop the event if the channel is full, or disconnected during shutdown.
         if self.queue.try_send(Note { component, object, reason, message }).is_err() {
-            self.metrics.events_dropped.inc();
+            self.dropped.inc();
         }
     }
 }
@@ -143,59 +143,36 @@ impl Drop for Recorder {
     }
 }
 
-/// The state of the thread.
-struct Poster<P> {
-    post: P,
-    metrics: Arc<Metrics>,
-    /// Disconnected when it is time to stop.
-    stopped: Receiver<()>,
-}
-
-impl<P: Fn(&str, &Value) -> Result<(), Error>> Poster<P> {
-    fn run(&self, notes: &Receiver<Note>) {
-        let mut recent = Recent::default();
-        let mut last_ns = 0;
-        loop {
-            let note = select_biased! {
-                recv(self.stopped) -> _ => return,
-                recv(notes) -> note => note,
-            };
-            let Ok(note) = note else { return };
-            match recent.admit(&note, Instant::now()) {
-                Admission::Post => {
-                    let event = event(&note, Timestamp::now(), &mut last_ns);
-                    self.post(&note, &event);
-                }
-                Admission::Repeat => {}
-                Admission::TooMany => _ = self.metrics.events_dropped.inc(),
-            }
-        }
-    }
-
-    fn post(&self, note: &Note, event: &Value) {
-        let namespace = event_namespace(&note.object);
-        let post = || (self.post)(namespace, event);
-        match with_retries(post, |delay| self.is_stopped_within(delay)) {
-            Ok(()) => {}
-            // The name is unique, so an earlier try has succeeded, and its response was lost.
-            Err(Error::Status(status)) if status.reason == "AlreadyExists" => {}
-            Err(error) => {
-                self.metrics.events_dropped.inc();
-                // A tenant can cause an error for each of many objects. The warning omits the object, so that the
-                // logger can deduplicate it.
+/// The body of the thread. It returns when `stopped` is disconnected.
+fn post_all(
+    notes: &Receiver<Note>,
+    stopped: &Receiver<()>,
+    dropped: &Counter,
+    post: impl Fn(&str, &Value) -> Result<(), Error>,
+) {
+    let (mut recent, mut last_ns) = (Recent::default(), 0);
+    let is_stopped_within = |delay| stopped.recv_timeout(delay) != Err(RecvTimeoutError::Timeout);
+    while let Ok(note) = select_biased! { recv(stopped) -> _ => return, recv(notes) -> note => note } {
+        match recent.admit(&note, Instant::now()) {
+            Admission::Post => {
+                let event = event(&note, Timestamp::now(), &mut last_ns);
+                let posted = with_retries(|| post(event_namespace(&note.object), &event), is_stopped_within);
+                let Err(error) = posted else { continue };
                 let cause = match &error {
+                    // The name is unique, so an earlier try has succeeded, and its response was lost.
+                    Error::Status(status) if status.reason == "AlreadyExists" => continue,
                     Error::Status(status) => format!("the server answered {} {}", status.code, status.reason),
                     other => other.to_string(),
                 };
+                dropped.inc();
+                // A tenant can cause an error for each of many objects. The warning omits the object, so that the
+                // logger can deduplicate it.
                 log::warn!("an event {} was not posted: {cause}", note.reason);
                 log::debug!("no event {} on {}: {error}", note.reason, note.object);
             }
+            Admission::Repeat => {}
+            Admission::TooMany => _ = dropped.inc(),
         }
-    }
-
-    fn is_stopped_within(&self, delay: Duration) -> bool {
-        let timed_out = crossbeam_channel::RecvTimeoutError::Timeout;
-        self.stopped.recv_timeout(delay) != Err(timed_out)
     }
 }
 

@@ -26,7 +26,7 @@ use crate::config_file::{self, Contents};
 
 /// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
 /// nothing.
-pub const ALWAYS_IGNORED: [&str; 2] = ["events", "events.events.k8s.io"];
+const ALWAYS_IGNORED: [&str; 2] = ["events", "events.events.k8s.io"];
 
 /// Resources that cannot be ignored, because they define which other resources exist (S8). Without watching them, the
 /// collector would treat a briefly unserved resource as removed.
@@ -465,8 +465,7 @@ impl Flags {
                 _ => format!("--{name}={value}"),
             };
             // Parse each flag separately, so that an error can be attributed to the file.
-            Flags::matches(&["gc-daemon".into(), (&arg).into()])
-                .map_err(|exit| exit.text.trim_start_matches("gc-daemon: ").to_owned())?;
+            Flags::matches(&["gc-daemon".into(), (&arg).into()]).map_err(|exit| exit.problem().to_owned())?;
             let is_given =
                 |it: &Arg| given.value_source(it.get_id().as_str()) == Some(ValueSource::CommandLine);
             if !flag.is_some_and(is_given) {
@@ -481,18 +480,15 @@ impl Flags {
         let is_given = |flag: &str| matches.value_source(flag) == Some(ValueSource::CommandLine);
         let idle = FLAGS_OF_CONTROLLERS.iter().filter(|(flag, it)| is_given(flag) && !self.runs(*it));
         idle.map(|(flag, controller)| {
-            let flag = flag.replace('_', "-");
-            format!(
-                "--{flag} has no effect, because {} does not run; add it to --controllers",
-                controller.name()
-            )
+            let (flag, name) = (flag.replace('_', "-"), controller.name());
+            format!("--{flag} has no effect, because {name} does not run; add it to --controllers")
         })
         .collect()
     }
 
     /// Whether a controller runs, by the rules of kube-controller-manager: the first entry with its name decides.
     /// Without such an entry, the controller runs if the list contains `*`.
-    pub fn runs(&self, controller: Controller) -> bool {
+    pub(crate) fn runs(&self, controller: Controller) -> bool {
         let named = self.controllers.iter().find(|choice| choice.controller == Some(controller));
         match named {
             Some(choice) => choice.runs,
@@ -501,7 +497,7 @@ impl Flags {
     }
 
     /// The resource names to check against discovery, by flag. A name that is not served is probably a typo.
-    pub fn named_resources(&self) -> Vec<(&'static str, Vec<String>)> {
+    pub(crate) fn named_resources(&self) -> Vec<(&'static str, Vec<String>)> {
         let limited = self.cascade_limit.iter().filter_map(|limit| limit.resource.clone());
         let limited = limited.filter(|resource| resource != RESTORED);
         vec![
@@ -530,11 +526,6 @@ impl Flags {
         if !self.ttl_list && Controller::ALL.iter().all(|controller| !self.runs(*controller)) {
             return Err("--controllers: turns off all controllers; add one, or *".into());
         }
-        if let (Some(resource), None) = (self.ttl_allowed_resources.first(), &self.ttl_config) {
-            return Err(format!(
-                "--ttl-allowed-resources {resource}: has no effect without --ttl-config; set that, too"
-            ));
-        }
         let never = |it: &&String| NEVER_IGNORED.contains(&it.as_str());
         if let Some(resource) = self.gc_ignored_resources.iter().find(never) {
             return Err(format!(
@@ -542,24 +533,8 @@ impl Flags {
                  remove it"
             ));
         }
-        if self.kube_api_burst > 0 && self.kube_api_qps == 0.0 {
-            let burst = self.kube_api_burst;
-            return Err(format!(
-                "--kube-api-burst {burst}: has no effect without --kube-api-qps; set that, too"
-            ));
-        }
-        match (&self.tls_cert_file, &self.tls_private_key_file) {
-            (None, None) => {}
-            (Some(_), Some(_)) if self.secure_port != 0 => {}
-            (Some(_), Some(_)) => {
-                return Err("--tls-cert-file: has no effect without --secure-port; set that, too".into());
-            }
-            (Some(_), None) => {
-                return Err("--tls-cert-file: needs --tls-private-key-file; set that, too".into());
-            }
-            (None, Some(_)) => {
-                return Err("--tls-private-key-file: needs --tls-cert-file; set that, too".into());
-            }
+        if let Some(missing) = self.missing_flag() {
+            return Err(format!("{missing}; set that, too"));
         }
         let count = self.gc_ignored_resources.len();
         if count > IGNORED_RESOURCES_MAX {
@@ -568,6 +543,25 @@ impl Flags {
             ));
         }
         self.check_lease()
+    }
+
+    /// Describes a flag that was given without another flag that it depends on.
+    fn missing_flag(&self) -> Option<String> {
+        if let (Some(resource), None) = (self.ttl_allowed_resources.first(), &self.ttl_config) {
+            return Some(format!("--ttl-allowed-resources {resource}: has no effect without --ttl-config"));
+        }
+        if self.kube_api_burst > 0 && self.kube_api_qps == 0.0 {
+            return Some(format!(
+                "--kube-api-burst {}: has no effect without --kube-api-qps",
+                self.kube_api_burst
+            ));
+        }
+        match (&self.tls_cert_file, &self.tls_private_key_file, self.secure_port) {
+            (Some(_), Some(_), 0) => Some("--tls-cert-file: has no effect without --secure-port".into()),
+            (Some(_), None, _) => Some("--tls-cert-file: needs --tls-private-key-file".into()),
+            (None, Some(_), _) => Some("--tls-private-key-file: needs --tls-cert-file".into()),
+            _ => None,
+        }
     }
 
     /// The resources that are not watched, as (group, resource).
@@ -598,7 +592,7 @@ impl Flags {
     }
 
     /// The durations of the leader election.
-    pub fn timing(&self) -> Timing {
+    pub(crate) fn timing(&self) -> Timing {
         Timing {
             lease_duration: self.leader_elect_lease_duration,
             renew_deadline: self.leader_elect_renew_deadline,
@@ -657,6 +651,11 @@ impl Exit {
         ExitCode::from(self.code)
     }
 
+    /// The text without the name of the program.
+    pub(crate) fn problem(&self) -> &str {
+        self.text.trim_start_matches("gc-daemon: ")
+    }
+
     fn bad_flag(what: &str) -> Exit {
         Exit { text: format!("gc-daemon: {what}"), code: 2 }
     }
@@ -692,12 +691,8 @@ impl Exit {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
                 return Exit { text: error.to_string().trim_end().to_owned(), code: 0 };
             }
-            ErrorKind::ValueValidation => {
-                format!("{flag} {value}: {cause}")
-            }
-            ErrorKind::InvalidValue => {
-                format!("{flag}: needs a value; see gc-daemon --help")
-            }
+            ErrorKind::ValueValidation => format!("{flag} {value}: {cause}"),
+            ErrorKind::InvalidValue => format!("{flag}: needs a value; see gc-daemon --help"),
             ErrorKind::UnknownArgument if argument.starts_with('-') => {
                 let similar = context(ContextKind::SuggestedArg);
                 let other = OTHER_NAMES.iter().find(|(name, _)| *name == argument).map(|(_, flag)| *flag);
@@ -707,9 +702,7 @@ impl Exit {
                 };
                 format!("{}: no such flag; {advice}", shown(&argument))
             }
-            ErrorKind::ArgumentConflict => {
-                format!("{flag}: is set more than once; remove one")
-            }
+            ErrorKind::ArgumentConflict => format!("{flag}: is set more than once; remove one"),
             ErrorKind::UnknownArgument => {
                 let value = shown(&argument);
                 let is_flag = Flags::command().get_opts().any(|flag| flag.get_long() == Some(&value));
@@ -727,9 +720,7 @@ impl Exit {
                 format!("{value}: flags begin with two hyphens; {advice}")
             }
             ErrorKind::InvalidUtf8 => "an argument is not valid UTF-8; use other characters".to_owned(),
-            ErrorKind::TooManyValues => {
-                format!("{flag} {value}: {flag} takes no value")
-            }
+            ErrorKind::TooManyValues => format!("{flag} {value}: {flag} takes no value"),
             _ => {
                 let text = error.to_string();
                 let first = text.lines().next().unwrap_or_default().trim_start_matches("error: ");
@@ -757,7 +748,7 @@ pub enum Controller {
 
 impl Controller {
     /// All controllers.
-    pub const ALL: [Controller; 4] = [
+    pub(crate) const ALL: [Controller; 4] = [
         Controller::GarbageCollector,
         Controller::TtlAfterFinished,
         Controller::VolcanoGc,
@@ -765,7 +756,7 @@ impl Controller {
     ];
 
     /// The name in `--controllers`.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         self.names().0
     }
 
@@ -790,14 +781,9 @@ pub struct ControllerChoice {
     pub runs: bool,
 }
 
-/// Where metrics and health checks are served.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MetricsBindAddress {
-    /// Nothing is served.
-    Off,
-    /// A loopback address.
-    On(SocketAddr),
-}
+/// The loopback address at which metrics and health checks are served, if any. With the alias, clap does not take the
+/// `Option` to mean that the flag is absent.
+pub type MetricsBindAddress = Option<SocketAddr>;
 
 /// The format of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -849,14 +835,12 @@ fn controller_choice(text: &str) -> Result<ControllerChoice, String> {
         return Ok(ControllerChoice { controller: None, runs: true });
     }
     let (name, runs) = text.strip_prefix('-').map_or((text, true), |name| (name, false));
-    let found = Controller::ALL.into_iter().find(|c| c.names().0 == name || c.names().1 == name);
-    match found {
-        Some(controller) => Ok(ControllerChoice { controller: Some(controller), runs }),
-        None => {
-            let names = Controller::ALL.map(Controller::name).join(", ");
-            Err(format!("is not a controller; use {names}, or * for all"))
-        }
+    let controller = Controller::ALL.into_iter().find(|it| it.names().0 == name || it.names().1 == name);
+    if controller.is_none() {
+        let names = Controller::ALL.map(Controller::name).join(", ");
+        return Err(format!("is not a controller; use {names}, or * for all"));
     }
+    Ok(ControllerChoice { controller, runs })
 }
 
 fn cascade_limit(text: &str) -> Result<CascadeLimit, String> {
@@ -934,13 +918,13 @@ fn log_format(text: &str) -> Result<LogFormat, String> {
 
 fn metrics_bind_address(text: &str) -> Result<MetricsBindAddress, String> {
     if text == "0" {
-        return Ok(MetricsBindAddress::Off);
+        return Ok(None);
     }
     if let Some(port) = text.strip_prefix("localhost:").and_then(|port| port.parse().ok()) {
-        return Ok(MetricsBindAddress::On(SocketAddr::from((Ipv4Addr::LOCALHOST, port))));
+        return Ok(Some(SocketAddr::from((Ipv4Addr::LOCALHOST, port))));
     }
     match text.parse::<SocketAddr>() {
-        Ok(address) if address.ip().is_loopback() => Ok(MetricsBindAddress::On(address)),
+        Ok(address) if address.ip().is_loopback() => Ok(Some(address)),
         Ok(_) => Err("is not a loopback address, and only these are allowed; use 127.0.0.1:PORT".to_owned()),
         Err(_) => Err("must be ADDRESS:PORT, such as 127.0.0.1:10262, or 0 to turn it off".to_owned()),
     }
@@ -1058,15 +1042,9 @@ mod tests {
     #[test]
     fn r1_metrics_address_accepts_0_and_localhost() {
         for (line, expected) in [
-            ("--metrics-bind-address=0", MetricsBindAddress::Off),
-            (
-                "--metrics-bind-address=localhost:0",
-                MetricsBindAddress::On(SocketAddr::from(([127, 0, 0, 1], 0))),
-            ),
-            (
-                "--metrics-bind-address=127.1.2.3:5",
-                MetricsBindAddress::On(SocketAddr::from(([127, 1, 2, 3], 5))),
-            ),
+            ("--metrics-bind-address=0", None),
+            ("--metrics-bind-address=localhost:0", Some(SocketAddr::from(([127, 0, 0, 1], 0)))),
+            ("--metrics-bind-address=127.1.2.3:5", Some(SocketAddr::from(([127, 1, 2, 3], 5)))),
         ] {
             assert_eq!(parse(line).map(|flags| flags.metrics_bind_address), Ok(expected), "{line}");
         }

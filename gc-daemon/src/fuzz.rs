@@ -163,7 +163,7 @@ const HTTP_HEAD: Target = Target {
             flags: Arc::default(),
             metrics: Arc::new(Metrics::new(sources)),
             graph_dot: Arc::new(|uids| format!("{uids:?}")),
-            has_reasons: true,
+            is_secure: false,
         };
         let answered = answer(head, &pages, &|_, _| Ok(Viewer::Unrestricted)).to_bytes();
         let text = String::from_utf8(answered).map_err(|_| "the answer is not valid UTF-8")?;

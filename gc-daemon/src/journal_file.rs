@@ -9,27 +9,22 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use gc_core::journal::{Query, Record};
 use log::{info, warn};
 
-use crate::backlog::Backlog;
+use crate::backlog::{Backlog, FLUSH_WITHIN};
 
 /// The file is rotated before it exceeds this size, which is about 80,000 entries.
 const FILE_BYTES_MAX: u64 = 50 << 20;
 /// The number of older files that are kept: `FILE.1` is the newest.
 const OLD_FILES_MAX: usize = 3;
-/// The timeout for writing queued entries at shutdown. The whole shutdown may take 5 s (R6).
-const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
 /// Appends journal entries to a file, and searches it for entries from before a restart.
 #[derive(Debug)]
-pub(crate) struct JournalFile {
+pub struct JournalFile {
     path: PathBuf,
     queue: Backlog,
-    /// The number of lost entries. Entries dropped by the queue are counted separately.
-    lost: Arc<AtomicU64>,
 }
 
 impl JournalFile {
@@ -44,15 +39,18 @@ impl JournalFile {
         // Resolve symbolic links, so that rotation renames the file and not the link.
         let path = path.canonicalize().unwrap_or(path);
         file.path.clone_from(&path);
-        let queue =
-            Backlog::start("journal", move |lines: &[u8]| file.write_lines(lines), |_| String::new())?;
-        Ok(JournalFile { path, queue, lost })
+        let write = move |lines: &[u8]| {
+            if !lines.is_empty() {
+                file.write_lines(lines);
+            }
+        };
+        Ok(JournalFile { path, queue: Backlog::start("journal", lost, write)? })
     }
 
     /// Queues an entry for writing. `None` stands for an entry that was already evicted from memory; it counts as lost.
     pub fn add(&self, record: Option<Record>) {
         let Some(Ok(mut line)) = record.map(|record| serde_json::to_vec(&record)) else {
-            self.lost.fetch_add(1, Ordering::Relaxed);
+            self.queue.lost.fetch_add(1, Ordering::Relaxed);
             return;
         };
         line.push(b'\n');
@@ -61,7 +59,7 @@ impl JournalFile {
 
     /// The number of entries that were lost.
     pub fn lost_count(&self) -> u64 {
-        self.lost.load(Ordering::Relaxed) + self.queue.lost_count()
+        self.queue.lost.load(Ordering::Relaxed)
     }
 
     /// Waits, with a short timeout, until all queued entries are written.

@@ -15,14 +15,14 @@ mod events;
 pub mod flags;
 #[cfg(test)]
 mod fuzz;
-pub mod health;
-pub mod journal;
+mod health;
+mod journal;
 mod journal_file;
 mod lag;
 mod leader_election;
 pub mod logging;
 mod metrics;
-pub mod namespaces;
+mod namespaces;
 pub mod open_files;
 mod os;
 mod permits;
@@ -42,8 +42,10 @@ mod similar;
 mod status;
 mod text;
 pub mod threads;
-pub mod ttl;
+mod ttl;
 mod workers;
+
+pub use ttl::list::list_ttls;
 
 // The example in the README runs as a test.
 #[cfg(doctest)]

@@ -21,8 +21,8 @@
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use gc_graph::printable;
@@ -30,7 +30,7 @@ use hashbrown::HashMap;
 use jiff::Timestamp;
 use log::{Level, LevelFilter, Log, Metadata, Record, error};
 
-use crate::backlog::Backlog;
+use crate::backlog::{Backlog, FLUSH_WITHIN};
 use crate::flags::LogFormat;
 use crate::text::truncate;
 use crate::threads::lock;
@@ -46,13 +46,19 @@ const REPEATS_MAX: usize = 256;
 /// Messages are truncated to this size. A message about an object with a thousand owner references could otherwise take
 /// hundreds of kilobytes.
 const MESSAGE_BYTES_MAX: usize = 8 << 10;
-/// The timeout for writing queued lines at shutdown. The whole shutdown may take 5 s (R6).
-const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
 /// Installs the global logger, unless a logger is already installed.
 pub fn init(verbosity: u8, format: LogFormat) {
+    let lost = Arc::<AtomicU64>::default();
+    let counter = Arc::clone(&lost);
+    let write = move |lines: &[u8]| {
+        write_stderr(lines);
+        if let count @ 1.. = lost.swap(0, Ordering::Relaxed) {
+            write_stderr(lost_warning(count, format).as_bytes());
+        }
+    };
     // If the thread cannot be started, lines are written directly.
-    let backlog = Backlog::start("log", write_stderr, move |count| lost(count, format)).ok();
+    let backlog = Backlog::start("log", counter, write).ok();
     let logger = Logger { format, has_colors: has_colors(), repeats: Mutex::default(), backlog };
     if log::set_boxed_logger(Box::new(logger)).is_ok() {
         set_verbosity(verbosity);
@@ -65,7 +71,7 @@ fn write_stderr(lines: &[u8]) {
 }
 
 /// Changes how much is logged from now on.
-pub fn set_verbosity(verbosity: u8) {
+pub(crate) fn set_verbosity(verbosity: u8) {
     VERBOSITY.store(verbosity, Ordering::Relaxed);
     log::set_max_level(level("gc_client", verbosity).max(level("gc_daemon::workers", verbosity)));
 }
@@ -98,15 +104,10 @@ fn color(level: Level) -> &'static str {
 }
 
 /// The warning that reports how many lines were dropped.
-fn lost(count: u64, format: LogFormat) -> String {
-    let message = format!("{count} lines of the log were lost: standard error was blocked");
-    let line = Line {
-        timestamp: Timestamp::now(),
-        level: Level::Warn,
-        target: "gc_daemon::logging",
-        message: &message,
-    };
-    line.format(format, false)
+fn lost_warning(count: u64, format: LogFormat) -> String {
+    let message = &format!("{count} lines of the log were lost: standard error was blocked");
+    Line { timestamp: Timestamp::now(), level: Level::Warn, target: module_path!(), message }
+        .format(format, false)
 }
 
 /// The level of a module at a verbosity. None of our crates logs a secret at any level.
@@ -212,12 +213,9 @@ impl Log for Logger {
         if record.level() > Level::Info {
             return self.print(record.level(), record.target(), &record.args().to_string());
         }
-        let key = Key {
-            level: record.level(),
-            target: record.target().to_owned(),
-            // Truncate the message before storing it, because it may contain megabytes of metadata.
-            message: shortened(&record.args().to_string()).into_owned(),
-        };
+        // Truncate the message before storing it, because it may contain megabytes of metadata.
+        let message = shortened(&record.args().to_string()).into_owned();
+        let key = Key { level: record.level(), target: record.target().to_owned(), message };
         let lines = lock(&self.repeats).seen(key, Instant::now());
         lines.iter().for_each(|(key, repeated)| self.print_repeated(key, *repeated));
     }
@@ -334,9 +332,9 @@ mod tests {
 
     #[test]
     fn r2_lost_log_lines_are_reported() {
-        let value: serde_json::Value = serde_json::from_str(&lost(3, LogFormat::Json)).unwrap();
+        let value: serde_json::Value = serde_json::from_str(&lost_warning(3, LogFormat::Json)).unwrap();
         assert_eq!(value["msg"], "3 lines of the log were lost: standard error was blocked");
-        assert!(lost(3, LogFormat::Text).ends_with("standard error was blocked\n"));
+        assert!(lost_warning(3, LogFormat::Text).ends_with("standard error was blocked\n"));
     }
 
     #[test]

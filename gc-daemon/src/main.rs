@@ -7,7 +7,7 @@ use std::thread::Builder;
 use std::time::Duration;
 
 use clap::Parser;
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, select};
+use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
 use gc_daemon::daemon::daemon;
 use gc_daemon::flags::Flags;
 use gc_daemon::{logging, open_files, replay, threads};
@@ -25,7 +25,9 @@ const STOP_WITHIN: Duration = Duration::from_millis(4_600);
 /// flag.
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|command| command == "replay") {
-        return replay();
+        // For `--help` or a usage error, clap prints a message and exits with 0 or 2.
+        let args = replay::Args::parse_from(std::env::args_os().skip(2));
+        return exit_code(replay::replay(args, &mut io::stdout().lock()));
     }
     let flags = match Flags::from_args(std::env::args_os()) {
         Ok(flags) => flags,
@@ -35,7 +37,7 @@ fn main() -> ExitCode {
     logging::log_panics();
     open_files::raise_limit();
     let ended = if flags.ttl_list {
-        gc_daemon::ttl::list::list(&flags, &mut io::stdout().lock())
+        gc_daemon::list_ttls(&flags, &mut io::stdout().lock())
     } else {
         run(flags).inspect(|()| info!("stopped"))
     };
@@ -54,17 +56,10 @@ fn exit_code(ended: Result<(), String>) -> ExitCode {
     }
 }
 
-/// `gc-daemon replay` (R5d).
-fn replay() -> ExitCode {
-    // For `--help` or a usage error, clap prints a message and exits with 0 or 2.
-    let args = replay::Args::parse_from(std::env::args_os().skip(2));
-    exit_code(replay::replay(args, &mut io::stdout().lock()))
-}
-
 /// Runs the daemon in its own thread, so that the main thread can exit after a signal even if the daemon hangs.
 fn run(flags: Flags) -> Result<(), String> {
-    let (stop, stopped) = bounded(1);
-    let signalled = signals(stop)?;
+    let (stop, stopped) = bounded(0);
+    let signalled = signals()?;
     if flags.exit_with_stdin {
         end_with_stdin()?;
     }
@@ -79,32 +74,25 @@ fn run(flags: Flags) -> Result<(), String> {
         .map_err(|error| threads::cannot_start("event-loop", &error))?;
     let has_panicked = || Err(threads::has_ended("event-loop"));
     select! {
-        recv(ended) -> outcome => outcome.unwrap_or_else(|_| has_panicked()),
-        recv(signalled) -> signal => match signal {
-            Err(_) => Err(threads::has_ended("signals")),
-            Ok(()) => ended.recv_timeout(STOP_WITHIN).unwrap_or_else(|error| match error {
-                RecvTimeoutError::Disconnected => has_panicked(),
-                RecvTimeoutError::Timeout => {
-                    warn!("the event loop did not stop in time; exiting without waiting for it");
-                    Ok(())
-                }
-            }),
-        },
+        recv(ended) -> outcome => return outcome.unwrap_or_else(|_| has_panicked()),
+        recv(signalled) -> signal => signal.map_err(|_| threads::has_ended("signals"))?,
     }
+    drop(stop);
+    ended.recv_timeout(STOP_WITHIN).unwrap_or_else(|error| match error {
+        RecvTimeoutError::Disconnected => has_panicked(),
+        RecvTimeoutError::Timeout => {
+            warn!("the event loop did not stop in time; exiting without waiting for it");
+            Ok(())
+        }
+    })
 }
 
-/// On SIGTERM or SIGINT, sends a message to `stop` and to the returned channel.
-fn signals(stop: Sender<()>) -> Result<Receiver<()>, String> {
+/// Returns a channel that receives a message on SIGTERM or SIGINT.
+fn signals() -> Result<Receiver<()>, String> {
     let (signalled_in, signalled) = bounded(1);
     let mut signals = Signals::new([SIGTERM, SIGINT]).map_err(|e| format!("cannot wait for signals: {e}"))?;
-    let wait = move || {
-        for _ in signals.forever() {
-            // Ignore full channels: an earlier signal has already requested the shutdown.
-            let _ = stop.try_send(());
-            let _ = signalled_in.try_send(());
-        }
-    };
-    threads::spawn("signals", wait)?;
+    // If the channel is full, an earlier signal has already requested the shutdown.
+    threads::spawn("signals", move || signals.forever().for_each(|_| _ = signalled_in.try_send(())))?;
     Ok(signalled)
 }
 

@@ -217,7 +217,7 @@ impl Metrics {
     }
 
     /// Counts a deletion or a patch by its result. `code` is the status code of the response.
-    pub fn write(&self, request: &Request, code: u16) {
+    pub fn count_write(&self, request: &Request, code: u16) {
         let (counters, label, value) = match (request, code) {
             (Request::Delete { policy, .. }, 200) => (&self.deletes, "policy", policy.as_str()),
             (Request::Patch { change, .. }, 200) => (&self.patches, "op", change.as_str()),
@@ -377,7 +377,7 @@ impl Page<'_> {
         self.counter("gc_absence_unconfirmed", help, state.absence_unconfirmed_total())
     }
 
-    fn gauge(&mut self, name: &str, help: &str, value: impl EncodeGaugeValue) -> fmt::Result {
+    fn gauge(&mut self, name: &str, help: &str, value: impl EncodeGaugeValue + Copy) -> fmt::Result {
         self.0.encode_descriptor(name, help, None, MetricType::Gauge)?.encode_gauge(&value)
     }
 
@@ -416,9 +416,9 @@ mod tests {
 
     use super::*;
     use expect_test::expect_file;
-    use gc_core::ApiResource;
     use gc_core::api::{MetaRef, OwnerReferenceRef};
     use gc_core::ttl::{Engine, Limits, Profile};
+    use gc_core::{ApiResource, PatchType, PatchedField, Propagation, Target};
     use gc_graph::SourceId;
 
     fn sources() -> Sources {
@@ -453,9 +453,15 @@ mod tests {
         metrics.request("DELETE", 200, Duration::from_millis(3));
         metrics.request("DELETE", 200, Duration::from_millis(25));
         metrics.request("DELETE", 200, Duration::from_secs(61));
-        metrics.deletes.get_or_create(&[("policy", "Background".into())]).inc();
-        metrics.patches.get_or_create(&[("op", "finalizers".into())]).inc();
-        metrics.patch_conflicts.get_or_create(&[("op", "finalizers".into())]).inc();
+        let target = Target { resource: Arc::default(), namespace: String::new(), name: "a".into() };
+        let (uid, resource_version, policy) = (Uid::new("a"), "1".into(), Propagation::Background);
+        let delete = Request::Delete { target: target.clone(), uid: uid.clone(), resource_version, policy };
+        let change = PatchedField::Finalizers;
+        let patch = Request::Patch { target, uid, change, kind: PatchType::Json, body: String::new() };
+        for code in [200, 409, 500] {
+            metrics.count_write(&delete, code);
+            metrics.count_write(&patch, code);
+        }
         metrics.watch_restarts.inc();
         metrics.watch_failures.inc();
         metrics.events_dropped.inc();

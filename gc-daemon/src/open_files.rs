@@ -37,7 +37,7 @@ pub fn raise_limit() {
 }
 
 /// The number of files that this process may have open at the same time.
-pub fn limit() -> u64 {
+pub(crate) fn limit() -> u64 {
     #[cfg(unix)]
     return getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     #[cfg(not(unix))]
@@ -45,7 +45,7 @@ pub fn limit() -> u64 {
 }
 
 /// The error message for an operation that needs more file descriptors than the limit allows.
-pub fn too_few(limit: u64) -> String {
+pub(crate) fn too_few(limit: u64) -> String {
     format!(
         "this process may have only {limit} open files; raise the limit (ulimit -n, or LimitNOFILE= of systemd)"
     )
@@ -53,7 +53,7 @@ pub fn too_few(limit: u64) -> String {
 
 /// The number of file descriptors reserved for listing the dependents of owners during Orphan deletions. It covers 32
 /// searches with four lists each, but is at most an eighth of `limit`.
-pub fn for_searches(limit: u64) -> u64 {
+pub(crate) fn for_searches(limit: u64) -> u64 {
     (limit / 8).min(128)
 }
 
@@ -63,7 +63,7 @@ pub fn for_searches(limit: u64) -> u64 {
 /// # Errors
 ///
 /// Returns a one-line message if no file descriptors are left for watches.
-pub fn watches_max(limit: u64, requests_in_flight: usize) -> Result<usize, String> {
+pub(crate) fn watches_max(limit: u64, requests_in_flight: usize) -> Result<usize, String> {
     let reserved = OTHERS.saturating_add(requests_in_flight as u64).saturating_add(for_searches(limit));
     match limit.saturating_sub(reserved) {
         0 => Err(format!("{reserved} files are needed before anything can be watched: {}", too_few(limit))),

@@ -18,6 +18,7 @@ use gc_core::{Reply, State};
 use jiff::Timestamp;
 use log::{info, warn};
 
+use crate::backlog::FLUSH_WITHIN;
 use crate::threads;
 
 /// The maximum total size of the queued lines. It is enough for the initial lists of 200,000 objects.
@@ -35,8 +36,6 @@ const FILES_MAX: usize = 100;
 const STEP_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
-/// The timeout for writing queued lines at shutdown. The whole shutdown may take 5 s (R6).
-const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
 /// The queue of the thread that writes the recording.
 #[derive(Debug)]

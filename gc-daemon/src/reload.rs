@@ -40,8 +40,7 @@ pub fn start(
     let Some(file) = flags.config.clone().filter(|file| file.is_file()) else { return Ok((never(), stop)) };
     let mut has_sighup = os::watch_sighup().map_err(|error| format!("cannot wait for SIGHUP: {error}"))?;
     let (changes, reloads) = bounded(0);
-    let reloader = Reloader { started_with: flags.clone(), values, metrics, changes };
-    let mut previous = Ok(flags.from_file.clone());
+    let (flags, mut previous) = (flags.clone(), Ok(flags.from_file.clone()));
     threads::spawn("config", move || {
         let mut applied = Some(previous.clone());
         while stopped.recv_timeout(READ_INTERVAL) == Err(RecvTimeoutError::Timeout) {
@@ -50,7 +49,13 @@ pub fn start(
             }
             let current = config_file::read(&file);
             if current == previous && applied.as_ref() != Some(&current) {
-                reloader.reload(current.clone());
+                match flags.with_file(current.clone()) {
+                    Ok(flags) => apply(flags, &values, &metrics, &changes),
+                    Err(exit) => {
+                        metrics.config_outdated.set(1);
+                        warn!("{}; the previous settings stay in effect", exit.problem());
+                    }
+                }
                 applied = Some(current.clone());
             }
             previous = current;
@@ -59,39 +64,20 @@ pub fn start(
     Ok((reloads, stop))
 }
 
-struct Reloader {
-    started_with: Flags,
-    values: FlagValues,
-    metrics: Arc<Metrics>,
-    changes: Sender<Box<Flags>>,
-}
-
-impl Reloader {
-    fn reload(&self, contents: Result<config_file::Contents, String>) {
-        let flags = match self.started_with.with_file(contents) {
-            Ok(flags) => flags,
-            Err(exit) => {
-                self.metrics.config_outdated.set(1);
-                return warn!(
-                    "{}; the previous settings stay in effect",
-                    exit.text.trim_start_matches("gc-daemon: ")
-                );
-            }
-        };
-        let before = lock(&self.values).clone();
-        let changed =
-            flags.values.clone().into_iter().filter(|(name, value)| before.get(name) != Some(value));
-        let (applied, others): (BTreeMap<_, _>, _) =
-            changed.partition(|(name, _)| RELOADABLE.contains(&name.as_str()));
-        if applied.contains_key("v") {
-            logging::set_verbosity(flags.verbosity);
-        }
-        // This fails only when the program stops.
-        _ = self.changes.send(Box::new(flags));
-        self.metrics.config_outdated.set((!others.is_empty()).into());
-        lock(&self.values).extend(applied.clone());
-        others.keys().for_each(|name| warn!("--config: {name} has changed; restart gc-daemon to apply it"));
-        let applied: String = applied.iter().map(|(name, value)| format!("; {name}={value}")).collect();
-        info!("read the configuration file again{applied}");
+/// Applies the flags that can be reloaded, and warns about changes of the others.
+fn apply(flags: Flags, values: &FlagValues, metrics: &Metrics, changes: &Sender<Box<Flags>>) {
+    let before = lock(values).clone();
+    let changed = flags.values.clone().into_iter().filter(|(name, value)| before.get(name) != Some(value));
+    let (applied, others): (BTreeMap<_, _>, _) =
+        changed.partition(|(name, _)| RELOADABLE.contains(&name.as_str()));
+    if applied.contains_key("v") {
+        logging::set_verbosity(flags.verbosity);
     }
+    // This fails only when the program stops.
+    _ = changes.send(Box::new(flags));
+    metrics.config_outdated.set((!others.is_empty()).into());
+    lock(values).extend(applied.clone());
+    others.keys().for_each(|name| warn!("--config: {name} has changed; restart gc-daemon to apply it"));
+    let applied: String = applied.iter().map(|(name, value)| format!("; {name}={value}")).collect();
+    info!("read the configuration file again{applied}");
 }

@@ -46,7 +46,7 @@ pub fn send(
                 writer.patch(resource, namespace, name, *kind, body.as_bytes()).map(Reply::from)
             }),
         };
-        metrics.write(request, status_code(&answer));
+        metrics.count_write(request, status_code(&answer));
         let error = answer.as_ref().err().cloned();
         let reply = answer.unwrap_or_else(|error| Reply::from_error(target, &error));
         let end = end_of(error.as_ref(), &reply);

@@ -22,7 +22,7 @@ use gc_queue::Snapshot;
 use hashbrown::{HashMap, HashSet};
 use log::{debug, error, info, warn};
 
-use crate::controller::Context;
+use crate::controller::{Context, Controllers};
 use crate::discovery::Question;
 use crate::flags::{Controller, Flags};
 use crate::health::Health;
@@ -32,7 +32,6 @@ use crate::metrics::Sources;
 use crate::readers::{Readers, Received};
 use crate::text::{list_names, shorten};
 use crate::threads::{self, lock};
-use crate::ttl::Controllers;
 use crate::workers::{self, Shared};
 use crate::{cascades, discovery, similar};
 
@@ -95,7 +94,7 @@ pub fn run(
     context: Arc<Context>,
     watches_max: usize,
     reloads: &Receiver<Box<Flags>>,
-    ttl: Controllers,
+    controllers: Controllers,
     election: Option<&Election>,
     stop: &Receiver<()>,
 ) -> Result<(), String> {
@@ -120,7 +119,7 @@ pub fn run(
         reported_kinds: HashSet::new(),
         unwatched_kinds: HashMap::new(),
         malformed: Vec::new(),
-        ttl,
+        controllers,
         election,
         lease_monitor: None,
         is_leader: election.is_none(),
@@ -182,7 +181,7 @@ struct Loop<'a> {
     unwatched_kinds: HashMap<String, Instant>,
     /// Some of the malformed objects, and why they cannot be read.
     malformed: Vec<(Coordinate, String)>,
-    ttl: Controllers,
+    controllers: Controllers,
     election: Option<&'a Election>,
     /// The watch of all Leases.
     lease_monitor: Option<MonitorId>,
@@ -273,7 +272,7 @@ impl Loop<'_> {
         for (group_version, why) in &discovery.failed {
             debug!("discovery of {group_version} failed, its watches stay as they are: {why}");
         }
-        self.ttl.discovered(&discovery);
+        self.controllers.discovered(&discovery);
         if !self.context.flags.runs(Controller::GarbageCollector) {
             if self.health.state().not_ready.is_some() {
                 self.health.set_not_ready("waiting for the first lists");
@@ -550,7 +549,7 @@ impl Loop<'_> {
 
     /// The name of a required thread that has ended.
     fn ended_thread(&self) -> Option<String> {
-        threads::first_ended(&self.workers).or_else(|| self.ttl.ended_thread())
+        threads::first_ended(&self.workers).or_else(|| self.controllers.ended_thread())
     }
 
     /// Logs the start and the end of a shortage of threads or file descriptors that leaves some kinds unwatched (F4).
@@ -638,7 +637,7 @@ impl Loop<'_> {
     /// When the garbage collector is disabled, the daemon is ready as long as the other controllers' watches work.
     fn update_readiness(&mut self) {
         let is_ready = self.health.state().not_ready.is_none();
-        match (is_ready, self.ttl.are_watched()) {
+        match (is_ready, self.controllers.are_watched()) {
             (false, true) => self.health.set_ready(),
             (true, false) => self.health.set_not_ready("the resources cannot be watched"),
             _ => {}
@@ -676,7 +675,7 @@ impl Loop<'_> {
         self.show_malformed();
         self.shared.drop_stale_items();
         self.shared.searches.start_next();
-        self.ttl.tick();
+        self.controllers.tick();
         if !self.context.flags.runs(Controller::GarbageCollector) {
             self.update_readiness();
         }
@@ -690,8 +689,8 @@ impl Loop<'_> {
     fn stop(self, discovery: JoinHandle<()>) {
         self.health.set_not_ready("stopping");
         self.shared.stop();
-        let (ttl_threads, mut others) = self.ttl.stop();
-        let workers = self.workers.into_iter().chain(ttl_threads).collect();
+        let (other_workers, mut others) = self.controllers.stop();
+        let workers = self.workers.into_iter().chain(other_workers).collect();
         drop(self.questions);
         others.push(discovery);
         others.extend(self.readers.stop());

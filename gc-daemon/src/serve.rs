@@ -117,9 +117,9 @@ pub struct Pages {
     pub lease: Option<Coordinate>,
     /// For `/flagz` and `/configz`.
     pub flags: FlagValues,
-    /// Whether health check responses include failure reasons. False on the secure port, where unauthenticated clients
-    /// can read them.
-    pub has_reasons: bool,
+    /// Whether these are the pages of the secure port. They are read-only, and their health checks omit the reasons of
+    /// failures, because unauthenticated clients can read them.
+    pub is_secure: bool,
 }
 
 /// TLS and access control for the secure port.
@@ -131,13 +131,15 @@ pub struct Security {
 }
 
 /// Renders the graph in DOT format: the connected components of the given UIDs, or the whole graph if the slice is
-/// empty. It runs on the connection's thread, so it is allowed to be slow.
-pub type GraphDot = Arc<dyn Fn(&[String]) -> String + Send + Sync>;
+/// empty. It runs on the connection's thread, so it is allowed to be slow. Tests replace it with a function that
+/// panics or returns a huge page.
+pub type GraphDot = Arc<dyn Fn(&[Uid]) -> String + Send + Sync>;
 
 /// A running server. Dropping it stops the server.
 pub struct Server {
     shared: Arc<Shared>,
-    local_addr: SocketAddr,
+    /// The bound address. For port 0, it has the port that the system selected.
+    pub local_addr: SocketAddr,
     acceptor: Option<JoinHandle<()>>,
 }
 
@@ -147,11 +149,13 @@ struct Shared {
     /// `None` for plain HTTP.
     security: Option<Security>,
     stopping: AtomicBool,
-    /// The open connections by ID, which is the order in which they were accepted.
-    connections: Mutex<BTreeMap<u64, Connection>>,
-    /// Notified when a connection is removed or releases its page-serving slot.
+    connections: Mutex<Connections>,
+    /// Notified when a connection is removed or ends its turn.
     changed: Condvar,
 }
+
+/// The open connections by ID, which is the order in which they were accepted.
+type Connections = BTreeMap<u64, Connection>;
 
 struct Connection {
     stream: Arc<TcpStream>,
@@ -185,11 +189,6 @@ impl Server {
         let acceptor = Some(thread.spawn(move || acceptor.accept_connections())?);
         Ok(Server { shared, local_addr, acceptor })
     }
-
-    /// The bound address. For port 0, it has the port that the system selected.
-    pub fn local_addr(&self) -> SocketAddr {
-        self.local_addr
-    }
 }
 
 impl Drop for Server {
@@ -220,7 +219,7 @@ impl Connection {
 
 /// Picks the connection to evict: the oldest connection of the client with the most connections. Connections that are
 /// being served a page are ignored.
-fn oldest_of_largest_client(connections: &BTreeMap<u64, Connection>) -> Option<(u64, &Connection)> {
+fn oldest_of_largest_client(connections: &Connections) -> Option<(u64, &Connection)> {
     let waiting = || connections.iter().filter(|(_, it)| !it.has_turn);
     let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
     let (id, connection) = waiting().max_by_key(|(id, it)| (count(it.client), Reverse(**id)))?;
@@ -268,7 +267,7 @@ impl Shared {
             Some(_) => (SECURE_CONNECTIONS_MAX, Duration::ZERO),
             None => (CONNECTIONS_MAX, REQUEST_WITHIN / CONNECTIONS_MAX as u32),
         };
-        let is_full = |open: &mut BTreeMap<u64, Connection>| max <= open.len();
+        let is_full = |open: &mut Connections| max <= open.len();
         let waited = self.changed.wait_timeout_while(lock(&self.connections), pause, is_full);
         let (mut connections, _) = waited.unwrap_or_else(PoisonError::into_inner);
         if is_full(&mut connections)
@@ -285,9 +284,8 @@ impl Shared {
         // No race with shutdown: the connection is already registered, so either `drop` closes it or this check sees
         // the flag.
         if !self.is_stopping() {
-            let answered =
-                catch_unwind(AssertUnwindSafe(|| self.serve_connection(id, stream, Instant::now())));
-            match answered {
+            let serve = || self.serve_connection(id, stream, Instant::now());
+            match catch_unwind(AssertUnwindSafe(serve)) {
                 Ok(Ok(())) => {}
                 // The client may close the connection at any time.
                 Ok(Err(e)) => log::trace!("answering a connection: {e}"),
@@ -316,68 +314,47 @@ impl Shared {
         discard_unread_input(stream, start)
     }
 
+    /// Reads a request, and sends a page or a stream of server-sent events. Each event is authorized and waits for a
+    /// turn, like a new request. Between events, the connection can be evicted.
     fn serve_request(&self, id: u64, stream: &mut (impl Read + Write)) -> io::Result<()> {
-        let answer = match read_head(stream) {
+        let head = match read_head(stream) {
             // Port scanners and connection pools connect without sending a request.
             Ok(head) if head.is_empty() => return Ok(()),
-            Ok(head) if HEAD_BYTES_MAX < head.len() => {
-                Answer::error(431, "the head of the request is larger than 8 KiB")
-            }
-            Ok(head) => return self.send_page(id, &head, stream),
             Err(e) if e.kind() == io::ErrorKind::TimedOut => {
-                Answer::error(408, "no complete request came within 5 seconds")
+                return send(
+                    stream,
+                    &Answer::error(408, "no complete request came within 5 seconds").to_bytes(),
+                );
             }
-            Err(e) => return Err(e),
+            head => head?,
         };
-        stream.write_all(&answer.to_bytes())?;
-        stream.flush()
-    }
-
-    /// Sends a page or a stream of server-sent events. Each event is authorized and waits for a page-serving slot, like
-    /// a new request. Between events, the connection can be evicted.
-    fn send_page(&self, id: u64, head: &[u8], stream: &mut impl Write) -> io::Result<()> {
-        let next = || answer(head, &self.pages, &|path, authorization| self.admit(id, path, authorization));
+        let next = || answer(&head, &self.pages, &|path, authorization| self.admit(id, path, authorization));
         let (start, first) = (Instant::now(), next());
-        stream.write_all(&first.to_bytes())?;
-        stream.flush()?;
+        send(stream, &first.to_bytes())?;
         while first.content_type == live_page::EVENTS && !first.head_only && start.elapsed() < STREAM_TIME_MAX
         {
             self.end_turn(id);
-            let is_open = |open: &mut BTreeMap<u64, Connection>| open.contains_key(&id);
+            let is_open = |open: &mut Connections| open.contains_key(&id);
             drop(self.changed.wait_timeout_while(lock(&self.connections), EVENT_INTERVAL, is_open));
             let Answer { code: 200, body, .. } = next() else { break };
-            stream.write_all(body.as_bytes())?;
-            stream.flush()?;
+            send(stream, body.as_bytes())?;
         }
         Ok(())
     }
 
+    /// Blocks until fewer than [`PAGES_MAX`] pages are being served, takes a turn, and authorizes the request.
     fn admit(&self, id: u64, path: &str, authorization: &[u8]) -> Result<Viewer<'_>, Answer> {
-        self.wait_for_turn(id)?;
-        let Some(security) = &self.security else { return Ok(Viewer::Unrestricted) };
-        security.access.check(authorization, path, Instant::now()).map_err(|(code, why)| {
-            self.end_turn(id);
-            Answer::error(code, &why)
-        })
-    }
-
-    /// Blocks until fewer than [`PAGES_MAX`] pages are being served. Fails if the connection is evicted in the
-    /// meantime.
-    fn wait_for_turn(&self, id: u64) -> Result<(), Answer> {
-        let mut connections = lock(&self.connections);
-        loop {
-            let turns = connections.values().filter(|connection| connection.has_turn).count();
-            match connections.get_mut(&id) {
-                Some(connection) if turns < PAGES_MAX => {
-                    connection.has_turn = true;
-                    return Ok(());
-                }
-                Some(_) => {
-                    connections = self.changed.wait(connections).unwrap_or_else(PoisonError::into_inner);
-                }
-                None => return Err(Answer::error(503, "there are too many connections")),
-            }
+        let must_wait = |open: &mut Connections| {
+            open.contains_key(&id) && PAGES_MAX <= open.values().filter(|it| it.has_turn).count()
+        };
+        let waited = self.changed.wait_while(lock(&self.connections), must_wait);
+        match waited.unwrap_or_else(PoisonError::into_inner).get_mut(&id) {
+            Some(connection) => connection.has_turn = true,
+            // The connection was evicted while it waited.
+            None => return Err(Answer::error(503, "there are too many connections")),
         }
+        let Some(security) = &self.security else { return Ok(Viewer::Unrestricted) };
+        security.access.check(authorization, path, Instant::now()).inspect_err(|_| self.end_turn(id))
     }
 
     fn end_turn(&self, id: u64) {
@@ -446,6 +423,11 @@ fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
     }
 }
 
+fn send(stream: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
+    stream.write_all(bytes)?;
+    stream.flush()
+}
+
 /// Reads until the client closes the connection. Otherwise the client may lose the response.
 fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()> {
     let mut buffer = [0; 1024];
@@ -465,7 +447,10 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
 type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<Viewer<'a>, Answer>;
 
 /// Returns the response to a request's head.
-pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
+pub fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
+    if HEAD_BYTES_MAX < head.len() {
+        return Answer::error(431, "the head of the request is larger than 8 KiB");
+    }
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut request = httparse::Request::new(&mut headers);
     match request.parse(head) {
@@ -492,14 +477,13 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     // Skip the `Host` check for probes and scrapes, because a proxy may put its own name in that header.
     let allows_any_host = is_health_check || path == "/metrics";
     // Prevent DNS rebinding on the plain port. The secure port requires a token instead.
-    if pages.has_reasons && !allows_any_host && !values("host").all(is_local) {
+    if !pages.is_secure && !allows_any_host && !values("host").all(is_local) {
         return Answer::error(
             403,
             "use localhost or an IP address in the URL; other names may belong to a hostile web site",
         );
     }
-    // Only the plain port (`has_reasons`) accepts this PUT. The secure port is read-only.
-    if (method, path, pages.has_reasons) == ("PUT", VERBOSITY, true) {
+    if (method, path) == ("PUT", VERBOSITY) && !pages.is_secure {
         return set_verbosity(&query, pages);
     }
     if !matches!(method, "GET" | "HEAD") {
@@ -523,9 +507,8 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     Answer { head_only: method == "HEAD", ..page }
 }
 
-fn set_verbosity(query: &[(String, String)], pages: &Pages) -> Answer {
-    let verbosity = query.iter().find(|(key, _)| key == "to").map(|(_, value)| value.as_str());
-    match flags::verbosity(verbosity.unwrap_or_default()) {
+fn set_verbosity(query: &Query, pages: &Pages) -> Answer {
+    match flags::verbosity(parameter(query, "to").unwrap_or_default()) {
         Ok(verbosity) => {
             logging::set_verbosity(verbosity);
             lock(&pages.flags).insert("v".into(), verbosity.to_string());
@@ -560,12 +543,13 @@ fn statusz(uptime: Duration) -> String {
 }
 
 /// Renders the page at this path.
-fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
-    let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, has_reasons, .. } = pages;
+fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
+    let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, is_secure, .. } = pages;
     let status = || Status::new(&pages.sources, pages.lease.as_ref());
+    let flags = || lock(&pages.flags).clone();
     let probe = |endpoint: &str, report: Report| {
-        let report = if *has_reasons { report } else { report.without_reasons() };
-        let body = report.body(endpoint, query.iter().any(|(key, _)| key == "verbose"));
+        let report = if *is_secure { report.without_reasons() } else { report };
+        let body = report.body(endpoint, parameter(query, "verbose").is_some());
         Answer { code: report.code(), ..Answer::ok(PLAIN_TEXT, body) }
     };
     match path {
@@ -573,8 +557,7 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
         "/healthz" | "/livez" => probe(&path[1..], health.livez(Instant::now())),
         "/readyz" => probe("readyz", health.readyz(Instant::now())),
         "/status" => {
-            let format = query.iter().find(|(key, _)| key == "format").map(|(_, format)| format.as_str());
-            match format.unwrap_or(if accepts(JSON) { "json" } else { "text" }) {
+            match parameter(query, "format").unwrap_or(if accepts(JSON) { "json" } else { "text" }) {
                 "json" => Answer::json(&status()),
                 "text" => Answer::ok(PLAIN_TEXT, status().to_string()),
                 other => Answer::error(400, &format!("unknown format {other:?}; use json or text")),
@@ -590,18 +573,15 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
         }
         "/debug/controllers/garbage-collector-controller/graph"
         | "/debug/controllers/garbagecollector/graph" => {
-            let uids = query.iter().filter(|(key, _)| key == "uid").map(|(_, uid)| uid.clone());
-            let uids: Vec<String> = uids.collect();
+            let uids = query.iter().filter(|(key, _)| key == "uid");
+            let uids: Vec<Uid> = uids.map(|(_, uid)| Uid::new(uid)).collect();
             if uids.len() > UIDS_MAX {
                 return Answer::error(400, "more than 100 UIDs; ask for the whole graph without ?uid=");
             }
             Answer::ok(GRAPHVIZ, graph_dot(&uids))
         }
-        "/flagz" => Answer::ok(
-            PLAIN_TEXT,
-            lock(&pages.flags).iter().map(|(name, value)| format!("{name}={value}\n")).collect(),
-        ),
-        "/configz" => Answer::json(&config_file::with_flags(lock(&pages.flags).clone())),
+        "/flagz" => Answer::ok(PLAIN_TEXT, flags().iter().map(|(key, it)| format!("{key}={it}\n")).collect()),
+        "/configz" => Answer::json(&config_file::with_flags(flags())),
         "/statusz" => Answer::ok(PLAIN_TEXT, statusz(journal.now())),
         "/debug/journal" => match journal.find(query) {
             Ok(records) => Answer::json(&records),
@@ -613,8 +593,8 @@ fn page(path: &str, query: &[(String, String)], accepts: &dyn Fn(&str) -> bool, 
 }
 
 /// The objects that block the deletion of a terminating object, for `kubectl gc why` (X1c).
-fn remaining(query: &[(String, String)], pages: &Pages) -> Option<Remaining> {
-    let uid = Uid::new(&query.iter().find(|(key, _)| key == "uid")?.1);
+fn remaining(query: &Query, pages: &Pages) -> Option<Remaining> {
+    let uid = Uid::new(parameter(query, "uid")?);
     let state = lock(&pages.sources.state);
     let remaining = Remaining::new(&state, &uid, pages.sources.journal.now())?;
     let target = state.graph().get(&uid)?.coordinate();
@@ -622,7 +602,7 @@ fn remaining(query: &[(String, String)], pages: &Pages) -> Option<Remaining> {
     Some(Remaining { last_gone_seconds: pages.sources.journal.last_gone_seconds(&target), ..remaining })
 }
 
-pub(crate) struct Answer {
+pub struct Answer {
     code: u16,
     content_type: &'static str,
     body: String,
@@ -645,7 +625,7 @@ impl Answer {
         Answer { code, content_type: PLAIN_TEXT, body: format!("{what}\n"), head_only: false }
     }
 
-    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+    pub fn to_bytes(&self) -> Vec<u8> {
         let status = StatusCode::from_u16(self.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         let Answer { code, content_type, body, head_only } = self;
         let hint = match code {
@@ -671,31 +651,33 @@ impl Answer {
     }
 }
 
+/// The decoded parameters of a URL.
+type Query = [(String, String)];
+
+/// The first value of a parameter.
+fn parameter<'q>(query: &'q Query, name: &str) -> Option<&'q str> {
+    query.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+}
+
 /// Splits a query such as `a=1&b` into decoded pairs.
 fn parse_query(query: &str) -> Result<Vec<(String, String)>, String> {
+    let decode = |text| decode(text).ok_or_else(|| format!("the query has a broken %-escape in {text:?}"));
     let pairs = query.split('&').filter(|pair| !pair.is_empty());
     let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
     pairs.map(|(key, value)| Ok((decode(key)?, decode(value)?))).collect()
 }
 
 /// Decodes percent-encoding, and `+` as a space.
-fn decode(text: &str) -> Result<String, String> {
-    let bad = || format!("the query has a broken %-escape in {text:?}");
-    let mut decoded = Vec::with_capacity(text.len());
-    let mut bytes = text.bytes();
-    while let Some(byte) = bytes.next() {
-        decoded.push(match byte {
-            b'+' => b' ',
-            b'%' => {
-                let digit = |byte: Option<u8>| byte.and_then(|byte| char::from(byte).to_digit(16));
-                let (high, low) = (digit(bytes.next()), digit(bytes.next()));
-                u8::try_from(high.zip(low).map(|(high, low)| high * 16 + low).ok_or_else(bad)?)
-                    .map_err(|_| bad())?
-            }
-            _ => byte,
-        });
+fn decode(text: &str) -> Option<String> {
+    let text = text.replace('+', " ");
+    let mut parts = text.split('%');
+    let mut decoded = Vec::from(parts.next()?);
+    for part in parts {
+        let (digits, rest) = part.split_at_checked(2)?;
+        decoded.push(u8::from_str_radix(digits, 16).ok()?);
+        decoded.extend(rest.bytes());
     }
-    String::from_utf8(decoded).map_err(|_| bad())
+    String::from_utf8(decoded).ok()
 }
 
 #[cfg(test)]

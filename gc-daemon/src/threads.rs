@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use log::warn;
 
 /// The stack size of each thread. It is small, because there can be thousands of threads.
-pub const STACK_BYTES: usize = 512 << 10;
+pub(crate) const STACK_BYTES: usize = 512 << 10;
 
 /// Advice for the operator of a process that needs more threads.
 const RAISE_THE_LIMIT: &str =
@@ -27,7 +27,7 @@ pub fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<JoinHan
 
 /// Locks a mutex and ignores poisoning. All shared data is changed in steps that leave it consistent, and the other
 /// threads have to continue after a panic.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -42,20 +42,20 @@ pub fn has_ended(name: &str) -> String {
 }
 
 /// The name of the first thread that has ended.
-pub fn first_ended<'t>(threads: impl IntoIterator<Item = &'t JoinHandle<()>>) -> Option<String> {
+pub(crate) fn first_ended<'t>(threads: impl IntoIterator<Item = &'t JoinHandle<()>>) -> Option<String> {
     let ended = threads.into_iter().find(|thread| thread.is_finished())?;
     Some(ended.thread().name().unwrap_or("without a name").to_owned())
 }
 
 /// Waits until these threads have ended, or until the deadline.
-pub fn wait_for(threads: &[JoinHandle<()>], deadline: Instant) {
+pub(crate) fn wait_for(threads: &[JoinHandle<()>], deadline: Instant) {
     while threads.iter().any(|thread| !thread.is_finished()) && Instant::now() < deadline {
         std::thread::park_timeout(Duration::from_millis(5));
     }
 }
 
 /// Joins the threads that have ended by the deadline.
-pub fn join_within(threads: Vec<JoinHandle<()>>, deadline: Instant) {
+pub(crate) fn join_within(threads: Vec<JoinHandle<()>>, deadline: Instant) {
     wait_for(&threads, deadline);
     let (ended, hanging): (Vec<_>, Vec<_>) = threads.into_iter().partition(JoinHandle::is_finished);
     for thread in ended {

@@ -1,5 +1,4 @@
 use super::*;
-use crate::metrics::Sources;
 use expect_test::expect;
 use gc_client::Status;
 use gc_graph::OwnerReference;
@@ -7,16 +6,6 @@ use std::cell::RefCell;
 
 /// Longer than any of these tests takes on a busy machine. Only a failing test waits this long.
 const TIMEOUT: Duration = Duration::from_secs(30);
-
-fn metrics() -> Arc<Metrics> {
-    Arc::new(Metrics::new(Sources::new(gc_core::State::new(gc_core::Options::default()), 1)))
-}
-
-fn dropped(metrics: &Metrics) -> u64 {
-    let page = metrics.prometheus_text().unwrap();
-    let line = page.lines().find_map(|line| line.strip_prefix("gc_events_dropped_total ")).unwrap();
-    line.parse().unwrap()
-}
 
 fn object(namespace: &str, name: &str, uid: &str) -> Coordinate {
     Coordinate {
@@ -63,7 +52,7 @@ fn g4_event_message_matches_kube_controller_manager() {
             .unwrap();
         Ok(())
     };
-    let recorder = Recorder::start_with(&metrics(), post).unwrap();
+    let recorder = Recorder::start_with(Counter::default(), post).unwrap();
     recorder.invalid_owner_reference(&invalid("ns", "d1"));
     // The repeated event is not posted, so the next one is the event on the other object.
     recorder.invalid_owner_reference(&invalid("ns", "d1"));
@@ -237,14 +226,14 @@ fn r2_full_event_queue_drops_and_counts_events() {
         let _ = gate.recv();
         Ok(())
     };
-    let metrics = metrics();
-    let recorder = Recorder::start_with(&metrics, post).unwrap();
+    let dropped: Counter = Counter::default();
+    let recorder = Recorder::start_with(dropped.clone(), post).unwrap();
     record(&recorder, "first");
     inside.recv_timeout(TIMEOUT).expect("the first is being posted");
     (0..QUEUE_MAX).for_each(|n| record(&recorder, &n.to_string()));
-    assert_eq!(dropped(&metrics), 0);
+    assert_eq!(dropped.get(), 0);
     (0..5).for_each(|_| record(&recorder, "late"));
-    assert_eq!(dropped(&metrics), 5);
+    assert_eq!(dropped.get(), 5);
     drop(inside);
     drop(open);
     drop(recorder);
@@ -257,13 +246,13 @@ fn r6_stopping_does_not_wait_for_a_retry() {
         let _ = posts.send(());
         Err(refused(503))
     };
-    let metrics = metrics();
-    let recorder = Recorder::start_with(&metrics, post).unwrap();
+    let dropped: Counter = Counter::default();
+    let recorder = Recorder::start_with(dropped.clone(), post).unwrap();
     record(&recorder, "a");
     record(&recorder, "b");
     posted.recv_timeout(TIMEOUT).unwrap();
     drop(recorder);
     // The thread has ended without a retry, and without posting the next event.
     assert_eq!(posted.len(), 0);
-    assert_eq!(dropped(&metrics), 1);
+    assert_eq!(dropped.get(), 1);
 }

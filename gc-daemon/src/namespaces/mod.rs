@@ -1,5 +1,4 @@
-//! Deletes terminating namespaces (N1 to N5). This module has the threads of the controller: one that watches
-//! namespaces, and workers that run the attempts.
+//! Deletes terminating namespaces (N1 to N5). One thread watches namespaces, and workers run the attempts.
 //!
 //! ```text
 //! watch ─terminating namespace─▶ queue ─▶ workers (gc_core::namespaces) ─▶ API server
@@ -13,7 +12,6 @@ mod worker;
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent, Writer};
@@ -25,20 +23,13 @@ use log::{debug, warn};
 
 use crate::controller::{Context, WatchStatus};
 use crate::readers::Watch;
-use crate::threads::{self, lock};
+use crate::threads::lock;
 use kinds::KindsCache;
-pub(crate) use worker::REQUESTS_IN_PARALLEL;
+pub use worker::{REQUESTS_IN_PARALLEL, work};
 
-/// The running controller.
+/// The state that the watch and the workers share.
 #[derive(Debug)]
 pub struct NamespaceController {
-    shared: Arc<Shared>,
-    watch: Watch,
-}
-
-/// What the watch and the workers share.
-#[derive(Debug)]
-struct Shared {
     context: Arc<Context>,
     writer: Writer,
     queue: Queue<Uid>,
@@ -57,16 +48,13 @@ fn namespaces() -> ApiResource {
 }
 
 impl NamespaceController {
-    /// Starts the controller. Also returns its workers, which end when the program stops.
+    /// Creates the controller. The caller starts its workers and its watch.
     ///
     /// # Errors
     ///
-    /// A one-line message if a thread could not be started.
-    pub fn start(
-        context: &Arc<Context>,
-        queue: Queue<Uid>,
-    ) -> Result<(NamespaceController, Vec<JoinHandle<()>>), String> {
-        let shared = Arc::new(Shared {
+    /// A one-line message in a dry run.
+    pub fn new(context: &Arc<Context>, queue: Queue<Uid>) -> Result<NamespaceController, String> {
+        Ok(NamespaceController {
             context: Arc::clone(context),
             writer: context.writer.clone().ok_or("the namespace controller cannot run dry")?,
             queue,
@@ -75,46 +63,39 @@ impl NamespaceController {
             status: Mutex::default(),
             start_since_epoch: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(),
             start: Instant::now(),
-        });
-        let mut workers = Vec::new();
-        for i in 0..context.flags.concurrent_namespace_syncs {
-            let shared = Arc::clone(&shared);
-            workers.push(threads::spawn(&format!("namespace-{i}"), move || worker::run(&shared))?);
-        }
-        let watching = Arc::clone(&shared);
-        let handle = move |event: WatchEvent<MetaRef<'_>>| {
-            watching.observe(&event);
+        })
+    }
+
+    /// Starts the watch of namespaces.
+    ///
+    /// # Errors
+    ///
+    /// A one-line message if the thread could not be started.
+    pub fn watch(self: &Arc<Self>) -> Result<Watch, String> {
+        let controller = Arc::clone(self);
+        Watch::start(&self.context.client, &namespaces(), ReflectorOptions::default(), move |event| {
+            controller.observe(&event);
             ControlFlow::Continue(())
-        };
-        let watch = Watch::start(&context.client, &namespaces(), ReflectorOptions::default(), handle)?;
-        Ok((NamespaceController { shared, watch }, workers))
+        })
     }
 
     /// Whether all namespaces have been listed and are watched.
     pub fn is_watched(&self) -> bool {
-        lock(&self.shared.status).works()
+        lock(&self.status).works()
     }
 
     /// Drops the queue items of namespaces that no longer exist (F3). On a standby instance, no worker drains the
     /// queue.
     pub fn drop_stale_items(&self) {
-        let terminations = lock(&self.shared.terminations);
-        self.shared.queue.retain(|uid| terminations.contains_key(uid));
+        let terminations = lock(&self.terminations);
+        self.queue.retain(|uid| terminations.contains_key(uid));
     }
 
-    /// The thread that watches namespaces. If it exits, the controller no longer notices terminating namespaces.
-    pub fn watch(&self) -> &JoinHandle<()> {
-        &self.watch.thread
+    /// Wakes the workers that wait for a namespace, so that they exit.
+    pub fn stop(&self) {
+        self.queue.shut_down();
     }
 
-    /// Ends the workers. Returns the thread of the watch, which ends when the client is shut down.
-    pub fn stop(self) -> JoinHandle<()> {
-        self.shared.queue.shut_down();
-        self.watch.thread
-    }
-}
-
-impl Shared {
     fn observe(&self, event: &WatchEvent<MetaRef<'_>>) {
         let was_listed = lock(&self.status).update(event);
         match event {
@@ -132,7 +113,7 @@ impl Shared {
             }
             WatchEvent::Deleted(meta) => _ = lock(&self.terminations).remove(&Uid::new(meta.uid)),
             WatchEvent::Failed(error) if !was_listed => {
-                warn!("namespaces cannot be listed; will retry: {error}")
+                warn!("namespaces cannot be listed; will retry: {error}");
             }
             WatchEvent::Failed(error) => {
                 debug!("the watch of terminating namespaces failed and will be tried again: {error}");

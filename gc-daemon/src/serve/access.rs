@@ -10,6 +10,7 @@ use hashbrown::HashMap;
 use log::warn;
 use serde_json::{Value, json};
 
+use super::Answer;
 use crate::threads::lock;
 
 /// How long a granted permission is cached, as in kube-controller-manager.
@@ -97,9 +98,6 @@ fn access_review(user: &Value, field: &str, attributes: Value) -> Value {
     spec
 }
 
-/// An HTTP status and the reason, on one line.
-pub type Refusal = (u16, String);
-
 impl Access {
     /// Creates a separate API client, so that reviews never wait behind the controllers' requests.
     ///
@@ -120,9 +118,9 @@ impl Access {
     /// # Errors
     ///
     /// The token is missing or invalid (401), access is denied (403), or a review has failed (503).
-    pub fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<Viewer<'_>, Refusal> {
+    pub fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<Viewer<'_>, Answer> {
         let Some(token) = bearer_token(authorization) else {
-            return Err((401, "send a token in the header: Authorization: Bearer TOKEN".to_owned()));
+            return Err(Answer::error(401, "send a token in the header: Authorization: Bearer TOKEN"));
         };
         let permission = (token.to_owned(), path.to_owned());
         let counts = |since: &Instant| now.saturating_duration_since(*since) < PERMISSION_LASTS;
@@ -140,31 +138,26 @@ impl Access {
         Ok(viewer(user))
     }
 
-    fn ask(&self, token: &str, path: &str) -> Result<Value, Refusal> {
+    fn ask(&self, token: &str, path: &str) -> Result<Value, Answer> {
         let review = |review, spec| {
             self.client.review(review, &spec).map_err(|error| {
                 // Unauthenticated clients can trigger this warning. They cannot flood the log, because repeats are
                 // printed only once a minute.
                 warn!("cannot ask who may read the pages on the secure port: {error}");
-                (
-                    503,
-                    "the API server cannot be asked who may read this page; see the log of gc-daemon"
-                        .to_owned(),
-                )
+                let why = "the API server cannot be asked who may read this page; see the log of gc-daemon";
+                Answer::error(503, why)
             })
         };
         let owner = review(Review::Token, json!({ "token": token }))?;
         if owner["authenticated"] != true {
-            return Err((401, "the API server does not accept this token".to_owned()));
+            return Err(Answer::error(401, "the API server does not accept this token"));
         }
         let user = &owner["user"];
         let spec = access_review(user, "nonResourceAttributes", json!({ "path": path, "verb": "get" }));
         if review(Review::SubjectAccess, spec)?["allowed"] != true {
             let name = &user["username"];
-            return Err((
-                403,
-                format!("{name} may not get {path}; bind a ClusterRole with this nonResourceURL"),
-            ));
+            let why = format!("{name} may not get {path}; bind a ClusterRole with this nonResourceURL");
+            return Err(Answer::error(403, &why));
         }
         Ok(user.clone())
     }

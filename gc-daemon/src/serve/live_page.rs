@@ -11,7 +11,7 @@ use gc_graph::{Coordinate, Node, Uid};
 use serde_json::{Value, json};
 
 use super::access::Viewer;
-use super::{Answer, Pages};
+use super::{Answer, Pages, Query, parameter};
 use crate::status::Status;
 use crate::threads::lock;
 
@@ -36,8 +36,8 @@ pub fn file(path: &str) -> Option<Answer> {
 }
 
 /// Returns the data for a part of the page.
-pub fn data(path: &str, query: &[(String, String)], pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
-    let parameter = |name| query.iter().find(|(key, _)| key == name).map_or("", |(_, value)| value);
+pub fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
+    let parameter = |name| parameter(query, name).unwrap_or_default();
     let view = View { pages, viewer };
     Some(match path {
         "/ui/events" => {

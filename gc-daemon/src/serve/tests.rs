@@ -21,8 +21,11 @@ fn pages() -> Pages {
             [("concurrent-gc-syncs".into(), "50".into()), ("v".into(), "0".into())].into(),
         )),
         metrics: Arc::new(Metrics::new(sources)),
-        graph_dot: Arc::new(|uids| format!("strict digraph full {{ // {uids:?}\n}}\n")),
-        has_reasons: true,
+        graph_dot: Arc::new(|uids| {
+            let uids: Vec<String> = uids.iter().map(Uid::to_string).collect();
+            format!("strict digraph full {{ // {uids:?}\n}}\n")
+        }),
+        is_secure: false,
     }
 }
 
@@ -32,7 +35,7 @@ fn start(pages: Pages) -> Server {
 
 /// Sends a request and reads the whole response.
 fn ask(server: &Server, request: &[u8]) -> String {
-    let mut stream = TcpStream::connect(server.local_addr()).expect("connect");
+    let mut stream = TcpStream::connect(server.local_addr).expect("connect");
     stream.set_read_timeout(Some(Duration::from_secs(20))).expect("set a time-out");
     stream.write_all(request).expect("send");
     let mut answer = Vec::new();
@@ -220,7 +223,7 @@ fn r14_event_streams_send_changes_and_block_nobody() {
     let health = Arc::clone(&sources.health);
     let server = start(Pages { sources, ..pages() });
     let open = |_| {
-        let mut stream = TcpStream::connect(server.local_addr()).unwrap();
+        let mut stream = TcpStream::connect(server.local_addr).unwrap();
         stream.set_read_timeout(Some(STREAM_TIME_MAX / 2)).unwrap();
         stream.write_all(b"GET /ui/events HTTP/1.1\r\n\r\n").unwrap();
         let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
@@ -279,9 +282,9 @@ fn r14_names_of_other_sites_are_refused() {
 fn r14_r13_only_the_files_of_the_page_are_public() {
     let access = Access::new(&Config::plain("http://127.0.0.1:1"), &Options::default()).unwrap();
     let security = Security { certificate: Certificate::new(None).unwrap(), access };
-    let pages = Pages { has_reasons: false, ..pages() };
+    let pages = Pages { is_secure: true, ..pages() };
     let server = Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, Some(security)).unwrap();
-    let client = secure_client(server.local_addr(), "x");
+    let client = secure_client(server.local_addr, "x");
     let paths =
         ["/ui", "/ui/page.js", "/ui/page.css", "/ui/waiting", "/ui/deletions", "/ui/search", "/ui/relatives"];
     let codes = paths.map(|path| client.send(&Request::get(path, "")).unwrap().code);
@@ -349,7 +352,7 @@ fn r7_more_than_a_hundred_uids_are_refused() {
 #[test]
 fn r7_a_request_that_is_cut_off_is_refused() {
     let server = start(pages());
-    let mut stream = TcpStream::connect(server.local_addr()).unwrap();
+    let mut stream = TcpStream::connect(server.local_addr).unwrap();
     stream.write_all(b"GET /livez HTTP/1.1\r\nHost").unwrap();
     stream.shutdown(Shutdown::Write).unwrap();
     let mut answer = String::new();
@@ -363,7 +366,7 @@ fn r7_a_request_that_is_cut_off_is_refused() {
 #[test]
 fn r7_request_sent_byte_by_byte_is_read() {
     let server = start(pages());
-    let mut stream = TcpStream::connect(server.local_addr()).unwrap();
+    let mut stream = TcpStream::connect(server.local_addr).unwrap();
     stream.set_nodelay(true).unwrap();
     for byte in b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n" {
         stream.write_all(&[*byte]).unwrap();
@@ -391,7 +394,7 @@ fn r7_silent_client_gets_request_timeout() {
 fn r2_more_clients_than_threads_are_all_answered() {
     let server = start(pages());
     let try_get = || {
-        let mut stream = TcpStream::connect(server.local_addr()).ok()?;
+        let mut stream = TcpStream::connect(server.local_addr).ok()?;
         stream.write_all(b"GET /livez HTTP/1.1\r\n\r\n").ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
@@ -408,11 +411,11 @@ fn r2_more_clients_than_threads_are_all_answered() {
 
 #[test]
 fn r7_clients_that_leave_do_not_stop_the_server() {
-    let graph_dot = Arc::new(|_: &[String]| "x".repeat(32 << 20));
+    let graph_dot = Arc::new(|_: &[Uid]| "x".repeat(32 << 20));
     let server = start(Pages { graph_dot, ..pages() });
     for request in ["", "GET", "GET /debug/controllers/garbagecollector/graph HTTP/1.1\r\n\r\n"] {
         for _ in 0..2 * PAGES_MAX {
-            let mut stream = TcpStream::connect(server.local_addr()).unwrap();
+            let mut stream = TcpStream::connect(server.local_addr).unwrap();
             stream.write_all(request.as_bytes()).unwrap();
         }
     }
@@ -424,7 +427,7 @@ fn r7_clients_that_leave_do_not_stop_the_server() {
 
 #[test]
 fn r7_panic_in_a_page_returns_500() {
-    let graph_dot = Arc::new(|_: &[String]| panic!("this panic belongs to the test"));
+    let graph_dot = Arc::new(|_: &[Uid]| panic!("this panic belongs to the test"));
     let server = start(Pages { graph_dot, ..pages() });
     for _ in 0..2 * PAGES_MAX {
         let answer = get(&server, "/debug/controllers/garbagecollector/graph");
@@ -436,7 +439,7 @@ fn r7_panic_in_a_page_returns_500() {
 #[test]
 fn r6_stopping_ends_idle_connections() {
     let server = start(pages());
-    let address = server.local_addr();
+    let address = server.local_addr;
     let idle: Vec<_> = (0..2 * CONNECTIONS_MAX).map(|_| TcpStream::connect(address).unwrap()).collect();
     let begin = Instant::now();
     drop(server);
@@ -451,7 +454,7 @@ fn r6_stopping_ends_idle_connections() {
 #[test]
 fn r7_an_address_that_is_taken_is_an_error() {
     let first = start(pages());
-    let error = Server::start(first.local_addr(), pages(), None).err().map(|error| error.kind());
+    let error = Server::start(first.local_addr, pages(), None).err().map(|error| error.kind());
     assert_eq!(error, Some(io::ErrorKind::AddrInUse));
 }
 
@@ -475,12 +478,12 @@ fn secure_client(address: SocketAddr, token: &str) -> Client {
 fn r13_silent_clients_do_not_delay_health_checks() {
     let access = Access::new(&Config::plain("http://127.0.0.1:1"), &Options::default()).unwrap();
     let security = Security { certificate: Certificate::new(None).unwrap(), access };
-    let pages = Pages { has_reasons: false, ..pages() };
+    let pages = Pages { is_secure: true, ..pages() };
     let server = Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, Some(security)).unwrap();
     let silent: Vec<_> =
-        (0..2 * SECURE_CONNECTIONS_MAX).map(|_| TcpStream::connect(server.local_addr()).unwrap()).collect();
+        (0..2 * SECURE_CONNECTIONS_MAX).map(|_| TcpStream::connect(server.local_addr).unwrap()).collect();
     let begin = Instant::now();
-    let answer = secure_client(server.local_addr(), "x").send(&Request::get("/readyz", "")).unwrap();
+    let answer = secure_client(server.local_addr, "x").send(&Request::get("/readyz", "")).unwrap();
     // The response must arrive before the silent clients time out.
     assert!(begin.elapsed() < HEAD_TIMEOUT, "{:?}", begin.elapsed());
     drop(silent);
@@ -507,7 +510,7 @@ fn r13_api_server_decides_who_reads_a_page() {
         let now = start + Duration::from_secs(after_s);
         match access.check(authorization.as_bytes(), "/metrics", now) {
             Ok(_) => "allowed\n".to_owned(),
-            Err((code, why)) => format!("{code} {why}\n"),
+            Err(Answer { code, body, .. }) => format!("{code} {body}"),
         }
     };
     let invalid = ("token", json!({"authenticated": false}));

@@ -50,7 +50,7 @@ pub fn with_built_in(given: Vec<Profile>) -> Vec<Profile> {
 }
 
 /// Parses the profiles in `text`. Returns a one-line message on error.
-pub(crate) fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
+pub fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
     if text.trim().is_empty() {
         return Err("it is empty; add profiles, see docs/ttl.md".to_owned());
     }

@@ -32,7 +32,7 @@ const CLOCK_CHECK_MS: i64 = 5_000;
 
 /// A controller that deletes the finished jobs of one resource when their TTL has expired.
 #[derive(Debug)]
-pub(super) struct TtlController {
+pub struct TtlController {
     /// The name of the equivalent controller in kube-controller-manager or Volcano. It is the source of Events.
     name: &'static str,
     profile: Arc<Profile>,
@@ -66,7 +66,7 @@ struct State {
 
 impl TtlController {
     /// Creates a controller. Its watch starts after the first discovery.
-    pub(super) fn new(profile: Profile, context: &Arc<Context>) -> Result<TtlController, String> {
+    pub fn new(profile: Profile, context: &Arc<Context>) -> Result<TtlController, String> {
         let in_flight_max = workers(&context.flags, &profile) * IN_FLIGHT_PER_WORKER;
         let profile = Arc::new(profile);
         let fields = Fields::new(profile.paths()).map_err(|e| format!("{}: {e}", profile.name()))?;
@@ -93,7 +93,7 @@ impl TtlController {
     }
 
     /// Puts due jobs into the queue until the program stops.
-    pub(super) fn schedule(&self) {
+    pub fn schedule(&self) {
         let mut state = lock(&self.state);
         while !self.context.is_stopping() {
             if !self.context.leadership.is_leader() {
@@ -116,7 +116,7 @@ impl TtlController {
     }
 
     /// Deletes due jobs until the program stops.
-    pub(super) fn work(&self) {
+    pub fn work(&self) {
         self.context.run_worker(&self.queue, |job| self.attempt(job));
     }
 
@@ -221,7 +221,7 @@ impl TtlController {
     }
 
     /// Starts or stops the watch after a discovery (T4).
-    pub(super) fn discovered(self: &Arc<Self>, discovery: &Discovery) {
+    pub fn discovered(self: &Arc<Self>, discovery: &Discovery) {
         let (mut guard, name) = (lock(&self.state), self.profile.name());
         let state = &mut *guard;
         if state.generation == 0 {
@@ -294,13 +294,13 @@ impl TtlController {
     }
 
     /// Whether the resource has been listed and is watched, or needs no watch because it is not served or was refused.
-    pub(super) fn is_watched(&self) -> bool {
+    pub fn is_watched(&self) -> bool {
         let state = lock(&self.state);
         !state.needs_setup && (state.watch.is_none() || state.status.works())
     }
 
     /// Updates the metrics. This goes through all jobs, so call it about once per second.
-    pub(super) fn count_jobs(&self) {
+    pub fn count_jobs(&self) {
         let mut state = lock(&self.state);
         if std::mem::take(&mut state.has_changed) {
             self.context.metrics.ttl.jobs(self.profile.name(), state.engine.counts(now_ms()));
@@ -308,7 +308,7 @@ impl TtlController {
     }
 
     /// Wakes the threads that wait for jobs, and stops the watch. Returns the thread of the watch.
-    pub(super) fn stop(&self) -> Option<JoinHandle<()>> {
+    pub fn stop(&self) -> Option<JoinHandle<()>> {
         self.queue.shut_down();
         let mut state = lock(&self.state);
         self.has_earlier_job.notify_one();

@@ -17,7 +17,7 @@ use crate::ttl::{config, now_ms};
 /// # Errors
 ///
 /// Returns a one-line message if the configuration is invalid or a list fails.
-pub fn list(flags: &Flags, out: &mut dyn Write) -> Result<(), String> {
+pub fn list_ttls(flags: &Flags, out: &mut dyn Write) -> Result<(), String> {
     let profiles = config::with_built_in(config::read(flags, None)?);
     let config =
         Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(|e| e.to_string())?;

@@ -10,27 +10,20 @@
 //! DELETE contains the version that was read. Therefore the TTL controllers need no pause during a relist or after a
 //! restore from a backup.
 
-pub(crate) mod config;
+pub mod config;
 mod controller;
 mod eligible;
 pub mod list;
-pub(crate) mod metrics;
+pub mod metrics;
 
-use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_client::{ApiResource, Discovery};
 use gc_core::Propagation;
 use gc_core::ttl::Profile;
-use gc_graph::Uid;
-use gc_queue::Queue;
 
-use crate::controller::Context;
 use crate::flags::{Controller, Flags};
-use crate::namespaces::NamespaceController;
-use crate::threads;
-use controller::TtlController;
+pub use controller::TtlController;
 
 /// The profiles of the TTL controllers that the flags enable.
 ///
@@ -71,78 +64,6 @@ pub fn workers(flags: &Flags, profile: &Profile) -> usize {
     match controller_of(profile) {
         Controller::VolcanoGc => flags.worker_threads_for_gc,
         _ => flags.concurrent_ttl_after_finished_syncs,
-    }
-}
-
-/// The running TTL controllers and the namespace controller.
-#[derive(Debug, Default)]
-pub struct Controllers {
-    running: Vec<Arc<TtlController>>,
-    namespaces: Option<NamespaceController>,
-    /// The worker threads, and the scheduler thread of each TTL controller.
-    threads: Vec<JoinHandle<()>>,
-}
-
-impl Controllers {
-    /// Starts the controllers. The TTL controllers are idle until the first call of [`Controllers::discovered`].
-    ///
-    /// # Errors
-    ///
-    /// Returns a one-line message if a field path in a profile is invalid or a thread cannot be started.
-    pub fn start(
-        profiles: Vec<Profile>,
-        context: &Arc<Context>,
-        namespaces: &Queue<Uid>,
-    ) -> Result<Controllers, String> {
-        let mut controllers = Controllers::default();
-        for profile in profiles {
-            let workers = workers(&context.flags, &profile);
-            let controller = Arc::new(TtlController::new(profile, context)?);
-            controllers.running.push(controller.clone());
-            for i in 0..workers {
-                let controller = controller.clone();
-                controllers.threads.push(threads::spawn(&format!("expire-{i}"), move || controller.work())?);
-            }
-            controllers.threads.push(threads::spawn("ttl", move || controller.schedule())?);
-        }
-        if context.flags.runs(Controller::Namespace) {
-            let (controller, workers) = NamespaceController::start(context, namespaces.clone())?;
-            controllers.namespaces = Some(controller);
-            controllers.threads.extend(workers);
-        }
-        Ok(controllers)
-    }
-
-    /// Tells the controllers which resources are served (T4).
-    pub fn discovered(&self, discovery: &Discovery) {
-        self.running.iter().for_each(|controller| controller.discovered(discovery));
-    }
-
-    /// Whether all served resources have been listed and are watched.
-    pub fn are_watched(&self) -> bool {
-        self.running.iter().all(|controller| controller.is_watched())
-            && self.namespaces.as_ref().is_none_or(NamespaceController::is_watched)
-    }
-
-    /// The name of a thread that has ended although the controllers are not stopping.
-    pub fn ended_thread(&self) -> Option<String> {
-        let watch = self.namespaces.iter().map(NamespaceController::watch);
-        threads::first_ended(self.threads.iter().chain(watch))
-    }
-
-    /// Updates the TTL metrics, and drops stale items from the namespace queue. Call this about once per second.
-    pub fn tick(&self) {
-        self.running.iter().for_each(|controller| controller.count_jobs());
-        self.namespaces.iter().for_each(NamespaceController::drop_stale_items);
-    }
-
-    /// Stops the controllers after `Context::begin_stop`. Returns the worker threads, which exit after their current
-    /// request, and the watch threads, which exit when the client is shut down.
-    pub fn stop(self) -> (Vec<JoinHandle<()>>, Vec<JoinHandle<()>>) {
-        let namespaces = self.namespaces.map(NamespaceController::stop);
-        let watches =
-            self.running.iter().flat_map(|controller| controller.stop()).chain(namespaces).collect();
-        (self.threads, watches)
     }
 }
 
