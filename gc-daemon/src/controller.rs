@@ -2,6 +2,8 @@
 //!
 //! An attempt is a state machine from `gc_core`. It returns one request at a time and takes the reply, until it has an
 //! outcome. The controller puts the outcome back into its state.
+//!
+//! [`Controllers`] starts and stops all controllers except the garbage collector, which the event loop runs.
 
 use std::fmt::Display;
 use std::hash::Hash;

@@ -53,9 +53,7 @@ pub fn init(verbosity: u8, format: LogFormat) {
     let counter = Arc::clone(&lost);
     let write = move |lines: &[u8]| {
         write_stderr(lines);
-        if let count @ 1.. = lost.swap(0, Ordering::Relaxed) {
-            write_stderr(lost_warning(count, format).as_bytes());
-        }
+        write_stderr(take_lost_warning(&lost, format).unwrap_or_default().as_bytes());
     };
     // If the thread cannot be started, lines are written directly.
     let backlog = Backlog::start("log", counter, write).ok();
@@ -103,11 +101,12 @@ fn color(level: Level) -> &'static str {
     }
 }
 
-/// The warning that reports how many lines were dropped.
-fn lost_warning(count: u64, format: LogFormat) -> String {
+/// Resets the number of dropped lines, and returns a warning that reports it, unless it was zero.
+fn take_lost_warning(lost: &AtomicU64, format: LogFormat) -> Option<String> {
+    let count @ 1.. = lost.swap(0, Ordering::Relaxed) else { return None };
     let message = &format!("{count} lines of the log were lost: standard error was blocked");
-    Line { timestamp: Timestamp::now(), level: Level::Warn, target: module_path!(), message }
-        .format(format, false)
+    let line = Line { timestamp: Timestamp::now(), level: Level::Warn, target: module_path!(), message };
+    Some(line.format(format, false))
 }
 
 /// The level of a module at a verbosity. None of our crates logs a secret at any level.
@@ -332,9 +331,14 @@ mod tests {
 
     #[test]
     fn r2_lost_log_lines_are_reported() {
-        let value: serde_json::Value = serde_json::from_str(&lost_warning(3, LogFormat::Json)).unwrap();
+        let lost = AtomicU64::new(3);
+        let json = take_lost_warning(&lost, LogFormat::Json).unwrap();
+        assert_eq!(take_lost_warning(&lost, LogFormat::Json), None, "each line is reported once");
+        let value: serde_json::Value = serde_json::from_str(&json).unwrap();
         assert_eq!(value["msg"], "3 lines of the log were lost: standard error was blocked");
-        assert!(lost_warning(3, LogFormat::Text).ends_with("standard error was blocked\n"));
+        assert!(
+            take_lost_warning(&3.into(), LogFormat::Text).unwrap().ends_with("standard error was blocked\n")
+        );
     }
 
     #[test]
