@@ -8,27 +8,25 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::Receiver;
 use gc_client::{Client, Config, Options, Writer};
+use gc_core::State;
 use gc_core::ttl::Profile;
-use gc_core::{Propagation, State};
-use gc_graph::Uid;
 use log::{info, warn};
 use serde_json::json;
 
-use crate::controller::Context;
+use crate::controller::{Context, Controllers};
 use crate::events::Recorder;
-use crate::flags::{Controller, Flags, MetricsBindAddress};
+use crate::flags::{Controller, Flags};
 use crate::leader_election::{Election, Leadership};
 use crate::metrics::{Metrics, Sources};
-use crate::namespaces;
-use crate::open_files;
 use crate::recording::Recording;
-use crate::reload;
 use crate::run::run;
 use crate::serve::access::Access;
 use crate::serve::certificate::{Certificate, Files};
 use crate::serve::{self, Pages, Security, Server};
 use crate::threads::{self, lock};
-use crate::ttl::{self, Controllers};
+use crate::{namespaces, open_files, reload, ttl};
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The number of requests that may be in flight per worker. A worker that orphans dependents sends several in parallel.
 const IN_FLIGHT_PER_WORKER: usize = 2;
@@ -43,8 +41,8 @@ const RELEASE_WITHIN: Duration = Duration::from_millis(500);
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
-    let controllers = ttl_controllers(flags)?;
-    let options = client_options(flags, &controllers);
+    let profiles = ttl::enabled_profiles(flags)?;
+    let options = client_options(flags, &profiles);
     let secure_connections = if flags.secure_port == 0 { 0 } else { serve::SECURE_CONNECTIONS_MAX };
     let watches_max =
         open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)?;
@@ -68,9 +66,9 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     let permission = leadership.clone();
     let writer =
         (!flags.dry_run).then(|| Writer::with_permission(client.clone(), move || permission.permission()));
-    let recorder = Recorder::start(writer.as_ref(), &metrics)?;
+    let recorder = Recorder::start(writer.clone(), metrics.clone())?;
     let journal = sources.journal.clone();
-    let context = Context {
+    let context = Arc::new(Context {
         flags: flags.clone(),
         client,
         writer,
@@ -80,21 +78,15 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
         leadership,
         recording: flags.record.as_ref().map(|path| Recording::start(path, journal.start())).transpose()?,
         is_stopping: AtomicBool::new(false),
-    };
-    let context = Arc::new(context);
+    });
     let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
     let names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
-    info!(
-        "gc-daemon {} runs {} against {}{proxy}",
-        env!("CARGO_PKG_VERSION"),
-        names.join(", "),
-        config.server()
-    );
+    info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
     if flags.dry_run {
         info!("this is a dry run: nothing is changed");
     }
-    let ttl = Controllers::start(controllers, &context, &sources.namespaces)?;
-    let outcome = run(sources, context.clone(), watches_max, &reloads, ttl, election.as_ref(), stop);
+    let controllers = Controllers::start(profiles, &context, &sources.namespaces)?;
+    let outcome = run(sources, context.clone(), watches_max, &reloads, controllers, election.as_ref(), stop);
     if let Some(election) = election {
         // This instance has stopped writing, so release the Lease for another instance.
         threads::join_within(vec![election.stop()], Instant::now() + RELEASE_WITHIN);
@@ -106,82 +98,20 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     outcome
 }
 
-/// The TTL controllers that the flags enable. A profile in `--ttl-config` replaces the built-in profile for the same
-/// resource.
-fn ttl_controllers(flags: &Flags) -> Result<Vec<ttl::Settings>, String> {
-    let allowed = ttl::config::Allowed::These(&flags.ttl_allowed_resources);
-    let given = flags.ttl_config.as_deref().map(|file| ttl::config::read(file, allowed)).transpose()?;
-    let volcano = Profile::volcano_job();
-    let (volcanos, others): (Vec<Profile>, Vec<Profile>) =
-        given.unwrap_or_default().into_iter().partition(|profile| profile.name() == volcano.name());
-    let mut controllers = Vec::new();
-    for (controller, workers, built_in, mut profiles) in [
-        (
-            Controller::TtlAfterFinished,
-            flags.concurrent_ttl_after_finished_syncs,
-            Profile::batch_job(),
-            others,
-        ),
-        (Controller::VolcanoGc, flags.worker_threads_for_gc, volcano, volcanos),
-    ] {
-        let name = controller.name();
-        if flags.runs(controller) {
-            if profiles.iter().all(|profile| profile.name() != built_in.name()) {
-                profiles.insert(0, built_in);
-            }
-            controllers.extend(profiles.into_iter().map(|profile| {
-                let is_allowed = flags.ttl_allowed_resources.iter().any(|name| name == profile.name());
-                ttl::Settings { name, workers, profile, is_allowed }
-            }));
-        } else if let Some(profile) = profiles.first() {
-            let profile = profile.name();
-            return Err(format!(
-                "--ttl-config: has a profile for {profile}, but --controllers leaves out {name}"
-            ));
-        }
+fn client_options(flags: &Flags, profiles: &[Profile]) -> Options {
+    let mut max_in_flight = flags.concurrent_gc_syncs * IN_FLIGHT_PER_WORKER;
+    max_in_flight += profiles.iter().map(|profile| ttl::workers(flags, profile)).sum::<usize>();
+    if flags.runs(Controller::Namespace) {
+        max_in_flight += flags.concurrent_namespace_syncs * namespaces::REQUESTS_IN_PARALLEL;
     }
-    check_ignored(flags, &controllers)?;
-    Ok(controllers)
-}
-
-/// Rejects a TTL profile that deletes an ignored resource with Foreground or Orphan. These policies need a garbage
-/// collector that watches the resource, or the objects would stay terminating for ever.
-fn check_ignored(flags: &Flags, controllers: &[ttl::Settings]) -> Result<(), String> {
-    let is_ignored =
-        |it: &&ttl::Settings| flags.gc_ignored_resources.iter().any(|name| name == it.profile.name());
-    let mut ignored = controllers.iter().filter(is_ignored);
-    match ignored.find(|it| it.profile.propagation() != Propagation::Background) {
-        Some(ttl::Settings { name, profile, .. }) if flags.runs(Controller::GarbageCollector) => {
-            Err(format!(
-                "--gc-ignored-resources {}: {name} deletes them with the policy {}, which needs the garbage collector; remove \
-             the resource here, or set `propagation: Background` in --ttl-config",
-                profile.name(),
-                profile.propagation()
-            ))
-        }
-        _ => Ok(()),
-    }
-}
-
-fn namespace_requests(flags: &Flags) -> usize {
-    let runs = flags.runs(Controller::Namespace);
-    if runs { flags.concurrent_namespace_syncs.saturating_mul(namespaces::REQUESTS_IN_PARALLEL) } else { 0 }
-}
-
-fn client_options(flags: &Flags, ttl_controllers: &[ttl::Settings]) -> Options {
-    let ttl_workers: usize = ttl_controllers.iter().map(|controller| controller.workers).sum();
     Options {
-        max_in_flight: flags
-            .concurrent_gc_syncs
-            .saturating_mul(IN_FLIGHT_PER_WORKER)
-            .saturating_add(ttl_workers)
-            .saturating_add(namespace_requests(flags)),
+        max_in_flight,
         qps: flags.kube_api_qps,
         burst: match flags.kube_api_burst {
             0 => flags.kube_api_qps.ceil() as u32,
             burst => burst,
         },
-        user_agent: format!("gc-daemon/{} garbage-collector", env!("CARGO_PKG_VERSION")),
+        user_agent: format!("gc-daemon/{VERSION} garbage-collector"),
         ..Options::default()
     }
 }
@@ -190,14 +120,11 @@ fn pages(flags: &Flags, sources: &Sources, metrics: &Arc<Metrics>) -> Pages {
     let state = Arc::clone(&sources.state);
     Pages {
         sources: sources.clone(),
-        lease: flags.lease().map(|(namespace, name)| (namespace.to_owned(), name.to_owned())),
+        lease: flags.lease(),
         flags: Arc::new(flags.values.clone().into()),
         metrics: Arc::clone(metrics),
-        graph_dot: Arc::new(move |uids| {
-            let uids: Vec<Uid> = uids.iter().map(|uid| Uid::new(uid)).collect();
-            lock(&state).graph().dot(&uids)
-        }),
-        has_reasons: true,
+        graph_dot: Arc::new(move |uids| lock(&state).graph().dot(uids)),
+        is_secure: false,
     }
 }
 
@@ -214,7 +141,7 @@ fn serve_securely(
     let files = flags.tls_cert_file.clone().zip(flags.tls_private_key_file.clone());
     let files = files.map(|(certificate, key)| Files { certificate, key });
     let security = Security { certificate: Certificate::new(files)?, access: Access::new(config, options)? };
-    let pages = Pages { has_reasons: false, ..pages.clone() };
+    let pages = Pages { is_secure: true, ..pages.clone() };
     let address = SocketAddr::new(flags.bind_address, flags.secure_port);
     let server = Server::start(address, pages, Some(security))
         .map_err(|error| cannot_serve(&format!("--secure-port {}", flags.secure_port), &error))?;
@@ -234,16 +161,16 @@ fn cannot_serve(flag: &str, error: &io::Error) -> String {
 }
 
 fn serve(flags: &Flags, pages: Pages) -> Result<Option<Server>, String> {
-    let MetricsBindAddress::On(address) = flags.metrics_bind_address else {
+    let Some(address) = flags.metrics_bind_address else {
         info!("--metrics-bind-address is off: no pages over plain HTTP");
         return Ok(None);
     };
     let server = Server::start(address, pages, None)
         .map_err(|error| cannot_serve(&format!("--metrics-bind-address {address}"), &error))?;
-    info!("health, metrics and the debug graph are at http://{}", server.local_addr());
+    info!("health, metrics and the debug graph are at http://{}", server.local_addr);
     if address.port() == 0 {
         // Ignore the error if standard output is closed: the address is also logged.
-        let _ = writeln!(io::stdout(), "{}", json!({ "metricsBindAddress": server.local_addr() }));
+        let _ = writeln!(io::stdout(), "{}", json!({ "metricsBindAddress": server.local_addr }));
     }
     Ok(Some(server))
 }
@@ -268,7 +195,7 @@ mod tests {
         let problem = |controllers: &str| {
             let controllers = format!("--controllers={controllers}");
             let args = ["gc-daemon", "--gc-ignored-resources=pods,jobs.batch", &controllers];
-            ttl_controllers(&Flags::from_args(args).unwrap()).err()
+            ttl::enabled_profiles(&Flags::from_args(args).unwrap()).err()
         };
         assert!(problem("*").unwrap().starts_with("--gc-ignored-resources jobs.batch: "));
         assert_eq!(problem("garbage-collector-controller"), None);

@@ -101,7 +101,7 @@ const TTL_CONFIG: Target = Target {
     memory: Memory { fixed_bytes: 4 << 20, per_input_byte: 4_000 },
     check: |input| {
         let Ok(text) = std::str::from_utf8(input) else { return Ok("no text".into()) };
-        match crate::ttl::config::parse(text, crate::ttl::config::Allowed::All) {
+        match crate::ttl::config::parse(text, None) {
             Ok(profiles) => Ok(format!("{} profiles", profiles.len())),
             Err(what) => {
                 ensure_one_line(&what)?;
@@ -163,7 +163,7 @@ const HTTP_HEAD: Target = Target {
             flags: Arc::default(),
             metrics: Arc::new(Metrics::new(sources)),
             graph_dot: Arc::new(|uids| format!("{uids:?}")),
-            has_reasons: true,
+            is_secure: false,
         };
         let answered = answer(head, &pages, &|_, _| Ok(Viewer::Unrestricted)).to_bytes();
         let text = String::from_utf8(answered).map_err(|_| "the answer is not valid UTF-8")?;

@@ -11,7 +11,7 @@ use gc_graph::{Coordinate, Node, Uid};
 use serde_json::{Value, json};
 
 use super::access::Viewer;
-use super::{Answer, Pages};
+use super::{Answer, Pages, Query, parameter};
 use crate::status::Status;
 use crate::threads::lock;
 
@@ -36,8 +36,8 @@ pub fn file(path: &str) -> Option<Answer> {
 }
 
 /// Returns the data for a part of the page.
-pub fn data(path: &str, query: &[(String, String)], pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
-    let parameter = |name| query.iter().find(|(key, _)| key == name).map_or("", |(_, value)| value);
+pub fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
+    let parameter = |name| parameter(query, name).unwrap_or_default();
     let view = View { pages, viewer };
     Some(match path {
         "/ui/events" => {
@@ -78,7 +78,7 @@ impl View<'_> {
     /// Returns the status. Its messages can mention any object, so a client without access to `/status` gets only
     /// counts.
     fn status(&self) -> Value {
-        let mut status = json!(Status::new(&self.pages.sources, &self.pages.lease));
+        let mut status = json!(Status::new(&self.pages.sources, self.pages.lease.as_ref()));
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
             for (name, field) in fields {
                 match name.as_str() {

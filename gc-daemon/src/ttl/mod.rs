@@ -10,116 +10,67 @@
 //! DELETE contains the version that was read. Therefore the TTL controllers need no pause during a relist or after a
 //! restore from a backup.
 
-pub(crate) mod config;
+pub mod config;
 mod controller;
 mod eligible;
 pub mod list;
-pub(crate) mod metrics;
+pub mod metrics;
 
-use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_client::{ApiResource, Discovery};
+use gc_core::Propagation;
 use gc_core::ttl::Profile;
-use gc_graph::Uid;
-use gc_queue::Queue;
 
-use crate::controller::Context;
-use crate::flags::Controller;
-use crate::namespaces::NamespaceController;
-use crate::threads;
-use controller::TtlController;
+use crate::flags::{Controller, Flags};
+pub use controller::TtlController;
 
-/// The settings of the TTL controller of one resource.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// The name of the equivalent controller in kube-controller-manager or Volcano. It is used as the source of Events.
-    pub name: &'static str,
-    /// The number of workers.
-    pub workers: usize,
-    /// Describes the resource, and when its objects are deleted.
-    pub profile: Profile,
-    /// Whether the resource is in `--ttl-allowed-resources`, which is required if it is cluster-scoped (T7).
-    pub is_allowed: bool,
+/// The profiles of the TTL controllers that the flags enable.
+///
+/// # Errors
+///
+/// A one-line message if `--ttl-config` is invalid, or conflicts with another flag.
+pub fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, String> {
+    let given = config::read(flags, Some(&flags.ttl_allowed_resources))?;
+    if let Some(profile) = given.iter().find(|it| !flags.runs(controller_of(it))) {
+        let (profile, name) = (profile.name(), controller_of(profile).name());
+        return Err(format!(
+            "--ttl-config: has a profile for {profile}, but --controllers leaves out {name}"
+        ));
+    }
+    let mut profiles = config::with_built_in(given);
+    profiles.retain(|profile| flags.runs(controller_of(profile)));
+    // With Foreground or Orphan, objects stay terminating for ever unless the garbage collector watches them.
+    for profile in profiles.iter().filter(|_| flags.runs(Controller::GarbageCollector)) {
+        let (resource, name, policy) = (profile.name(), controller_of(profile).name(), profile.propagation());
+        if policy != Propagation::Background && flags.gc_ignored_resources.iter().any(|it| it == resource) {
+            return Err(format!(
+                "--gc-ignored-resources {resource}: {name} deletes them with the policy {policy}, which needs the \
+                 garbage collector; remove the resource here, or set `propagation: Background` in --ttl-config"
+            ));
+        }
+    }
+    Ok(profiles)
 }
 
-/// The running TTL controllers and the namespace controller.
-#[derive(Debug, Default)]
-pub struct Controllers {
-    running: Vec<Arc<TtlController>>,
-    namespaces: Option<NamespaceController>,
-    /// The worker threads, and the scheduler thread of each TTL controller.
-    threads: Vec<JoinHandle<()>>,
+/// The entry of `--controllers` that enables a profile.
+fn controller_of(profile: &Profile) -> Controller {
+    let is_volcano = profile.name() == Profile::volcano_job().name();
+    if is_volcano { Controller::VolcanoGc } else { Controller::TtlAfterFinished }
 }
 
-impl Controllers {
-    /// Starts the controllers. The TTL controllers are idle until the first call of [`Controllers::discovered`].
-    ///
-    /// # Errors
-    ///
-    /// Returns a one-line message if a field path in a profile is invalid or a thread cannot be started.
-    pub fn start(
-        settings: Vec<Settings>,
-        context: &Arc<Context>,
-        namespaces: &Queue<Uid>,
-    ) -> Result<Controllers, String> {
-        let mut controllers = Controllers::default();
-        for settings in settings {
-            let workers = settings.workers;
-            let controller = Arc::new(TtlController::new(settings, context)?);
-            controllers.running.push(controller.clone());
-            for i in 0..workers {
-                let controller = controller.clone();
-                controllers.threads.push(threads::spawn(&format!("expire-{i}"), move || controller.work())?);
-            }
-            controllers.threads.push(threads::spawn("ttl", move || controller.schedule())?);
-        }
-        if context.flags.runs(Controller::Namespace) {
-            let (controller, workers) = NamespaceController::start(context, namespaces.clone())?;
-            controllers.namespaces = Some(controller);
-            controllers.threads.extend(workers);
-        }
-        Ok(controllers)
-    }
-
-    /// Tells the controllers which resources are served (T4).
-    pub fn discovered(&self, discovery: &Discovery) {
-        self.running.iter().for_each(|controller| controller.discovered(discovery));
-    }
-
-    /// Whether all served resources have been listed and are watched.
-    pub fn are_watched(&self) -> bool {
-        self.running.iter().all(|controller| controller.is_watched())
-            && self.namespaces.as_ref().is_none_or(NamespaceController::is_watched)
-    }
-
-    /// The name of a thread that has ended although the controllers are not stopping.
-    pub fn ended_thread(&self) -> Option<String> {
-        let watch = self.namespaces.iter().map(NamespaceController::watch);
-        threads::first_ended(self.threads.iter().chain(watch))
-    }
-
-    /// Updates the TTL metrics, and drops stale items from the namespace queue. Call this about once per second.
-    pub fn tick(&self) {
-        self.running.iter().for_each(|controller| controller.count_jobs());
-        self.namespaces.iter().for_each(NamespaceController::drop_stale_items);
-    }
-
-    /// Stops the controllers after `Context::begin_stop`. Returns the worker threads, which exit after their current
-    /// request, and the watch threads, which exit when the client is shut down.
-    pub fn stop(self) -> (Vec<JoinHandle<()>>, Vec<JoinHandle<()>>) {
-        let namespaces = self.namespaces.map(NamespaceController::stop);
-        let watches =
-            self.running.iter().flat_map(|controller| controller.stop()).chain(namespaces).collect();
-        (self.threads, watches)
+/// The number of workers for a profile.
+pub fn workers(flags: &Flags, profile: &Profile) -> usize {
+    match controller_of(profile) {
+        Controller::VolcanoGc => flags.worker_threads_for_gc,
+        _ => flags.concurrent_ttl_after_finished_syncs,
     }
 }
 
 /// Returns a warning if the profile's unserved resource looks like a typo: the server serves another version or a
 /// similar name. Otherwise returns `None`, because the resource may be installed later (T4).
 fn unserved_profile(profile: &Profile, discovery: &Discovery) -> Option<String> {
-    let (name, version) = (profile.name(), profile.version());
+    let (name, version) = (profile.name(), profile.resource().version.as_str());
     let is_it = |it: &&ApiResource| it.to_string() == name;
     let served: Vec<&str> = discovery.resources.iter().filter(is_it).map(|it| it.version.as_str()).collect();
     let is_built_in = [Profile::batch_job(), Profile::volcano_job()].iter().any(|it| it.name() == name);
