@@ -254,10 +254,14 @@ impl Config {
         kubeconfig: Option<&Path>,
         context: Option<&str>,
     ) -> Result<Config, ConfigError> {
+        let fix = "write the contents to a file, and use the path of this file";
         if let Some(path) = kubeconfig {
+            let location = Location::new("the command line", "--kubeconfig");
+            kubeconfig::refuse_contents(&path.to_string_lossy(), &location, fix)?;
             return kubeconfig::load(environment, &[path.to_owned()], context)?.checked();
         }
         let list = environment.get("KUBECONFIG").unwrap_or_default();
+        kubeconfig::refuse_contents(&list, &Location::new("the environment", "$KUBECONFIG"), fix)?;
         let named: Vec<PathBuf> =
             std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect();
         if !named.is_empty() {
@@ -524,6 +528,23 @@ mod tests {
         world.set("KUBECONFIG", "ROOT/a");
         expect!["ROOT/a: no such file; check the path in --kubeconfig or $KUBECONFIG"]
             .assert_eq(&world.found(None, None));
+    }
+
+    #[test]
+    fn r7_kubeconfig_given_as_path_is_not_shown() {
+        use base64::Engine;
+
+        let mut world = World::new("contents");
+        let yaml = format!("apiVersion: v1\n{}", kubeconfig("a", "a", "{token: s3cr3t}"));
+        let json = r#"{"users":[{"user":{"token":"s3cr3t"}}]}"#;
+        let encoded = |text: &str| base64::prelude::BASE64_STANDARD.encode(text);
+        for contents in [&yaml, &yaml.replace('\n', " "), json, &encoded(&yaml), &encoded(json)] {
+            world.set("KUBECONFIG", contents);
+            expect!["the environment: $KUBECONFIG: it has the contents of a file instead of its path; write the contents to a file, and use the path of this file"]
+                .assert_eq(&world.found(None, None));
+            expect!["the command line: --kubeconfig: it has the contents of a file instead of its path; write the contents to a file, and use the path of this file"]
+                .assert_eq(&world.found(Some(Path::new(contents)), None));
+        }
     }
 
     #[test]

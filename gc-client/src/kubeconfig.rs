@@ -135,8 +135,10 @@ impl<T> Entry<T> {
         path: &Option<String>,
     ) -> Result<Option<Pem>, ConfigError> {
         let Some(text) = non_empty(data) else {
-            let file = |path| Pem::File { path: self.relative(path), location: self.location(name) };
-            return Ok(non_empty(path).map(file));
+            let Some(path) = non_empty(path) else { return Ok(None) };
+            let location = self.location(name);
+            refuse_contents(path, &location, &format!("move the value to {name}-data, in base64"))?;
+            return Ok(Some(Pem::File { path: self.relative(path), location }));
         };
         let location = self.location(&format!("{name}-data"));
         refuse_redacted(text, &location)?;
@@ -417,6 +419,19 @@ fn refuse_redacted(value: &str, location: &Location) -> Result<(), ConfigError> 
     ))
 }
 
+/// Fails if `path` is the contents of a file instead of its path. The error for a missing file repeats the path, which
+/// would put credentials into the log.
+pub(crate) fn refuse_contents(path: &str, location: &Location, fix: &str) -> Result<(), ConfigError> {
+    // YAML, JSON and PEM; then the same in base64. A JSON Web Token is JSON in base64, too.
+    const BEGINNINGS: [&str; 6] = ["apiVersion:", "{\"", "-----BEGIN ", "YXBpVmVyc2lvb", "eyJ", "LS0t"];
+    let text = path.trim();
+    let looks_like_contents = text.contains('\n') || BEGINNINGS.iter().any(|it| text.starts_with(it));
+    if looks_like_contents && !Path::new(path).exists() {
+        return Err(location.error("it has the contents of a file instead of its path", fix));
+    }
+    Ok(())
+}
+
 fn identity(user: &Entry<User>) -> Result<Option<(Pem, Pem)>, ConfigError> {
     let User { client_certificate_data, client_certificate, client_key_data, client_key, .. } = &user.value;
     let certificate = user.pem("client-certificate", client_certificate_data, client_certificate)?;
@@ -435,6 +450,7 @@ fn auth_of(user: &Entry<User>, cluster: &Entry<Cluster>) -> Result<Auth, ConfigE
     let value = &user.value;
     let location = |field: &str| user.location(field);
     if let Some(path) = non_empty(&value.token_file) {
+        refuse_contents(path, &location("tokenFile"), "rename the field to token")?;
         return Ok(Auth::TokenFile { path: user.relative(path), location: location("tokenFile") });
     }
     if let Some(token) = non_empty(&value.token) {

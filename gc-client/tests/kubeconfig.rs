@@ -237,6 +237,21 @@ fn r7_common_mistakes_get_their_fix() {
 }
 
 #[test]
+fn r7_credentials_given_as_path_are_not_shown() {
+    let client = Authority::new("a").client();
+    let certificate = format!("client-certificate-data: {}", data(&client.certificate));
+    let encoded = format!("{certificate}\nclient-key: {}", data(&client.key));
+    let pem = format!("{certificate}\nclient-key: {:?}", client.key);
+    let cases =
+        [(SERVER, encoded.as_str()), (SERVER, &pem), (SERVER, "tokenFile: eyJhbGciOiJ9.s3cr3t.s3cr3t")];
+    expect![[r#"
+        config: users[dev].user.client-key: it has the contents of a file instead of its path; move the value to client-key-data, in base64
+        config: users[dev].user.client-key: it has the contents of a file instead of its path; move the value to client-key-data, in base64
+        config: users[dev].user.tokenFile: it has the contents of a file instead of its path; rename the field to token
+    "#]].assert_eq(&errors("contents", &cases));
+}
+
+#[test]
 fn r7_files_mistaken_for_a_kubeconfig() {
     let scratch = Scratch::new("taken-for");
     let good = "clusters: []\ncontexts: []\nusers: []\n";
