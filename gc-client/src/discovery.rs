@@ -164,6 +164,11 @@ fn read(path: &str, response: &Response, expected: &str) -> Result<Document, Err
     let document: Document = serde_json::from_slice(&response.body).map_err(|e| decode(e.to_string()))?;
     match document.kind.as_deref().unwrap_or("document without a kind") {
         found if found == expected => Ok(document),
+        // Discovery begins with /api, so another kind of server fails here.
+        found if path == "/api" => Err(decode(format!(
+            "expected {expected}, found a {found:.100}; check that the server's URL in the kubeconfig is that of a \
+             Kubernetes API server"
+        ))),
         found => Err(decode(format!("expected {expected}, found a {found:.100}"))),
     }
 }

@@ -197,6 +197,9 @@ pub(crate) fn list_api_services(
 pub fn hint(error: &Error) -> &'static str {
     match error {
         Error::Status(status) => match status.code {
+            301..=308 => {
+                "; this is a redirect, for example to a login page: check the server's URL in the kubeconfig"
+            }
             401 => "; the server does not accept these credentials: renew them in the kubeconfig",
             403 => "; grant this user the permissions in deploy/rbac.yaml",
             404 => "; check the server's URL in the kubeconfig, and its path",
@@ -205,6 +208,12 @@ pub fn hint(error: &Error) -> &'static str {
             }
             _ => "",
         },
+        // Many servers close the connection without a response if it has the wrong protocol.
+        Error::Transport { cause, .. }
+            if cause.contains("closed the connection") || cause.contains("reset") =>
+        {
+            "; if this continues, check the scheme (https://) and the port of the server's URL in the kubeconfig"
+        }
         _ => "",
     }
 }
@@ -236,5 +245,15 @@ mod tests {
         assert!(hint(403).contains("deploy/rbac.yaml"));
         assert!(hint(404).contains("URL"));
         assert_eq!(hint(503), "");
+    }
+
+    #[test]
+    fn r7_redirects_and_reset_connections_include_a_hint() {
+        assert!(
+            hint(&Error::Status(Box::new(Status { code: 302, ..Status::default() }))).contains("redirect")
+        );
+        let hint = |cause: &str| hint(&Error::Transport { request: "GET /api".into(), cause: cause.into() });
+        assert!(hint("Connection reset by peer (os error 104)").contains("https://"));
+        assert_eq!(hint("connection refused"), "");
     }
 }

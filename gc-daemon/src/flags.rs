@@ -704,6 +704,11 @@ impl Exit {
             ErrorKind::ArgumentConflict => {
                 format!("{flag}: is set more than once; remove one")
             }
+            ErrorKind::UnknownArgument if argument == "true" || argument == "false" => {
+                format!(
+                    "{argument}: the flag before it takes no value; write the flag alone, or leave it out"
+                )
+            }
             ErrorKind::UnknownArgument => {
                 let value = shown(&argument);
                 let is_flag = Flags::command().get_opts().any(|flag| flag.get_long() == Some(&value));
@@ -1203,6 +1208,7 @@ mod tests {
             why pod/a: why: flags begin with two hyphens; for this command, use kubectl gc why
             -x: no such flag; see gc-daemon --help
             now: flags begin with two hyphens; see gc-daemon --help
+            --dry-run false: false: the flag before it takes no value; write the flag alone, or leave it out
             help: flags begin with two hyphens; write --help
             kubeconfig: flags begin with two hyphens; write --kubeconfig
             kubeconfig.yaml: flags begin with two hyphens; to use it as the kubeconfig, write --kubeconfig kubeconfig.yaml

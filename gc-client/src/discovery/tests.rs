@@ -164,7 +164,7 @@ fn s1_unaggregated_discovery_is_supported() {
 fn kubernetes_60037_unexpected_documents_are_not_empty_discovery() {
     let html = "application/json";
     Server(vec![]).answers("/api", html, &json!({"error": "maintenance"})).check(&expect![[r#"
-        error: GET /api: cannot read the answer: expected APIVersions, found a document without a kind
+        error: GET /api: cannot read the answer: expected APIVersions, found a document without a kind; check that the server's URL in the kubeconfig is that of a Kubernetes API server
     "#]]);
     Server(vec![]).answers("/api", AGGREGATED, &core()).check(&expect![[r#"
         error: the server answered 404: 404 page not found

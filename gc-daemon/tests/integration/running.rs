@@ -361,7 +361,7 @@ fn r7_tls_to_a_plain_port_is_retried() {
         &front.url().replace("http:", "https:"),
         &AtomicUsize::new(0),
         &expect![
-            "discovery failed and will be retried: GET /api at ADDRESS: the server closed the connection before the answer was complete"
+            "discovery failed and will be retried: GET /api at ADDRESS: the server closed the connection before the answer was complete; if this continues, check the scheme (https://) and the port of the server's URL in the kubeconfig"
         ],
     );
     front.with(|server| assert_eq!(server.requests().count(), 0));
@@ -391,7 +391,7 @@ fn r7_responses_of_other_servers_are_explained() {
         (
             b"",
             expect![
-                "discovery failed and will be retried: GET /api at ADDRESS: the server closed the connection before the answer was complete"
+                "discovery failed and will be retried: GET /api at ADDRESS: the server closed the connection before the answer was complete; if this continues, check the scheme (https://) and the port of the server's URL in the kubeconfig"
             ],
         ),
     ] {
