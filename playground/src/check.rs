@@ -34,7 +34,7 @@ const COMMANDS: &[(&str, &str)] = &[
 
 /// Runs the checks. Succeeds with a message if kubectl is not installed.
 pub fn run() -> Result<(), Box<dyn Error>> {
-    let playground = Playground::start(Directory::new("play-check")?)?;
+    let mut playground = Playground::start(Directory::new("play-check")?)?;
     let shell = |script: &str| run_script(script, playground.directory());
     if !shell("kubectl version --client")?.status.success() {
         println!("SKIPPED: kubectl is not installed");
@@ -53,6 +53,8 @@ pub fn run() -> Result<(), Box<dyn Error>> {
             return Err(format!("{command}\nexpected {expected:?} in:\n{output}").into());
         }
     }
+    // gc-daemon must not keep running when the playground is killed.
+    playground.collector.stop()?;
     println!("kubectl works: {} commands", lesson.len() + COMMANDS.len());
     Ok(())
 }

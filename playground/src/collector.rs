@@ -13,6 +13,8 @@ use gc_client::{Client, Config, Method, Options, Request};
 
 /// The startup timeout. gc-daemon usually needs 0.3 s; the rest is a margin for busy machines.
 const READY_DEADLINE: Duration = Duration::from_secs(60);
+/// gc-daemon stops within 5 s.
+const STOP_DEADLINE: Duration = Duration::from_secs(15);
 const CHECK_EVERY: Duration = Duration::from_millis(10);
 
 /// A running gc-daemon. Dropping it ends the process.
@@ -36,6 +38,8 @@ impl Collector {
             .arg("--kubeconfig")
             .arg(kubeconfig)
             .args(["--metrics-bind-address", &format!("127.0.0.1:{port}"), "--leader-elect=false"])
+            // If this process is killed, the pipe closes and gc-daemon stops.
+            .arg("--exit-with-stdin")
             .stdin(Stdio::piped())
             .stdout(output.try_clone()?)
             .stderr(output)
@@ -75,6 +79,19 @@ impl Collector {
             None => Ok(()),
             Some(status) => Err(format!("gc-daemon ended with {status}\n{}", self.log()).into()),
         }
+    }
+
+    /// Closes the standard input of gc-daemon, as the end of this process would, and waits until gc-daemon has exited.
+    pub fn stop(&mut self) -> Result<(), Box<dyn Error>> {
+        drop(self.child.stdin.take());
+        let deadline = Instant::now() + STOP_DEADLINE;
+        while self.child.try_wait()?.is_none() {
+            if deadline < Instant::now() {
+                return Err("gc-daemon is still running after its standard input was closed".into());
+            }
+            thread::sleep(CHECK_EVERY);
+        }
+        Ok(())
     }
 
     /// What gc-daemon has logged.
