@@ -12,10 +12,15 @@ const NEVER: Effect = Effect::Delay(Duration::from_secs(60));
 /// The deadline for collecting unaffected objects. It allows for a busy machine, but not for waiting on a hung request.
 const OTHERS_WITHIN: Duration = Duration::from_secs(8);
 
-/// Asserts that an object in an unaffected namespace is deleted in time.
-fn others_are_collected(world: &World, object: &str) {
+/// Asserts that the ConfigMaps in the unaffected namespace `others` are deleted in time.
+fn others_are_collected(world: &World) {
     let start = Instant::now();
-    world.until("others are collected", |world| !world.show().contains(object));
+    // With thousands of objects, `show` would lock the server for so long that it delays the daemon.
+    world.until("others are collected", |world| {
+        world.server(|server| {
+            server.objects("configmaps").iter().all(|it| it["metadata"]["namespace"] != "others")
+        })
+    });
     assert!(start.elapsed() < OTHERS_WITHIN, "after {} s", start.elapsed().as_secs());
 }
 
@@ -43,7 +48,7 @@ fn f1_many_hanging_kinds_delay_others_only_briefly() {
         world.daemon.metric(unfinished).unwrap_or_default() > 10.0
     });
     world.delete("cm/owner @others", "Background");
-    others_are_collected(&world, "@others");
+    others_are_collected(&world);
 }
 
 #[test]
@@ -62,7 +67,7 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
             .all(|owner| requests.iter().any(|it| it.method == Method::Get && path_of(it) == path(owner)))
     });
     world.delete("cm/owner @others", "Orphan");
-    others_are_collected(&world, "@others");
+    others_are_collected(&world);
 }
 
 /// A tenant deletes more owners than there are workers, and orphaning each owner's dependents takes half a minute. An
@@ -83,5 +88,5 @@ fn f2_owners_with_many_dependents_take_turns() {
         world.requests().iter().any(|it| it.method == Method::Patch)
     });
     world.delete("cm/owner @others", "Orphan");
-    others_are_collected(&world, "@others");
+    others_are_collected(&world);
 }

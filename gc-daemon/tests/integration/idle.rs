@@ -1,6 +1,7 @@
 //! The daemon must send no requests for objects that need no action.
 
 use gc_tests::sim::Method;
+use serde_json::json;
 
 use crate::world::{World, define_things, path_of};
 
@@ -26,7 +27,9 @@ fn d17_healthy_objects_cost_only_their_lists() {
         server.load(gc_tests::sim::Timestamp::now(), waiting).unwrap();
     });
     world.until("the held one is being deleted", |world| {
-        world.show().contains("finalizers=[example.com/hold] deleting")
+        // `show` would lock the server for too long with this many objects.
+        let held = world.server(|server| server.object("configmaps", "ns", "held")).unwrap();
+        held["metadata"]["deletionTimestamp"].is_string()
     });
     world.fence("cm");
     let reads = world
@@ -40,9 +43,10 @@ fn d17_healthy_objects_cost_only_their_lists() {
     let work =
         || ["attempt_to_delete", "attempt_to_orphan"].map(|queue| world.queue_metric(queue, "adds_total"));
     let before = work();
-    // Let time pass by waiting for the discovery runs that follow the creation of a CRD. They must be the only
+    // Let 7 s pass by waiting for the five discovery runs that follow a change of a CRD. They must be the only
     // requests.
-    world.until("discovery has run again", |world| 2 <= world.count(Method::Get, "/apis"));
+    world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"changed": "true"}}}));
+    world.until("discovery has run again", |world| 5 <= world.count(Method::Get, "/apis"));
     let requests = world.requests();
     assert!(requests.iter().all(|entry| matches!(path_of(entry), "/api" | "/apis")), "{requests:#?}");
     assert_eq!(work(), before, "nothing is processed");

@@ -54,6 +54,8 @@ fn r9_deletions_are_logged_without_any_flag() {
     expect!["deleted secrets ns/child (Background, uid C, "]
         .assert_eq(printed.split("version").next().unwrap());
     world.delete("cm/many @ns", "Background");
+    // With this many objects, `becomes` alone would lock the server for so long that it delays the daemon.
+    world.until("they are deleted", |world| world.server(|server| server.objects("secrets").is_empty()));
     world.becomes(&expect![[""]]);
     world.settle();
     world.daemon.signal("TERM");

@@ -2,15 +2,13 @@
 
 use std::io::Read;
 use std::process::Stdio;
-use std::time::Duration;
 
-use expect_test::expect;
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Timestamp};
 
 use crate::process::{DEADLINE, Daemon, eventually, kubeconfig, limited, write_kubeconfig};
 
-fn front() -> Front {
+pub fn front() -> Front {
     let mut server = ApiServer::new(7);
     server.load(Timestamp::now(), "cm/a @ns\ncm/child @ns owners=[cm/nobody#u]").unwrap();
     Front::start(server).unwrap()
@@ -25,25 +23,6 @@ fn f4_the_soft_limit_on_files_is_raised() {
         (front.with(|server| server.show()) == "cm/a @ns\n").then_some(())
     });
     assert_eq!(daemon.page("/readyz"), (200, "ok".into()));
-}
-
-#[test]
-fn f4_health_checks_work_without_free_descriptors() {
-    let front = front();
-    let daemon = Daemon::start_within("-n 118", &front.url(), &["-v", "4"]);
-    eventually("it says so", DEADLINE, || (daemon.log_count("kinds are not watched: ") == 1).then_some(()));
-    // After 30 s, collection starts with the kinds that have been listed (S4).
-    eventually("it collects", Duration::from_secs(60), || {
-        assert_eq!(daemon.page("/livez").0, 200);
-        (front.with(|server| server.show()) == "cm/a @ns\n").then_some(())
-    });
-    let (code, page) = daemon.page("/readyz");
-    assert_eq!(code, 503, "{page}");
-    let line = page.lines().find(|line| line.contains("not watched")).unwrap_or_default();
-    let line: String = line.chars().map(|c| if c.is_ascii_digit() { 'N' } else { c }).collect();
-    expect!["[-]collecting failed: N of NN kinds are not watched: this process may have only NNN open files; raise the limit (ulimit -n, or LimitNOFILE= of systemd)"].assert_eq(&line);
-    assert_eq!(daemon.log_count("kinds are not watched: "), 1, "the log says it once");
-    assert_eq!(daemon.log_count("Too many open files"), 0);
 }
 
 /// Raises the address space limit step by step until startup fails at the discovery thread. The daemon must then exit

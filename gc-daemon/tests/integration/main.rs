@@ -16,8 +16,8 @@ mod signals;
 mod watching;
 mod world;
 
+mod after_30_s;
 mod cascades;
-mod collecting;
 mod deletion;
 mod dry_run;
 mod evidence;

@@ -7,11 +7,11 @@ use expect_test::expect;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::{Value, json};
 
-use crate::process::{Daemon, command, eventually, kubeconfig, write_kubeconfig};
+use crate::process::{Daemon, command, kubeconfig, write_kubeconfig};
 use crate::world::{World, for_daemon, path_of, write};
 
 pub const JOBS: &str = "/apis/batch/v1/namespaces/ns/jobs";
-const VOLCANO: &str = "/apis/batch.volcano.sh/v1alpha1/namespaces/ns/jobs";
+pub const VOLCANO: &str = "/apis/batch.volcano.sh/v1alpha1/namespaces/ns/jobs";
 const REPORTS: &str = "/apis/jobs.example.org/v1/namespaces/ns/reports";
 
 const REPORT_PROFILE: &str = "profiles:
@@ -24,7 +24,7 @@ const REPORT_PROFILE: &str = "profiles:
 /// Flags that enable all controllers.
 const ALL: &[&str] = &["--controllers=*", "-v", "4"];
 /// Flags that enable the TTL controllers, but not the garbage collector.
-const ALONE: &[&str] = &["--controllers=*,-garbage-collector-controller", "-v", "4"];
+pub const ALONE: &[&str] = &["--controllers=*,-garbage-collector-controller", "-v", "4"];
 
 fn ago(seconds: i64) -> String {
     let time = Timestamp::now() - jiff::SignedDuration::from_secs(seconds);
@@ -51,7 +51,7 @@ fn define_scoped(server: &mut ApiServer, scope: &str, group: &str, version: &str
     server.settle(Timestamp::now());
 }
 
-fn define_volcano(server: &mut ApiServer) {
+pub fn define_volcano(server: &mut ApiServer) {
     define(server, "batch.volcano.sh", "v1alpha1", "jobs", "Job");
 }
 
@@ -73,13 +73,13 @@ pub fn complete(seconds: i64) -> Value {
     json!({"conditions": [{"type": "Complete", "status": "True", "lastTransitionTime": ago(seconds)}]})
 }
 
-fn phase(phase: &str, seconds: i64) -> Value {
+pub fn phase(phase: &str, seconds: i64) -> Value {
     json!({"state": {"phase": phase, "lastTransitionTime": ago(seconds)}})
 }
 
 /// Whether the object exists and is not terminating. Terminating objects count as deleted, because a foreground
 /// deletion never completes without the garbage collector.
-fn exists(world: &World, path: &str) -> bool {
+pub fn exists(world: &World, path: &str) -> bool {
     let answer = world.server(|server| server.handle(Timestamp::now(), &Request::get(path)));
     answer.code == 200 && answer.value()["metadata"]["deletionTimestamp"].is_null()
 }
@@ -172,17 +172,6 @@ fn t4_profile_starts_and_stops_with_its_kind() {
             world.daemon.log_count("jobs.batch.volcano.sh is no longer served as it was") == round
         });
     }
-}
-
-/// Without the garbage collector, new CRDs are found only by the periodic discovery, every 30 s.
-#[test]
-fn t4_new_kind_is_found_without_garbage_collector() {
-    let world = World::with("ns/ns", ALONE, |_| {});
-    world.until("it is told", |world| world.daemon.log_count("jobs.batch.volcano.sh is not served yet") == 1);
-    world.server(define_volcano);
-    world.server(|server| job(server, VOLCANO, "due", &json!(0), &phase("Completed", 5)));
-    let path = format!("{VOLCANO}/due");
-    eventually("the job goes", Duration::from_secs(60), || (!exists(&world, &path)).then_some(()));
 }
 
 #[test]
