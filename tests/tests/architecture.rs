@@ -467,11 +467,23 @@ fn ci_runs_the_commands_of_the_readme() {
         assert!(readme.contains(&format!("\n$ {command}\n")), "README.md does not show {command}");
         assert!(gate.contains(&format!("\nstep {command}")), ".ci/run does not run {command}");
     }
+    assert!(gate.contains(" --example tree "), ".ci/run does not run the example of gc-graph/README.md");
     let example = readme.split_once("```go\n").expect("README.md has an example in Go").1;
     let example = example.split_once("\n\n").expect("the example leaves out the end of the test").0;
     let test = read("contrib/gctest/example/cascade_test.go");
     assert!(test.contains(example), "the example in README.md is not the beginning of cascade_test.go");
     assert!(gate.contains("go -C contrib/gctest/example test "), ".ci/run does not run cascade_test.go");
+}
+
+#[test]
+fn nothing_leads_to_the_other_crate_gc_core() {
+    assert!(read("gc-core/Cargo.toml").contains("\nname = \"gc-decisions\"\n"));
+    let readmes = ["README.md", "gc-core/README.md", "gc-graph/README.md", "gc-queue/README.md"];
+    for (file, text) in readmes.map(|file| (file, read(file))) {
+        for from_registry in ["cargo add gc-core", "gc-core = \"", "docs.rs/gc-core", "crates/gc-core"] {
+            assert!(!text.contains(from_registry), "{file} has {from_registry}");
+        }
+    }
 }
 
 #[test]
