@@ -13,7 +13,10 @@ import (
 	"sync"
 )
 
-const binaryVariable = "GC_DAEMON_BINARY"
+const (
+	binaryVariable = "GC_DAEMON_BINARY"
+	modulePath     = "gc-daemon/contrib/gctest"
+)
 
 func findBinary() (string, error) {
 	if path := os.Getenv(binaryVariable); path != "" {
@@ -43,17 +46,29 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// checkout returns the directory of the repository that contains this file.
+// checkout returns the directory of the repository that contains this module.
 func checkout() (string, error) {
-	_, file, _, ok := runtime.Caller(0)
-	if !ok || !filepath.IsAbs(file) {
-		return "", errors.New("the tests were built with -trimpath, so the path of the source code is unknown")
+	module, err := moduleDirectory()
+	if err != nil {
+		return "", err
 	}
-	root := filepath.Join(filepath.Dir(file), "..", "..")
+	root := filepath.Join(module, "..", "..")
 	if _, err := os.Stat(filepath.Join(root, "gc-daemon", "Cargo.toml")); err != nil {
 		return "", errors.New("this module is not in a checkout of gc-daemon's repository")
 	}
 	return root, nil
+}
+
+func moduleDirectory() (string, error) {
+	if _, file, _, ok := runtime.Caller(0); ok && filepath.IsAbs(file) {
+		return filepath.Dir(file), nil
+	}
+	// With -trimpath, the program does not contain the path of this file.
+	directory, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", modulePath).Output()
+	if err != nil {
+		return "", fmt.Errorf("go list -m %s: %w", modulePath, err)
+	}
+	return string(bytes.TrimSpace(directory)), nil
 }
 
 // build builds gc-daemon and returns the path of the program. It shows cargo's progress on standard error, because the
