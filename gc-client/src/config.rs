@@ -243,6 +243,15 @@ impl Config {
         context: Option<&str>,
     ) -> Result<Config, ConfigError> {
         let list = environment.get("KUBECONFIG").unwrap_or_default();
+        let (value, location) = match kubeconfig {
+            Some(path) => (path.to_string_lossy(), Location::new("the command line", "--kubeconfig")),
+            None => (list.as_str().into(), Location::new("the environment", "$KUBECONFIG")),
+        };
+        kubeconfig::refuse_contents(
+            &value,
+            &location,
+            "write the contents to a file, and use the path of this file",
+        )?;
         let mut files: Vec<PathBuf> = match kubeconfig {
             Some(path) => vec![path.to_owned()],
             None => std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
@@ -506,6 +515,23 @@ mod tests {
         world.set("KUBECONFIG", "ROOT/a");
         expect!["ROOT/a: no such file; check the path in --kubeconfig or $KUBECONFIG"]
             .assert_eq(&world.found(None, None));
+    }
+
+    #[test]
+    fn r7_kubeconfig_given_as_path_is_not_shown() {
+        use base64::Engine;
+
+        let mut world = World::new("contents");
+        let yaml = format!("apiVersion: v1\n{}", kubeconfig("a", "a", "{token: s3cr3t}"));
+        let json = r#"{"users":[{"user":{"token":"s3cr3t"}}]}"#;
+        let encoded = |text: &str| base64::prelude::BASE64_STANDARD.encode(text);
+        for contents in [&yaml, &yaml.replace('\n', " "), json, &encoded(&yaml), &encoded(json)] {
+            world.set("KUBECONFIG", contents);
+            expect!["the environment: $KUBECONFIG: it has the contents of a file instead of its path; write the contents to a file, and use the path of this file"]
+                .assert_eq(&world.found(None, None));
+            expect!["the command line: --kubeconfig: it has the contents of a file instead of its path; write the contents to a file, and use the path of this file"]
+                .assert_eq(&world.found(Some(Path::new(contents)), None));
+        }
     }
 
     #[test]

@@ -254,13 +254,20 @@ fn s3_unavailable_group_keeps_watches_with_unaggregated_discovery() {
 #[test]
 fn s3_empty_or_failed_discovery_changes_nothing() {
     let world = World::with("cm/owner @ns\nsecret/child @ns owners=[cm/owner]", &[], define_things);
-    world.server(|server| server.switches.empty_discovery = true);
+    // Switch between two discoveries. Otherwise one of them gets half of the kinds, which is not empty.
+    world.until("discovery is empty", |world| {
+        world.server(|server| {
+            let count = |path| server.requests().filter(|it| path_of(it) == path).count();
+            server.switches.empty_discovery = count("/api") == count("/apis");
+            server.switches.empty_discovery
+        })
+    });
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "b"}}}));
     world.until("it has looked", |world| world.daemon.log_count("discovery returned no resources") > 0);
     world.fence("thing");
-    world.server(|server| server.switches.empty_discovery = false);
     world.fault(FaultRule::new("/api", status(500, None)));
     world.fault(FaultRule::new("/apis", Effect::CutBefore));
+    world.server(|server| server.switches.empty_discovery = false);
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "c"}}}));
     world.until("it has failed", |world| world.daemon.log_count("discovery failed") > 0);
     world.fence("thing");
