@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::world::{World, define, for_daemon, path, path_of, uid, write};
 
@@ -14,12 +14,15 @@ const OTHERS_WITHIN: Duration = Duration::from_secs(8);
 
 /// Asserts that the ConfigMaps in the unaffected namespace `others` are deleted in time.
 fn others_are_collected(world: &World) {
+    are_collected(world, "configmaps", |it| it["metadata"]["namespace"] == "others");
+}
+
+/// Asserts that the selected objects of a resource are deleted in time.
+fn are_collected(world: &World, resource: &str, is_selected: impl Fn(&Value) -> bool) {
     let start = Instant::now();
     // With thousands of objects, `show` would lock the server for so long that it delays the daemon.
     world.until("others are collected", |world| {
-        world.server(|server| {
-            server.objects("configmaps").iter().all(|it| it["metadata"]["namespace"] != "others")
-        })
+        world.server(|server| !server.objects(resource).iter().any(|it| is_selected(it)))
     });
     assert!(start.elapsed() < OTHERS_WITHIN, "after {} s", start.elapsed().as_secs());
 }
@@ -105,7 +108,7 @@ fn f2_named_uid_does_not_delay_its_object() {
         let delay = |path, ms| for_daemon(FaultRule::new(path, Effect::Delay(Duration::from_millis(ms))));
         server.faults = vec![delay("/api/v1/secrets?*", 1_000), delay("/api/v1/namespaces/tenant/*", 400)];
     });
-    others_are_collected(&world, "@others");
+    are_collected(&world, "secrets", |_| true);
 }
 
 /// Each response about such an object takes megabytes, so the requests of one namespace must not overlap.
@@ -145,6 +148,8 @@ fn f2_named_owners_take_no_retries_from_others() {
     });
     world.until("the reads fail", |world| OWNERS <= world.count(Method::Get, "/api/v1/nodes/unreadable"));
     world.fault(FaultRule::new("*/clusterroles/garbage", Effect::PlainNotFound).times(2));
+    let cluster_roles = "clusterroles.rbac.authorization.k8s.io";
+    assert_eq!(world.server(|server| server.objects(cluster_roles).len()), 2);
     world.delete("clusterrole/owner", "Background");
-    others_are_collected(&world, "clusterrole/garbage");
+    are_collected(&world, cluster_roles, |_| true);
 }
