@@ -161,6 +161,12 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::ReadOwner(..))
     }
 
+    /// The number of the item's owner references, if the request in flight reads one of the owners.
+    pub fn owners_len(&self) -> Option<usize> {
+        let Stage::ReadOwner(_, decision) = &self.stage else { return None };
+        Some(decision.live.owner_references.len())
+    }
+
     /// Up to `max` owners that this attempt reads next, including the read in flight. The caller may prefetch them in
     /// parallel and pass the replies to later steps. See [`DeleteAttempt::was_sent_at`].
     ///

@@ -36,6 +36,8 @@ const ORPHAN_TURN: Duration = Duration::from_secs(1);
 /// When references disagree about an owner's coordinate, the next candidate is tried after this delay times the number
 /// of references. Each try scans all references, which takes about 1% of the resulting delay.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
+/// The lower bound of that delay. With more candidates than the cache of absent owners keeps, the tries never end.
+const CANDIDATE_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
 
@@ -45,8 +47,8 @@ const OWNER_READS_MAX: usize = 16;
 /// valid for a few seconds, which is too short to read thousands of owners sequentially.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
-/// An attempt for an object with more owner references than this also counts as long, to limit memory (F3). The response
-/// to a read or a patch has all references, and takes up to 15 MB.
+/// An object with more owner references than this is large. A response about it takes up to 15 MB (F3), and reading its
+/// owners can take minutes (F2).
 const REFERENCES_MAX: usize = 1_000;
 
 /// The retry delay for an owner that did not fit into the next search of its namespace.
@@ -80,6 +82,8 @@ pub struct Shared {
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
     long_attempts: LongAttempts,
+    /// Separate slots for large objects, so that other long attempts do not wait for them.
+    large_attempts: LongAttempts,
     /// Limits how many owners may keep a worker for longer than [`ORPHAN_TURN`].
     long_orphanings: LongAttempts,
     /// The number of owners whose dependents are being orphaned.
@@ -92,6 +96,7 @@ impl Shared {
         Shared {
             searches: Searches::new(context.clone(), &sources),
             long_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs),
+            large_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs / 2),
             long_orphanings: LongAttempts::new(context.flags.concurrent_gc_syncs),
             sources,
             context,
@@ -177,7 +182,8 @@ impl Shared {
             return self.sources.to_delete.add_rate_limited_to_flow(owner, flow);
         }
         let references = u32::try_from(references).unwrap_or(u32::MAX);
-        self.sources.to_delete.add_after(owner, DELAY_PER_REFERENCE.saturating_mul(references));
+        let delay = DELAY_PER_REFERENCE.saturating_mul(references).max(CANDIDATE_DELAY_MIN);
+        self.sources.to_delete.add_after(owner, delay);
     }
 
     /// The flow ID of each object. Every namespace is a flow, and the queues serve flows round-robin (F2).
@@ -202,11 +208,10 @@ impl Shared {
         })
     }
 
-    /// Takes a slot for a long attempt if the object has more than `REFERENCES_MAX` owner references.
-    fn begin_if_large(&self, object: &Uid) -> Result<Option<LongAttempt<'_>>, Outcome> {
-        let is_large = |node: Node<'_>| node.named_owners().nth(REFERENCES_MAX).is_some();
-        let is_large = lock(&self.sources.state).graph().get(object).is_some_and(is_large);
-        is_large.then(|| self.begin_long(&self.long_attempts, object)).transpose()
+    /// Whether the graph has more than `REFERENCES_MAX` owner references for this object.
+    fn is_large(&self, object: &Uid) -> bool {
+        let state = lock(&self.sources.state);
+        state.graph().get(object).is_some_and(|node| node.named_owners().nth(REFERENCES_MAX).is_some())
     }
 
     /// Drops queue items whose objects have left the graph, once they are the majority (F3). Otherwise an object whose
@@ -380,7 +385,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     }
     let mut attempt = DeleteAttempt::new(uid.clone());
     let (mut reply, mut reading, mut has_waited) = (None, None, false);
-    let (mut owner_reads, mut long_attempt) = (0, None);
+    let mut budget = ReadBudget::default();
     let mut read_ahead: HashMap<Target, (Duration, Reply)> = HashMap::new();
     let mut recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
     loop {
@@ -393,31 +398,19 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             Step::Call(_) if shared.context.is_stopping() => return None,
             Step::Call(request) => request,
         };
-        if long_attempt.is_none() && matches!(request, Request::Read(_)) && !attempt.reads_owner() {
-            match shared.begin_if_large(uid) {
-                Ok(begun) => long_attempt = begun,
-                Err(postponed) => return Some(postponed),
-            }
+        // A worker that has just waited for another worker's read reads the owner itself.
+        let has_waited_before = std::mem::take(&mut has_waited);
+        if matches!(request, Request::Read(_))
+            && !has_waited_before
+            && let Err(postponed) = budget.add_read(shared, &attempt)
+        {
+            return Some(postponed);
         }
-        // Deduplicate and limit owner reads. A worker that has just waited for another worker's read skips this, and
-        // reads the owner itself.
         if let Request::Read(owner) = &request
             && attempt.reads_owner()
-            && !std::mem::take(&mut has_waited)
+            && !has_waited_before
         {
-            owner_reads += 1;
-            if owner_reads == 1 {
-                // Count the reads in advance, so that a long attempt is postponed before it reads any owner.
-                let reads = attempt.next_owner_reads(&mut shared.state(), OWNER_READS_MAX + 1).len();
-                owner_reads = if OWNER_READS_MAX < reads { reads } else { 1 };
-            }
-            if OWNER_READS_MAX < owner_reads && long_attempt.is_none() {
-                match shared.begin_long(&shared.long_attempts, uid) {
-                    Ok(begun) => long_attempt = Some(begun),
-                    Err(postponed) => return Some(postponed),
-                }
-            }
-            if long_attempt.is_some() {
+            if budget.slot.is_some() {
                 if !read_ahead.contains_key(owner) {
                     let owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
                     read_ahead = read_all(shared, &owners);
@@ -442,6 +435,37 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             }
         }
         reply = Some(shared.send(&request, attempt.reason()));
+    }
+}
+
+/// Counts the reads of one attempt, and holds a slot once the attempt is long or its object is large (F2).
+#[derive(Default)]
+struct ReadBudget<'s> {
+    owner_reads: usize,
+    slot: Option<LongAttempt<'s>>,
+    is_large: bool,
+}
+
+impl<'s> ReadBudget<'s> {
+    /// Counts the attempt's next read. The error is the outcome of an attempt that needs a slot and gets none.
+    fn add_read(&mut self, shared: &'s Shared, attempt: &DeleteAttempt) -> Result<(), Outcome> {
+        let (uid, owners_len) = (attempt.uid(), attempt.owners_len());
+        if !self.is_large && owners_len.map_or_else(|| shared.is_large(uid), |len| REFERENCES_MAX < len) {
+            (self.slot, self.is_large) = (Some(shared.begin_long(&shared.large_attempts, uid)?), true);
+        }
+        if self.slot.is_some() || !attempt.reads_owner() {
+            return Ok(());
+        }
+        self.owner_reads += 1;
+        // Look ahead at the first read, so that a long attempt is postponed before it reads any owner.
+        let reads = match self.owner_reads {
+            1 => attempt.next_owner_reads(&mut shared.state(), OWNER_READS_MAX + 1).len(),
+            reads => reads,
+        };
+        if OWNER_READS_MAX < reads {
+            self.slot = Some(shared.begin_long(&shared.long_attempts, uid)?);
+        }
+        Ok(())
     }
 }
 
@@ -559,7 +583,8 @@ fn release_all(
 }
 
 fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {
-    let _slot = match shared.begin_if_large(release.uid()) {
+    let take_slot = || shared.begin_long(&shared.large_attempts, release.uid());
+    let _slot = match shared.is_large(release.uid()).then(take_slot).transpose() {
         Ok(slot) => slot,
         Err(postponed) => return postponed,
     };

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::{Value, json};
 
-use crate::world::{World, define, for_daemon, path, path_of, uid, write};
+use crate::world::{World, blocking_reference, define, delete, for_daemon, path, path_of, uid, write};
 
 /// A delay that outlasts the test.
 const NEVER: Effect = Effect::Delay(Duration::from_secs(60));
@@ -152,4 +152,35 @@ fn f2_named_owners_take_no_retries_from_others() {
     assert_eq!(world.server(|server| server.objects(cluster_roles).len()), 2);
     world.delete("clusterrole/owner", "Background");
     are_collected(&world, cluster_roles, |_| true);
+}
+
+/// A tenant's object has so many owners that reading them takes a minute. With four workers, there is one slot for long
+/// attempts, which another namespace's object with twenty owners needs.
+#[test]
+fn f2_large_object_leaves_slots_for_long_attempts() {
+    let owners = (0..20).map(|n| format!("secret/owner-{n} @others finalizers=[example.com/hold]\n"));
+    let objects = owners.collect::<String>() + "cm/first @tenant";
+    let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
+        // The object `unserved` names the owners first, so nothing but the attempt for `large` reads them.
+        for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
+            let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": n.to_string(), "uid": n.to_string() });
+            let metadata =
+                json!({ "name": name, "ownerReferences": (0..1_200).map(reference).collect::<Vec<_>>() });
+            let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
+            write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &object));
+        }
+        let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(200)));
+        server.faults.push(for_daemon(slow));
+    });
+    let start = "/api/v1/namespaces/tenant/configmaps/large";
+    world.until("the long attempt has begun", |world| 0 < world.count(Method::Get, start));
+    world.server(|server| {
+        let owners: Vec<String> = (0..20).map(|n| format!("secret/owner-{n} @others")).collect();
+        let references: Vec<Value> = owners.iter().map(|it| blocking_reference(server, it)).collect();
+        let metadata = json!({ "name": "garbage", "ownerReferences": references });
+        let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
+        owners.iter().for_each(|owner| delete(server, owner, "Foreground"));
+        write(server, &Request::post("/api/v1/namespaces/others/configmaps", &object));
+    });
+    others_are_collected(&world);
 }

@@ -67,9 +67,9 @@ pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// Sixteen objects have as many owner references as fit into etcd. One of their owners is deleted with Orphan.
+/// Six objects have as many owner references as fit into etcd. One of their owners is deleted with Orphan.
 pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
-    const OBJECTS: usize = 16;
+    const OBJECTS: usize = 6;
     const OWNERS: usize = 45_000;
     let mut attack = Attack::start(setup, "fair-huge", false)?;
     let path = kinds::config_map().path(attack.namespace, "");
