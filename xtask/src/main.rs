@@ -12,6 +12,7 @@ mod conformance;
 mod differential;
 mod dirs;
 mod e2e;
+mod extension;
 mod failure;
 mod flags;
 mod fuzz;

@@ -146,7 +146,8 @@ fn f2_named_owners_take_no_retries_from_others() {
         }
         server.faults.push(for_daemon(FaultRule::new("/api/v1/nodes/unreadable", Effect::PlainNotFound)));
     });
-    world.until("the reads fail", |world| OWNERS <= world.count(Method::Get, "/api/v1/nodes/unreadable"));
+    // The first hundred retries need not wait.
+    world.until("retries wait", |world| 110 <= world.count(Method::Get, "/api/v1/nodes/unreadable"));
     world.fault(FaultRule::new("*/clusterroles/garbage", Effect::PlainNotFound).times(2));
     let cluster_roles = "clusterroles.rbac.authorization.k8s.io";
     assert_eq!(world.server(|server| server.objects(cluster_roles).len()), 2);

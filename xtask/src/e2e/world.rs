@@ -272,9 +272,9 @@ impl World<'_> {
         started
     }
 
-    /// Like [`World::start_collector`], but the collector also deletes namespaces.
-    pub fn start_namespace_controller(&mut self) -> Result<(), Failure> {
-        let duty = self.launcher.set_duty(Duty::Namespaces);
+    /// Like [`World::start_collector`], but with other controllers.
+    pub fn start_for_duty(&mut self, duty: Duty) -> Result<(), Failure> {
+        let duty = self.launcher.set_duty(duty);
         let started = self.start_collector();
         self.launcher.set_duty(duty);
         started

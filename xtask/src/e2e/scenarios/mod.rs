@@ -1,10 +1,12 @@
 //! All scenarios, grouped by topic.
 
+mod aggregated;
 mod cascades;
 mod chains;
 mod custom;
 mod dry_run;
 mod hostile;
+mod input;
 mod journal;
 mod leader_election;
 mod limits;
@@ -64,6 +66,13 @@ pub const ALL: &[Scenario] = &[
     // kube-controller-manager watches only the preferred version.
     own("unconvertible_object", trouble::unconvertible_object).not_for_reference(),
     own("aggregated_api_down", trouble::aggregated_api_down),
+    // These scenarios are for faults that gc-daemon has had.
+    own("aggregated_object_without_uid", aggregated::object_without_uid).not_for_reference(),
+    own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind).not_for_reference(),
+    own("aggregated_versions_restart", aggregated::versions_restart).not_for_reference(),
+    own("aggregated_wrong_date", aggregated::wrong_date_header).not_for_reference(),
+    own("ttl_for_namespaces", input::ttl_for_namespaces).not_for_reference(),
+    own("misspelled_resource", input::misspelled_resource).not_for_reference(),
     // kube-controller-manager deletes malformed objects.
     own("malformed_objects", malformed::do_not_stop_collection).not_for_reference(),
     own("job_that_ends_watches", hostile::job_that_ends_watches),

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::api::Policy;
+use crate::collector::Duty;
 use crate::e2e::world::{HOLD, World};
 use crate::failure::Failure;
 use crate::kinds::{self, simple_definition};
@@ -14,7 +15,7 @@ const GROUP: &str = "gc-e2e-namespaces.example";
 pub fn contents(world: &mut World<'_>) -> Result<(), Failure> {
     let widgets = kinds::namespaced(GROUP, "v1", "widgets", "Widget");
     world.define(&widgets, &simple_definition(&widgets))?;
-    world.start_namespace_controller()?;
+    world.start_for_duty(Duty::Namespaces)?;
     let name = world.second_namespace()?;
     let container = json!({ "name": "pause", "image": "pause" });
     let spec = json!({ "spec": { "containers": [container] } });

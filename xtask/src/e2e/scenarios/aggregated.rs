@@ -1,0 +1,183 @@
+//! Aggregated APIs that behave unlike kube-apiserver, in ways that real ones do.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use gc_client::ApiResource;
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::api::Policy;
+use crate::collector::sum_of_samples;
+use crate::e2e::object::Object;
+use crate::e2e::world::{DEADLINE, World};
+use crate::extension::{self, ALL_VERBS, Request, Response};
+use crate::failure::Failure;
+use crate::kinds;
+use crate::poll::{Poll, eventually};
+use crate::ttl_kinds::{End, TtlKind};
+
+/// S9: Calico's API server lists an object without a UID. The other objects of its kind must be collected.
+pub fn object_without_uid(world: &mut World<'_>) -> Result<(), Failure> {
+    let server = Server::start(world, Store::of(parts("no-uid")))?;
+    let owner = world.config_map("owner").create()?;
+    server.add(&json!({ "metadata": { "name": "default-allow", "uid": "" } }));
+    server.add(&json!({ "metadata": { "name": "garbage", "ownerReferences": [owner.reference(false)] } }));
+    world.start_collector()?;
+    world.delete(&owner, Policy::Background)?;
+    server.wait_for_objects(&["default-allow"], DEADLINE)
+}
+
+/// D18: OpenShift's `processedtemplates` has the same kind as `templates`, but can only be created.
+pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<(), Failure> {
+    let resource = parts("same-kind");
+    let absent = Object::nonexistent(&resource, world.namespace());
+    let server = Server::start(world, Store { has_twin: true, ..Store::of(resource) })?;
+    let owner = world.config_map("owner").create()?;
+    server.add(&json!({ "metadata": { "name": "garbage", "ownerReferences": [owner.reference(false)] } }));
+    let dependent = world.config_map("dependent").owner(&absent).create()?;
+    world.start_collector()?;
+    world.delete(&owner, Policy::Background)?;
+    server.wait_for_objects(&[], DEADLINE)?;
+    world.all_gone(&[&dependent])
+}
+
+/// S7: a server that keeps its objects in memory begins with low versions after each restart. This must not make
+/// gc-daemon list the resources of kube-apiserver again.
+pub fn versions_restart(world: &mut World<'_>) -> Result<(), Failure> {
+    let store = Store { watch_lasts: Duration::from_secs(1), ..Store::of(parts("restarts")) };
+    let server = Server::start(world, store)?;
+    let absent = Object::nonexistent(&kinds::config_map(), world.namespace()).reference(false);
+    world.start_collector()?;
+    let lists_of_secrets = |world: &World<'_>| -> Result<f64, Failure> {
+        let labels = r#"resource="secrets",scope="cluster",subresource="",verb="LIST""#;
+        Ok(sum_of_samples(&world.api().text("/metrics")?, "apiserver_request_total", labels))
+    };
+    let before = lists_of_secrets(world)?;
+    for _ in 0..3 {
+        server.store().version /= 2;
+        server.add(&json!({ "metadata": { "name": "garbage", "ownerReferences": [absent] } }));
+        server.wait_for_objects(&[], DEADLINE)?;
+    }
+    world.settle()?;
+    let after = lists_of_secrets(world)?;
+    if before == 0.0 || after != before {
+        return Err(Failure::new(format!(
+            "{before} lists of Secrets before the restarts, {after} after them"
+        )));
+    }
+    Ok(())
+}
+
+/// T3: the first read of an expired object is answered by a server whose clock stands at 1970.
+pub fn wrong_date_header(world: &mut World<'_>) -> Result<(), Failure> {
+    let tasks = TtlKind::custom_kind();
+    let mut expired = tasks.status(End::Success, Timestamp::now().as_second() - 3_600)?;
+    (expired["metadata"], expired["spec"]) = (json!({ "name": "expired" }), tasks.ttl(1)["spec"].take());
+    let date = Some("Thu, 01 Jan 1970 00:00:10 GMT");
+    let server = Server::start(world, Store { date, ..Store::of(tasks.resource) })?;
+    server.add(&expired);
+    world.start_collector()?;
+    // gc-daemon reads the object again after a minute.
+    server.wait_for_objects(&[], DEADLINE + Duration::from_secs(30))
+}
+
+fn parts(name: &str) -> ApiResource {
+    kinds::namespaced(&format!("gc-e2e-{name}.example"), "v1", "parts", "Part")
+}
+
+/// An aggregated API server with one resource, in the scenario's namespace.
+struct Server(Arc<Mutex<Store>>);
+
+struct Store {
+    resource: ApiResource,
+    namespace: String,
+    objects: Vec<Value>,
+    version: u64,
+    /// Whether discovery begins with another resource of the same kind.
+    has_twin: bool,
+    /// The header `Date` of the next response with one object.
+    date: Option<&'static str>,
+    /// Watches have no events, and end after this time.
+    watch_lasts: Duration,
+}
+
+impl Server {
+    fn start(world: &mut World<'_>, store: Store) -> Result<Server, Failure> {
+        let resource = store.resource.clone();
+        let store = Arc::new(Mutex::new(Store { namespace: world.namespace().into(), ..store }));
+        let server = Server(Arc::clone(&store));
+        let (port, _) = extension::listen(move |request| server.store().answer(request))?;
+        world.remove_at_the_end(extension::register(world.api(), &resource.group, world.namespace(), port)?);
+        world.eventually("the aggregated API is discovered", |api| {
+            let discovery = gc_client::discover(api.client())?;
+            let is_served = discovery.resources.iter().any(|it| it.group == resource.group);
+            let is_ready = is_served && matches!(api.get(&resource.path("", "")), Ok(Some(_)));
+            Ok(if is_ready { Poll::Done(()) } else { Poll::NotYet(format!("{:?}", discovery.failed)) })
+        })?;
+        Ok(Server(store))
+    }
+
+    fn store(&self) -> MutexGuard<'_, Store> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Stores an object, and fills in its type and metadata.
+    fn add(&self, object: &Value) {
+        let (mut store, mut object) = (self.store(), object.clone());
+        store.version += 1;
+        (object["apiVersion"], object["kind"]) =
+            (json!(store.resource.api_version()), json!(store.resource.kind));
+        let metadata = &mut object["metadata"];
+        (metadata["namespace"], metadata["resourceVersion"]) =
+            (json!(store.namespace), json!(store.version.to_string()));
+        if metadata["uid"].is_null() {
+            metadata["uid"] = json!(format!("{}-{}", store.namespace, store.version));
+        }
+        store.objects.push(object);
+    }
+
+    fn wait_for_objects(&self, names: &[&str], deadline: Duration) -> Result<(), Failure> {
+        eventually(&format!("the aggregated API has the objects {names:?}"), deadline, || {
+            let found: Value = self.store().objects.iter().map(|it| it["metadata"]["name"].clone()).collect();
+            Ok(if found == json!(names) { Poll::Done(()) } else { Poll::NotYet(found.to_string()) })
+        })
+    }
+}
+
+impl Store {
+    fn of(resource: ApiResource) -> Store {
+        let (namespace, objects, watch_lasts) = (String::new(), Vec::new(), Duration::from_secs(120));
+        Store { resource, namespace, objects, version: 1_000, has_twin: false, date: None, watch_lasts }
+    }
+
+    fn answer(&mut self, request: &Request<'_>) -> Response {
+        let (resource, api_version) = (&self.resource, self.resource.api_version());
+        if request.path == format!("/apis/{api_version}") {
+            let resources: [(&str, &[&str]); 2] =
+                [("checkedparts", &["create"]), (&resource.resource, ALL_VERBS)];
+            return extension::discovery(resource, &resources[usize::from(!self.has_twin)..]);
+        }
+        if request.is_watch {
+            return Response { open_for: self.watch_lasts, ..Response::new(200, "") };
+        }
+        if request.path == resource.path("", "") {
+            let (kind, metadata) =
+                (format!("{}List", resource.kind), json!({ "resourceVersion": self.version.to_string() }));
+            let list = json!({ "apiVersion": api_version, "kind": kind, "metadata": metadata, "items": self.objects });
+            return Response::new(200, &list);
+        }
+        let Some(name) = request.path.strip_prefix(&(resource.path(&self.namespace, "") + "/")) else {
+            return Response::new(404, "no such path");
+        };
+        let Some(index) = self.objects.iter().position(|it| it["metadata"]["name"] == name) else {
+            let details = json!({ "name": name, "group": resource.group, "kind": resource.resource });
+            let status = json!({ "apiVersion": "v1", "kind": "Status", "code": 404, "reason": "NotFound", "details": details });
+            return Response::new(404, &status);
+        };
+        match request.method {
+            "DELETE" => Response::new(200, &self.objects.remove(index)),
+            _ => Response { date: self.date.take(), ..Response::new(200, &self.objects[index]) },
+        }
+    }
+}

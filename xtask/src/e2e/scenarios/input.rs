@@ -1,0 +1,43 @@
+//! Dangerous or mistaken flags.
+
+use crate::collector::Duty;
+use crate::dirs::RunDir;
+use crate::e2e::object::Object;
+use crate::e2e::world::World;
+use crate::failure::{Doing, Failure};
+use crate::kinds;
+use crate::poll::Poll;
+
+/// This profile describes each active namespace as a job that has finished, with a TTL of 0.
+const NAMESPACES_EXPIRE: &str = "
+profiles:
+- version: v1
+  resource: namespaces
+  finished: { phase: status.phase, success: [Active], time: metadata.creationTimestamp }
+  ttl: { seconds: 0 }
+";
+
+/// T7: gc-daemon must not start with a TTL profile that would delete all namespaces.
+pub fn ttl_for_namespaces(world: &mut World<'_>) -> Result<(), Failure> {
+    let dir = RunDir::new("gc-e2e-input")?;
+    let config = dir.file("namespaces.yaml");
+    std::fs::write(&config, NAMESPACES_EXPIRE).doing(|| format!("cannot write {}", config.display()))?;
+    match world.start_for_duty(Duty::Both(Some(config))) {
+        Err(failure) if failure.to_string().contains("--ttl-allowed-resources") => Ok(()),
+        Err(failure) => Err(failure),
+        Ok(()) => Err(Failure::new("gc-daemon has started with a TTL for namespaces")),
+    }
+}
+
+/// S1, R9: the log names the resource that was probably meant, and the deletion that the flag has not prevented.
+pub fn misspelled_resource(world: &mut World<'_>) -> Result<(), Failure> {
+    let collector = world.start_instance(&["--gc-ignored-resources", "configmap", "-v", "0"])?;
+    let absent = Object::nonexistent(&kinds::config_map(), world.namespace());
+    let garbage = world.config_map("garbage").owner(&absent).create()?;
+    let deletion = format!("deleted configmaps {}/{}", garbage.namespace, garbage.name);
+    world.eventually("the log has a warning and the deletion", |_| {
+        let log = collector.process().whole_log();
+        let is_logged = log.contains("did you mean configmaps?") && log.contains(&deletion);
+        Ok(if is_logged { Poll::Done(()) } else { Poll::NotYet(collector.log_tail()) })
+    })
+}

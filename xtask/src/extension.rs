@@ -1,0 +1,141 @@
+//! A small HTTPS server that kube-apiserver calls as an aggregated API or as a webhook.
+
+use std::io::{self, Read, Write};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use gc_client::ApiResource;
+use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use serde_json::{Value, json};
+
+use crate::api::Api;
+use crate::failure::{Doing, Failure};
+use crate::kinds;
+
+/// The verbs that a garbage collector needs.
+pub const ALL_VERBS: &[&str] = &["get", "list", "watch", "delete", "patch"];
+
+/// A request from kube-apiserver.
+pub struct Request<'r> {
+    pub method: &'r str,
+    pub path: &'r str,
+    pub is_watch: bool,
+    pub body: Value,
+}
+
+/// The answer to a [`Request`].
+#[derive(Default)]
+pub struct Response {
+    pub code: u16,
+    pub body: String,
+    /// The header `Date`. Without it, kube-apiserver sends its own time.
+    pub date: Option<&'static str>,
+    /// How long the response stays open after its body, like a watch.
+    pub open_for: Duration,
+}
+
+impl Response {
+    pub fn new(code: u16, body: &(impl ToString + ?Sized)) -> Response {
+        Response { code, body: body.to_string(), ..Response::default() }
+    }
+}
+
+/// Starts a server that runs until the process ends. Returns its port and certificate.
+pub fn listen(
+    handle: impl Fn(&Request<'_>) -> Response + Send + Sync + 'static,
+) -> Result<(u16, String), Failure> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).doing(|| "no port for an extension".into())?;
+    let port = listener.local_addr().doing(|| "no port for an extension".into())?.port();
+    let (config, certificate) = tls()?;
+    let (config, handle) = (Arc::new(config), Arc::new(handle));
+    let accept = move || {
+        for client in listener.incoming().map_while(Result::ok) {
+            let (config, handle) = (Arc::clone(&config), Arc::clone(&handle));
+            let answer = move || answer(client, config, &*handle).ok();
+            // If the thread cannot be spawned, the connection is dropped and the request fails.
+            thread::Builder::new().name("extension".into()).spawn(answer).ok();
+        }
+    };
+    thread::Builder::new().name("extension".into()).spawn(accept).doing(|| "no thread".into())?;
+    Ok((port, certificate))
+}
+
+/// Creates a Service in `namespace` and an APIService, so that the server at `port` serves the version `v1` of `group`.
+/// Returns the path of the APIService.
+pub fn register(api: &Api, group: &str, namespace: &str, port: u16) -> Result<String, Failure> {
+    let (service, name) = (group.replace('.', "-"), format!("v1.{group}"));
+    let spec = json!({ "type": "ExternalName", "externalName": "localhost" });
+    api.create(
+        &kinds::service().path(namespace, ""),
+        &json!({ "metadata": { "name": service }, "spec": spec }),
+    )?;
+    let spec = json!({
+        "group": group,
+        "version": "v1",
+        "groupPriorityMinimum": 100,
+        "versionPriority": 100,
+        "insecureSkipTLSVerify": true,
+        "service": { "namespace": namespace, "name": service, "port": port },
+    });
+    api.create(&kinds::api_service().path("", ""), &json!({ "metadata": { "name": name }, "spec": spec }))?;
+    Ok(kinds::api_service().path("", &name))
+}
+
+/// The discovery document of an API version whose resources all have the kind of `resource`. Each entry of `resources`
+/// is a name and its verbs.
+pub fn discovery(resource: &ApiResource, resources: &[(&str, &[&str])]) -> Response {
+    let described = resources.iter().map(|(name, verbs)| {
+        json!({ "name": name, "singularName": "", "kind": resource.kind, "namespaced": true, "verbs": verbs })
+    });
+    let (version, described) = (resource.api_version(), described.collect::<Value>());
+    let list = json!({ "kind": "APIResourceList", "apiVersion": "v1", "groupVersion": version, "resources": described });
+    Response::new(200, &list)
+}
+
+fn tls() -> Result<(ServerConfig, String), Failure> {
+    let cannot = || "cannot make a certificate".to_owned();
+    let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).doing(cannot)?;
+    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(own.signing_key.serialize_der()));
+    let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .doing(cannot)?
+        .with_no_client_auth()
+        .with_single_cert(vec![own.cert.der().clone()], key)
+        .doing(cannot)?;
+    Ok((config, own.cert.pem()))
+}
+
+/// Answers one request and closes the connection.
+fn answer(
+    client: TcpStream,
+    config: Arc<ServerConfig>,
+    handle: &impl Fn(&Request<'_>) -> Response,
+) -> io::Result<()> {
+    let connection = ServerConnection::new(config).map_err(io::Error::other)?;
+    let mut stream = StreamOwned::new(connection, client);
+    let mut head = Vec::new();
+    while !head.ends_with(b"\r\n\r\n") {
+        let mut byte = [0];
+        stream.read_exact(&mut byte)?;
+        head.push(byte[0]);
+    }
+    let head = String::from_utf8_lossy(&head);
+    let mut words = head.split([' ', '?']);
+    let (method, path) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let mut bodies = serde_json::Deserializer::from_reader(&mut stream).into_iter();
+    let body = if method == "GET" { None } else { bodies.next().transpose()? }.unwrap_or_default();
+    let Response { code, body, date, open_for } =
+        handle(&Request { method, path, is_watch: head.contains("watch=true"), body });
+    let date = date.map(|date| format!("Date: {date}\r\n")).unwrap_or_default();
+    write!(
+        stream,
+        "HTTP/1.1 {code} -\r\n{date}Content-Type: application/json\r\nConnection: close\r\n\r\n{body}"
+    )?;
+    stream.flush()?;
+    thread::sleep(open_for);
+    stream.conn.send_close_notify();
+    stream.flush()
+}
