@@ -24,6 +24,9 @@ pub fn object_without_uid(world: &mut World<'_>) -> Result<(), Failure> {
     server.add(&json!({ "metadata": { "name": "default-allow", "uid": "" } }));
     server.add(&json!({ "metadata": { "name": "garbage", "ownerReferences": [owner.reference(false)] } }));
     world.start_collector()?;
+    if world.metric("gc_kind_synced", "gc-e2e-no-uid.example")? != 1.0 {
+        return Err(Failure::new("the kind has not been listed"));
+    }
     world.delete(&owner, Policy::Background)?;
     server.wait_for_objects(&["default-allow"], DEADLINE)
 }
