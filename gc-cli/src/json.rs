@@ -91,7 +91,7 @@ fn collect_names(value: &Value, namespace: &str, names: &mut BTreeSet<String>) {
     }
 }
 
-/// The state of a controller, with the evidence.
+/// Converts a controller's health to JSON: its state, and the observations that show it.
 pub(crate) fn health(health: &Health) -> Value {
     let state = match health {
         Health::Working(_) => "Working",

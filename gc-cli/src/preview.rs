@@ -261,7 +261,7 @@ fn write_held(held: &[Held], out: &mut dyn Write) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The evidence as it would be after the deletion: without the deleted pods and the Leases that they hold.
+/// Returns `evidence` without the pods that the deletion would remove, and without the Leases that these pods hold.
 fn without_deleted(
     cluster: &Cluster,
     preview: &Preview,

@@ -308,7 +308,7 @@ impl DeleteAttempt {
             }
             Change::Unblock(owners)
         } else {
-            if let Some(Wait { delay, reason }) = state.watches.check_foreground(&self.uid, state.now()) {
+            if let Some(Wait { delay, reason }) = check_foreground(state, &self.uid) {
                 return Step::Done(Outcome::RetryAfter(delay, format!("{coordinate} stays: {reason}")));
             }
             Change::RemoveFinalizer(FOREGROUND_FINALIZER)
@@ -386,8 +386,9 @@ impl DeleteAttempt {
         }
         self.decisions += 1;
         if DECISIONS_MAX < self.decisions {
-            let is_orphaned = |it| state.is_orphaned(it, &item.target.namespace);
-            let is_solid = |it: &OwnerReference| self.solid_owner.as_ref() == Some(&it.uid);
+            let is_orphaned = |it: &OwnerReference| state.is_orphaned(it, &item.target.namespace);
+            let is_solid =
+                |it: &OwnerReference| self.solid_owner.as_ref() == Some(&it.uid) && !is_orphaned(it);
             let references = &live.owner_references;
             if self.is_before_release
                 && (references.iter().all(is_orphaned) || references.iter().any(is_solid))
@@ -629,8 +630,13 @@ fn keeps_finalizer(state: &mut State, owner: &Uid) -> Option<Outcome> {
     if state.graph().get(owner).is_some_and(Node::is_blocked) {
         return Some(Outcome::Retry("a new dependent appeared".into()));
     }
-    let Wait { delay, reason } = state.watches.check_foreground(owner, state.now())?;
+    let Wait { delay, reason } = check_foreground(state, owner)?;
     Some(Outcome::RetryAfter(delay, reason))
+}
+
+fn check_foreground(state: &mut State, owner: &Uid) -> Option<Wait> {
+    let namespace = state.graph.get(owner).map_or("", Node::namespace);
+    state.watches.check_foreground(owner, namespace, state.clock.now())
 }
 
 /// Reclassifies owners whose deletion with the Orphan policy was observed during this attempt's reads. Their dependents

@@ -34,8 +34,8 @@ impl Evidence {
         self.since = self.since.min(since);
     }
 
-    /// Adds an answer that has just arrived. `answer` is the evidence from the moment at which its request was sent.
-    /// Earlier facts that have not expired are renewed to that moment.
+    /// Adds a response that has just arrived. `answer` has the time at which its request was sent. If the earlier facts
+    /// are still valid, their age now counts from that time.
     #[must_use]
     pub(crate) fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {
         let has_expired = self.has_expired || !clock.is_recent(self.since);

@@ -257,7 +257,9 @@ impl State {
     ) {
         // Timestamp the proofs of absence with the start of the list. Listing can take minutes, during which the server
         // may be restored from a backup (S7).
-        let Some(began_at) = self.watches.end_list_by_namespace(source) else { return };
+        let Some(began_at) = self.watches.end_list_by_namespace(source, listed, self.clock.now()) else {
+            return;
+        };
         self.delete_unlisted(began_at, effects, |graph, effects| {
             graph.delete_unlisted(source, |it| listed.contains(it), effects);
         });

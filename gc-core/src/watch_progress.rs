@@ -19,6 +19,7 @@
 //! In a cluster with hundreds of kinds, some watch ends every second. Since a normal end counts as progress, an owner
 //! waits for two seconds at most, unless a watch is broken.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -64,9 +65,9 @@ struct Watch {
     /// When the current list began.
     list_began_at: Option<Duration>,
     caught_up_to: Option<Duration>,
-    /// When the last list by namespace began (S11). It has shown everything before, except in unreadable namespaces.
+    /// When the last list by namespace began, and the namespaces that it covered (S11).
     #[serde(default)]
-    namespaces_listed_at: Option<Duration>,
+    by_namespace: Option<(Duration, BTreeSet<String>)>,
     /// When the last watch ended normally, if it was caught up.
     ended_at: Option<Duration>,
     /// An owner in foreground deletion has timed out waiting for this watch. Other owners skip the watch until it has
@@ -163,10 +164,18 @@ impl WatchProgress {
     }
 
     /// Ends a list by namespace, which only owners in foreground deletion accept as progress. Returns when it began.
-    pub(crate) fn end_list_by_namespace(&mut self, source: SourceId) -> Option<Duration> {
+    pub(crate) fn end_list_by_namespace(
+        &mut self,
+        source: SourceId,
+        listed: &BTreeSet<String>,
+        now: Duration,
+    ) -> Option<Duration> {
         let watch = self.watches.get_mut(&source)?;
-        watch.namespaces_listed_at = Some(watch.list_began_at.take()?);
-        watch.namespaces_listed_at
+        let began_at = watch.list_began_at.take()?;
+        watch.by_namespace = Some((began_at, listed.clone()));
+        // An owner may wait for the rest of one list, a pause of the same length, and the next list.
+        watch.is_given_up &= FOREGROUND_WAIT_MAX / 3 < now.saturating_sub(began_at);
+        Some(began_at)
     }
 
     /// Ends a complete list. The watch is now caught up to the start of the list.
@@ -230,7 +239,7 @@ impl WatchProgress {
     pub(crate) fn begin_epoch(&mut self) {
         self.owners.clear();
         for watch in self.watches.values_mut() {
-            (watch.caught_up_to, watch.namespaces_listed_at) = (None, None);
+            (watch.caught_up_to, watch.by_namespace) = (None, None);
         }
     }
 
@@ -279,14 +288,19 @@ impl WatchProgress {
     /// the time of the owner's first check. The wait times out after 45 seconds, and ignores kinds that were never
     /// listed: startup already waited for them (S4). The caller checks again after reading the owner, and then calls
     /// [`WatchProgress::forget`].
-    pub(crate) fn check_foreground(&mut self, owner: &Uid, now: Duration) -> Option<Wait> {
+    pub(crate) fn check_foreground(&mut self, owner: &Uid, namespace: &str, now: Duration) -> Option<Wait> {
         let waiting = self.waiting(owner, now, false);
         let mut behind = Vec::new();
-        let was_listed = |watch: &Watch| watch.caught_up_to.or(watch.namespaces_listed_at).is_some();
-        let may_be_behind = |it: &&mut Watch| was_listed(it) && it.namespaces_listed_at < Some(waiting.since);
-        for watch in self.watches.values_mut().filter(may_be_behind) {
+        for watch in
+            self.watches.values_mut().filter(|it| it.caught_up_to.is_some() || it.by_namespace.is_some())
+        {
+            let listed = watch.by_namespace.as_ref().filter(|(began_at, _)| waiting.since <= *began_at);
+            if listed.is_some_and(|(_, listed)| namespace.is_empty() || listed.contains(namespace)) {
+                continue;
+            }
             match watch.behind(waiting.since, now) {
-                Some(_) if FOREGROUND_WAIT_MAX <= waiting.waited => watch.is_given_up = true,
+                // If only this owner's namespace cannot be listed, owners in other namespaces keep waiting.
+                Some(_) if FOREGROUND_WAIT_MAX <= waiting.waited => watch.is_given_up |= listed.is_none(),
                 Some(left) if !watch.is_given_up => behind.push((watch.resource.to_string(), left)),
                 _ => {}
             }
@@ -450,7 +464,7 @@ mod tests {
 
     /// How long an owner in foreground deletion has to wait, in milliseconds.
     fn foreground(progress: &mut WatchProgress, owner: &str, now: Duration) -> Option<u128> {
-        progress.check_foreground(&Uid::new(owner), now).map(|wait| wait.delay.as_millis())
+        progress.check_foreground(&Uid::new(owner), "ns", now).map(|wait| wait.delay.as_millis())
     }
 
     /// The wait of an owner deleted with the Orphan policy, after widgets could not be listed.

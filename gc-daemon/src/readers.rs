@@ -219,9 +219,9 @@ impl EventSender {
     /// Blocks while a channel is full. This applies backpressure to watches that are faster than the graph (S5).
     fn send(&self, received: Received) -> ControlFlow<()> {
         self.changes.sent.fetch_add(received.count() as u64, Ordering::Relaxed);
-        let isstopping =
+        let is_stopping =
             (received.is_large() && self.large.send(()).is_err()) || self.sender.send(received).is_err();
-        if isstopping { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        if is_stopping { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 }
 

@@ -573,21 +573,26 @@ fn release_all(
     releases: &[ReleaseAttempt],
     must_yield: impl Fn() -> bool + Sync,
 ) -> Vec<(Uid, Outcome)> {
-    let release =
-        |it: &ReleaseAttempt| (!must_yield()).then(|| (it.uid().clone(), run_release(shared, it.clone())));
+    let release = |it: &&ReleaseAttempt| {
+        (!must_yield()).then(|| (it.uid().clone(), run_release(shared, (*it).clone())))
+    };
+    let (large, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_large(it.uid()));
     // All owners share the concurrency limit, so that one tenant cannot occupy all connections for a resource (F2).
     let owners = shared.releasing_owners.fetch_add(1, Ordering::Relaxed) + 1;
-    let outcomes = in_parallel(releases, (RELEASES_IN_PARALLEL / owners).max(1), "orphan", release);
+    let mut outcomes = in_parallel(&small, (RELEASES_IN_PARALLEL / owners).max(1), "orphan", release);
     shared.releasing_owners.fetch_sub(1, Ordering::Relaxed);
+    // Large dependents share one slot and are released one after the other, to limit memory (F3).
+    match large.first().map(|first| shared.begin_long(&shared.large_attempts, first.uid())) {
+        Some(Ok(_slot)) => outcomes.extend(large.iter().map(release)),
+        Some(Err(postponed)) => {
+            outcomes.extend(large.iter().map(|it| Some((it.uid().clone(), postponed.clone()))))
+        }
+        None => {}
+    }
     outcomes.into_iter().flatten().collect()
 }
 
 fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {
-    let take_slot = || shared.begin_long(&shared.large_attempts, release.uid());
-    let _slot = match shared.is_large(release.uid()).then(take_slot).transpose() {
-        Ok(slot) => slot,
-        Err(postponed) => return postponed,
-    };
     let owner = release.owner().clone();
     let id = AttemptId::Release(owner.clone(), release.uid().clone());
     let step = |reply: Option<Reply>| {

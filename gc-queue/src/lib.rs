@@ -20,7 +20,7 @@
 //! # The contract
 //!
 //! - Items are handed out first in, first out, and each item once. Items can belong to [flows](#flows), which take
-//!   turns. The order then holds within each flow.
+//!   turns. The order then holds within each flow, unless an item moves to another flow.
 //! - Two workers never process the same item at once. If an item is added while it is being processed, it is handed out
 //!   again after it is done.
 //! - An item is in the queue at most once, with the earliest due time that was requested. An immediate add cancels a

@@ -286,11 +286,10 @@ fn decoded(request: &Request, body: &[u8]) -> String {
 fn object_meta(meta: &ObjectMeta) -> Value {
     json!({"metadata": {"name": meta.name, "namespace": meta.namespace, "uid": meta.uid,
         "resourceVersion": meta.resource_version, "beingDeleted": meta.being_deleted, "finalizers": meta.finalizers,
-        "ownerReferences": written(&meta.owner_references)}})
+        "ownerReferences": references_to_json(&meta.owner_references)}})
 }
 
-/// Owner references in the format of the API.
-pub(crate) fn written(references: &[OwnerReference]) -> Value {
+pub(crate) fn references_to_json(references: &[OwnerReference]) -> Value {
     let one = |o: &OwnerReference| {
         json!({"apiVersion": o.api_version, "kind": o.kind, "name": o.name, "uid": o.uid, "controller": o.controller,
             "blockOwnerDeletion": o.block_owner_deletion})

@@ -64,7 +64,9 @@ impl Reflector {
             }
         }
         self.previous_namespaces = namespaces;
-        self.list_watch.shorten_wait(began.elapsed().max(PAUSE_MIN));
+        if !matches!(error, Error::Status(status) if status.retry_after.is_some()) {
+            self.list_watch.shorten_wait(began.elapsed().max(PAUSE_MIN));
+        }
         sink(WatchEvent::NamespacesListed(listed))
     }
 

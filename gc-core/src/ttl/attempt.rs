@@ -32,7 +32,7 @@ pub struct Attempt {
     job: Job,
     stage: Stage,
     decisions: u32,
-    /// When the current request was returned to the caller.
+    /// When the request in flight was created, in Unix milliseconds.
     requested_ms: i64,
 }
 

@@ -393,7 +393,12 @@ impl GraphBuilder {
             |it: &Monitor| (it.is_synced() || it.is_listed_by_namespace || !needs_all) && !it.is_lost();
         let is_complete = self.monitors.missing().is_empty() || !needs_all;
         if self.is_discovered && is_complete && self.monitors.iter().all(is_listed) {
-            self.collect(if needs_all { "everything is listed" } else { "the watches continue" }, out);
+            let why = match needs_all {
+                true if self.monitors.iter().all(Monitor::is_synced) => "everything is listed",
+                true => "everything is listed, except in namespaces with unreadable objects",
+                false => "the watches continue",
+            };
+            self.collect(why, out);
         }
     }
 

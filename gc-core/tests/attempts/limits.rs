@@ -293,6 +293,18 @@ fn o1_busy_dependent_needs_an_existing_other_owner() {
     assert!(matches!(release("gone"), Outcome::Retry(_)), "the release alone would make it garbage");
 }
 
+/// The dependent also has an absent owner, so it must not lose the references to both owners that orphan it.
+#[test]
+fn o1_busy_dependent_survives_a_second_orphaning() {
+    let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/other @ns uid=x
+         both cm/d @ns uid=d owners=[cm/o#o cm/other#x cm/absent#a]
+         after #31 both cm/other @ns uid=x rv=2 finalizers=[orphan] deleting";
+    let mut world = answering(objects, "conflict", (4..=31).step_by(3));
+    let end = world.orphan("o");
+    assert_eq!(patches(world, &end), 10);
+}
+
 #[test]
 fn o1_dependent_that_keeps_changing_is_released() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/d @ns uid=d owners=[cm/o#o]";

@@ -119,7 +119,7 @@ impl World {
             }
             (kind, "lists-by-namespace") => {
                 self.shows(kind, &WatchEvent::ListStarted);
-                self.shows(kind, &WatchEvent::NamespacesListed(["ns".to_owned()].into()));
+                self.shows(kind, &WatchEvent::NamespacesListed([objects.to_owned()].into()));
             }
             (owner, "waits-in-foreground") => {
                 let meta = MetaRef { name: owner, uid: owner, being_deleted: true, ..object_in_ns() };
@@ -481,22 +481,19 @@ fn o3_an_owner_stays_while_a_watch_is_closed() {
     "#]]);
 }
 
-/// Collection starts without a timeout, and an owner in foreground deletion waits only for the next lists.
+/// Collection starts without a timeout, and an owner in foreground deletion waits for the next list of its namespace.
 #[test]
 fn s11_lists_by_namespace_count_as_progress() {
     check(expect![[r#"
         discovery names configmaps widgets.example.com
         > watches configmaps; watches widgets.example.com
-        configmaps lists
-        widgets.example.com lists-by-namespace
-        > collecting: everything is listed
-        at 2
-        o waits-in-foreground
-        o is-checked
+        configmaps lists; widgets.example.com lists-by-namespace ns
+        > collecting: everything is listed, except in namespaces with unreadable objects
+        at 2; o waits-in-foreground; o is-checked
         > will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents that no watch has shown yet: widgets.example.com
-        at 3
-        widgets.example.com lists-by-namespace
-        o is-checked
+        at 3; widgets.example.com lists-by-namespace other; o is-checked
+        > will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents that no watch has shown yet: widgets.example.com
+        at 4; widgets.example.com lists-by-namespace ns; o is-checked
         > will be tried again in 2000 ms: a read did not find configmaps ns/o, but no watch has shown its deletion
     "#]]);
 }

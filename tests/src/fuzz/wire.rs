@@ -489,6 +489,6 @@ fn with_encodable(object: &ObjectMeta, write: impl FnOnce(&EncodeMeta<'_>) -> Ve
 fn json_object(object: &ObjectMeta) -> Value {
     json!({"kind": "PartialObjectMetadata", "metadata": {"name": object.name, "namespace": object.namespace,
         "uid": object.uid, "resourceVersion": object.resource_version, "finalizers": object.finalizers,
-        "ownerReferences": conversation::written(&object.owner_references), "labels": {"a": "b"},
+        "ownerReferences": conversation::references_to_json(&object.owner_references), "labels": {"a": "b"},
         "deletionTimestamp": object.being_deleted.then_some("2020-01-01T00:00:00Z")}})
 }
