@@ -510,7 +510,9 @@ impl DeleteAttempt {
         let node = state.graph().get(&self.uid);
         decision.verdict = verdict(&Facts {
             classes: &decision.classes,
-            has_dependents: node.is_some_and(Node::has_dependents),
+            // With the policy Foreground, the item waits for dependents that only the next list shows (S11).
+            has_dependents: node.is_some_and(Node::has_dependents)
+                || (decision.classes.contains(&Class::Waiting) && state.watches.is_any_listed_by_namespace()),
             has_dependent_in_foreground_deletion: node
                 .is_some_and(|node| node.local_dependents().any(Node::is_in_foreground_deletion)),
             finalizer_policy: policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer)),

@@ -8,7 +8,7 @@ use gc_graph::Uid;
 use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Error, ObjectFields, ObjectMeta, PatchType, Propagation};
-use crate::{Outcome, Why};
+use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Outcome, Why};
 
 /// The object that a request reads or changes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -157,6 +157,18 @@ impl Reply {
             400..500 => Reply::Refused(message),
             _ => Reply::Failed(message),
         }
+    }
+
+    /// Keeps only what a [`DeleteAttempt`](crate::DeleteAttempt) needs from the read of an owner. The owner's own
+    /// references and finalizers can take megabytes (F3).
+    #[must_use]
+    pub fn about_owner(mut self) -> Reply {
+        if let Reply::Object(owner) | Reply::Malformed(owner) = &mut self {
+            owner.owner_references = Vec::new();
+            owner.finalizers.retain(|it| [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&it.as_str()));
+            owner.finalizers.shrink_to_fit();
+        }
+        self
     }
 
     /// Turns an object without a UID into an error. Such an object comes from a proxy, or from an aggregated server

@@ -178,6 +178,14 @@ impl WatchProgress {
         Some(began_at)
     }
 
+    /// Whether a resource is listed by namespace instead of being watched (S11). The graph then gets its new objects
+    /// seconds late.
+    pub(crate) fn is_any_listed_by_namespace(&self) -> bool {
+        self.watches
+            .values()
+            .any(|it| it.caught_up_to < it.by_namespace.as_ref().map(|(began_at, _)| *began_at))
+    }
+
     /// Ends a complete list. The watch is now caught up to the start of the list.
     pub(crate) fn end_list(&mut self, source: SourceId) {
         if let Some(watch) = self.watches.get_mut(&source)

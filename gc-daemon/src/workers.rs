@@ -12,11 +12,11 @@ use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep, Entry};
 use gc_core::{
     DeleteAttempt, Finding, LATE_AFTER, OrphanAttempt, OrphanStep, Outcome, ReleaseAttempt, Reply, Request,
-    RequestEnd, State, Step, Target,
+    RequestEnd, State, Step, Target, Why,
 };
 use gc_graph::{Effect, Node, Uid};
 use gc_queue::Queue;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use log::{debug, info, trace, warn};
 
 use crate::controller::Context;
@@ -200,12 +200,10 @@ impl Shared {
             .collect()
     }
 
-    /// Takes one of the `slots` for the namespace of `object`. The error is the outcome of a postponed attempt.
-    fn begin_long<'s>(&self, slots: &'s LongAttempts, object: &Uid) -> Result<LongAttempt<'s>, Outcome> {
+    /// Takes one of the `slots` for the namespace of `object`. The error is the delay until the next try.
+    fn begin_long<'s>(&self, slots: &'s LongAttempts, object: &Uid) -> Result<LongAttempt<'s>, Duration> {
         let flow = self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default();
-        slots.begin(flow, self.now()).map_err(|delay| {
-            Outcome::RetryAfter(delay, "other objects with many owners are being processed".into())
-        })
+        slots.begin(flow, self.now())
     }
 
     /// Whether the graph has more than `REFERENCES_MAX` owner references for this object.
@@ -402,9 +400,9 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         let has_waited_before = std::mem::take(&mut has_waited);
         if matches!(request, Request::Read(_))
             && !has_waited_before
-            && let Err(postponed) = budget.add_read(shared, &attempt)
+            && let Err(delay) = budget.add_read(shared, &attempt)
         {
-            return Some(postponed);
+            return Some(wait_for_slot(delay));
         }
         if let Request::Read(owner) = &request
             && attempt.reads_owner()
@@ -412,10 +410,14 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         {
             if budget.slot.is_some() {
                 if !read_ahead.contains_key(owner) {
+                    if shared.state().graph().get(uid).is_none() {
+                        return Some(Outcome::Forget(Why::LeftGraph));
+                    }
                     let owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
-                    read_ahead = read_all(shared, &owners);
+                    read_ahead = read_all(shared, owners);
                 }
-                if let Some((sent_at, answer)) = read_ahead.remove(owner) {
+                // The reply stays in the map, because references with different UIDs can have the same name.
+                if let Some((sent_at, answer)) = read_ahead.get(owner).cloned() {
                     attempt.was_sent_at(sent_at);
                     recorded.sent_at = Some(sent_at);
                     reply = Some(answer);
@@ -434,6 +436,8 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 Turn::Read(begun) => reading = Some(begun),
             }
         }
+        // A decision after a conflict must not use the replies of the decision before.
+        read_ahead.clear();
         reply = Some(shared.send(&request, attempt.reason()));
     }
 }
@@ -447,8 +451,8 @@ struct ReadBudget<'s> {
 }
 
 impl<'s> ReadBudget<'s> {
-    /// Counts the attempt's next read. The error is the outcome of an attempt that needs a slot and gets none.
-    fn add_read(&mut self, shared: &'s Shared, attempt: &DeleteAttempt) -> Result<(), Outcome> {
+    /// Counts the attempt's next read. The error is the delay for an attempt that needs a slot and gets none.
+    fn add_read(&mut self, shared: &'s Shared, attempt: &DeleteAttempt) -> Result<(), Duration> {
         let (uid, owners_len) = (attempt.uid(), attempt.owners_len());
         if !self.is_large && owners_len.map_or_else(|| shared.is_large(uid), |len| REFERENCES_MAX < len) {
             (self.slot, self.is_large) = (Some(shared.begin_long(&shared.large_attempts, uid)?), true);
@@ -469,15 +473,16 @@ impl<'s> ReadBudget<'s> {
     }
 }
 
-/// Reads these owners in parallel. Each reply comes with the time at which its request was sent.
-fn read_all(shared: &Shared, owners: &[Target]) -> HashMap<Target, (Duration, Reply)> {
+/// Reads these owners in parallel, each name once. Each reply comes with the time at which its request was sent.
+fn read_all(shared: &Shared, owners: Vec<Target>) -> HashMap<Target, (Duration, Reply)> {
+    let owners = Vec::from_iter(HashSet::<Target>::from_iter(owners));
     let read = |owner: &Target| {
         let sent_at = shared.now();
         // The reason is a placeholder: reads are not recorded in the journal.
         let reply = shared.send(&Request::Read(owner.clone()), Reason::DependentsDone);
-        (owner.clone(), (sent_at, reply))
+        (owner.clone(), (sent_at, reply.about_owner()))
     };
-    in_parallel(owners, OWNER_READERS, "owner", read).into_iter().collect()
+    in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().collect()
 }
 
 /// Maps `work` over the items on at most `threads` threads, including the caller's. The results are unordered.
@@ -562,6 +567,10 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     }
 }
 
+fn wait_for_slot(delay: Duration) -> Outcome {
+    Outcome::RetryAfter(delay, "other objects with many owners are being processed".into())
+}
+
 fn wait_for_search() -> Outcome {
     Outcome::RetryAfter(SEARCH_TIME_MAX, "its dependents are being searched".into())
 }
@@ -584,8 +593,8 @@ fn release_all(
     // Large dependents share one slot and are released one after the other, to limit memory (F3).
     match large.first().map(|first| shared.begin_long(&shared.large_attempts, first.uid())) {
         Some(Ok(_slot)) => outcomes.extend(large.iter().map(release)),
-        Some(Err(postponed)) => {
-            outcomes.extend(large.iter().map(|it| Some((it.uid().clone(), postponed.clone()))))
+        Some(Err(delay)) => {
+            outcomes.extend(large.iter().map(|it| Some((it.uid().clone(), wait_for_slot(delay)))));
         }
         None => {}
     }

@@ -149,22 +149,24 @@ impl World {
                 let is_released = self.try_to_orphan();
                 writeln!(self.log, "{}", if is_released { "goes" } else { "stays" }).unwrap();
             }
-            (dependent, "names-the-thing") => {
-                let owner = OwnerReferenceRef {
-                    api_version: "example.org/v1beta1",
-                    kind: "things",
-                    name: objects,
-                    uid: objects,
-                    ..OwnerReferenceRef::default()
-                };
-                let meta = MetaRef { name: dependent, uid: dependent, ..object_in_ns() };
-                let meta = MetaRef { owner_references: &[owner], ..meta };
-                self.shows("configmaps", &WatchEvent::Applied(MetaBatch::from(&meta)));
-            }
+            (dependent, "names-the-thing") => self.names_the_thing(dependent, objects),
             (dependent, "is-checked") => self.try_to_delete(dependent),
             _ => panic!("what is {line}?"),
         }
         self.carry_out(out);
+    }
+
+    fn names_the_thing(&mut self, dependent: &str, name: &str) {
+        let owner = OwnerReferenceRef {
+            api_version: "example.org/v1beta1",
+            kind: "things",
+            name,
+            uid: name,
+            ..OwnerReferenceRef::default()
+        };
+        let meta = MetaRef { name: dependent, uid: dependent, ..object_in_ns() };
+        let meta = MetaRef { owner_references: &[owner], ..meta };
+        self.shows("configmaps", &WatchEvent::Applied(MetaBatch::from(&meta)));
     }
 
     /// Runs an attempt that finds no owner on the server.

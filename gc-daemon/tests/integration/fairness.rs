@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
+use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::{Value, json};
 
 use crate::world::{World, blocking_reference, define, delete, for_daemon, path, path_of, uid, write};
@@ -102,9 +102,7 @@ fn f2_named_uid_does_not_delay_its_object() {
     let world = World::with(objects, &[], |server| {
         let reference = |uid: String| json!({ "apiVersion": "v1", "kind": "Pod", "name": uid, "uid": uid });
         let uids = (0..1_500).map(|n| n.to_string()).chain([uid(server, "secret/garbage @others")]);
-        let metadata = json!({ "name": "bait", "ownerReferences": uids.map(reference).collect::<Vec<_>>() });
-        let bait = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
-        write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &bait));
+        create_in_tenant(server, "bait", uids.map(reference));
         let delay = |path, ms| for_daemon(FaultRule::new(path, Effect::Delay(Duration::from_millis(ms))));
         server.faults = vec![delay("/api/v1/secrets?*", 1_000), delay("/api/v1/namespaces/tenant/*", 400)];
     });
@@ -139,10 +137,7 @@ fn f2_named_owners_take_no_retries_from_others() {
         for (bait, kind, name) in [("a", "Pod", "/"), ("b", "Node", "unreadable")] {
             let reference =
                 |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": name, "uid": n.to_string() });
-            let metadata =
-                json!({ "name": bait, "ownerReferences": (0..OWNERS).map(reference).collect::<Vec<_>>() });
-            let bait = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
-            write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &bait));
+            create_in_tenant(server, bait, (0..OWNERS).map(reference));
         }
         server.faults.push(for_daemon(FaultRule::new("/api/v1/nodes/unreadable", Effect::PlainNotFound)));
     });
@@ -165,10 +160,7 @@ fn f2_large_object_leaves_slots_for_long_attempts() {
         // The object `unserved` names the owners first, so nothing but the attempt for `large` reads them.
         for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
             let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": n.to_string(), "uid": n.to_string() });
-            let metadata =
-                json!({ "name": name, "ownerReferences": (0..1_200).map(reference).collect::<Vec<_>>() });
-            let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
-            write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &object));
+            create_in_tenant(server, name, (0..1_200).map(reference));
         }
         let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(200)));
         server.faults.push(for_daemon(slow));
@@ -184,4 +176,27 @@ fn f2_large_object_leaves_slots_for_long_attempts() {
         write(server, &Request::post("/api/v1/namespaces/others/configmaps", &object));
     });
     others_are_collected(&world);
+}
+
+/// The object names one Pod under 200 UIDs. Its attempt reads ahead, and must not read this name for each of them.
+#[test]
+fn f2_owners_with_one_name_share_their_reads() {
+    let world = World::with("cm/first @tenant", &[], |server| {
+        // The object `a-unserved` names the owners first, so nothing but the attempt for `garbage` reads them.
+        for (name, kind) in [("a-unserved", "Nothing"), ("garbage", "Pod")] {
+            let reference =
+                |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": "same", "uid": n.to_string() });
+            create_in_tenant(server, name, (0..200).map(reference));
+        }
+    });
+    are_collected(&world, "configmaps", |it| it["metadata"]["name"] == "garbage");
+    // The other reads are those of the virtual owners, one for each UID.
+    assert!(world.count(Method::Get, "/api/v1/namespaces/tenant/pods/same") < 2 * 200);
+}
+
+/// Creates a ConfigMap in the namespace `tenant`.
+fn create_in_tenant(server: &mut ApiServer, name: &str, references: impl Iterator<Item = Value>) {
+    let metadata = json!({ "name": name, "ownerReferences": references.collect::<Value>() });
+    let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
+    write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &object));
 }

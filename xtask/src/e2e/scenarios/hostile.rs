@@ -129,11 +129,18 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     world.kill_collector();
     world.start_collector()?;
     let owner = world.config_map("waiting").create()?;
-    let blocker = world.object(&gadgets, "blocker").blocking_owner(&owner).held().create()?;
+    let top = world.config_map("top").create()?;
+    let middle = world.config_map("middle").blocking_owner(&top).create()?;
+    let direct = world.object(&gadgets, "direct").blocking_owner(&owner).held().create()?;
+    let indirect = world.object(&gadgets, "indirect").blocking_owner(&middle).held().create()?;
     world.delete(&owner, Policy::Foreground)?;
-    world.becomes(&blocker, "is being deleted", |state| state.being_deleted)?;
-    world.settle()?;
-    world.becomes(&owner, "still waits", |state| state.has("foregroundDeletion"))?;
-    world.release(&blocker)?;
-    world.all_gone(&[&blocker, &owner])
+    world.delete(&top, Policy::Foreground)?;
+    for (owner, blocker) in [(owner, direct), (top, indirect)] {
+        world.becomes(&blocker, "is being deleted", |state| state.being_deleted)?;
+        world.settle()?;
+        world.becomes(&owner, "still waits", |state| state.has("foregroundDeletion"))?;
+        world.release(&blocker)?;
+        world.all_gone(&[&blocker, &owner])?;
+    }
+    Ok(())
 }
