@@ -51,6 +51,13 @@ pub(crate) fn can_continue(token: &str) -> bool {
     token.len() <= CONTINUE_TOKEN_BYTES_MAX && !URL_SAFE_NO_PAD.decode(token).is_ok_and(has_replaced_bytes)
 }
 
+/// Whether a request failed because the server's watch cache is behind. The first page of a list then comes from etcd,
+/// but the next page waits for the cache. A list without pagination succeeds.
+pub(crate) fn is_cache_behind(error: &Error) -> bool {
+    let message = "Timeout: Too large resource version";
+    matches!(error, Error::Status(status) if status.code == 504 && status.message.starts_with(message))
+}
+
 impl Client {
     /// Lists the metadata of all objects of a resource, in `namespace`, or in all namespaces if `namespace` is empty.
     /// The list is a consistent read: it reflects every write that was confirmed before it began. If the list has to
@@ -99,8 +106,9 @@ impl Client {
         };
         let page_size = if fields.is_some() { FULL_PAGE_SIZE } else { PAGE_SIZE };
         let (mut continue_token, never) = (String::new(), crossbeam_channel::never());
+        let mut is_paged = true;
         for _ in 0..PAGES_MAX {
-            let is_paged = can_continue(&continue_token);
+            is_paged = is_paged && can_continue(&continue_token);
             let page = if is_paged { page_path(&path, page_size, &continue_token) } else { path.clone() };
             let mut read = |accept| {
                 let _permit = self.list_permit()?;
@@ -109,10 +117,16 @@ impl Client {
             let accept = if fields.is_some() { ACCEPT_JSON } else { ACCEPT_METADATA_LIST };
             let end = match read(accept) {
                 Err(Error::Status(status)) if status.code == 406 => read(ACCEPT_JSON)?,
+                Err(error) if is_paged && is_cache_behind(&error) => {
+                    is_paged = false;
+                    continue;
+                }
                 end => end?,
             };
             match end {
-                Some(end) if !end.continue_token.is_empty() => continue_token = end.continue_token,
+                Some(end) if !end.continue_token.is_empty() => {
+                    (continue_token, is_paged) = (end.continue_token, true)
+                }
                 _ => {
                     let Some(other) = other_namespace else { return Ok(()) };
                     let cause = format!("the list has objects of another namespace, {other:.100?}");

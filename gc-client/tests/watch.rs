@@ -650,3 +650,25 @@ fn s11_broken_storage_ends_the_lists_by_namespace() {
     "#]]
     .assert_eq(&reflect(script));
 }
+
+#[test]
+fn s5_stale_cache_leads_to_lists_without_pages() {
+    let script = || {
+        let message = "Timeout: Too large resource version: 9, current: 5";
+        let body = format!(
+            r#"{{"kind":"Status","apiVersion":"v1","code":504,"reason":"Timeout","message":"{message}"}}"#
+        );
+        vec![list(&["a"], "9", "next"), json(504, "", &body), list(&["a", "b"], "9", "")]
+    };
+    expect![[r#"
+        list started
+        >?limit=2; listed a
+        >?limit=2&continue=next
+        failed: the server answered 504 Timeout: Timeout: Too large resource version: 9, current: 5; list started
+        >?limit=0; listed a; listed b; list done at 9
+    "#]].assert_eq(&reflect(script()));
+    expect![[r#"
+        >?limit=5000 >?limit=5000&continue=next >: a a b: complete
+    "#]]
+    .assert_eq(&list_once(script()));
+}

@@ -6,7 +6,7 @@ use gc_graph::{Coordinate, Node, Uid, quoted};
 
 use crate::blocking_cycle::owners_in_a_cycle;
 use crate::classify::Known;
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, WAITING_AGE_MAX};
 use crate::journal::{FactSource, OwnerFact, Reason};
 use crate::orphan::{CHECKED_OWNERS_MAX, has_many_owners};
 use crate::owner_cache::CONFIRM_DELAY;
@@ -527,6 +527,9 @@ impl DeleteAttempt {
                 let reason = "the server answers so slowly that earlier reads have expired";
                 Step::Done(Outcome::RetryAfter(CONFIRM_DELAY, reason.into()))
             }
+            Verdict::Delete { .. } if has_stopped_waiting(state, &decision) => {
+                retry("an owner has left foreground deletion since it was read".into())
+            }
             Verdict::Delete { policy, unblock } if !(unblock && blocks) || self.has_unblocked => {
                 self.delete(state, item, decision, policy)
             }
@@ -639,6 +642,19 @@ fn keeps_finalizer(state: &mut State, owner: &Uid) -> Option<Outcome> {
 fn check_foreground(state: &mut State, owner: &Uid) -> Option<Wait> {
     let namespace = state.graph.get(owner).map_or("", Node::namespace);
     state.watches.check_foreground(owner, namespace, state.clock.now())
+}
+
+/// Whether a watch has shown that an owner no longer waits for its dependents, although an earlier read said so. Reading
+/// the other owners can take minutes, and a second DELETE can change the policy meanwhile.
+fn has_stopped_waiting(state: &State, decision: &Decision) -> bool {
+    let mut owners = decision.classes.iter().zip(&decision.facts).zip(&decision.live.owner_references);
+    owners.any(|((class, fact), reference)| {
+        let has_other_policy =
+            |it: Node<'_>| !it.is_virtual() && it.is_being_deleted() && !it.is_in_foreground_deletion();
+        *class == Class::Waiting
+            && WAITING_AGE_MAX < state.now().saturating_sub(fact.since)
+            && state.graph().get(&Uid::new(&reference.uid)).is_some_and(has_other_policy)
+    })
 }
 
 /// Reclassifies owners whose deletion with the Orphan policy was observed during this attempt's reads. Their dependents

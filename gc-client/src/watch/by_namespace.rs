@@ -11,6 +11,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 
 use super::Reflector;
 use super::list_watch::Sink;
+use crate::list::is_cache_behind;
 use crate::{ApiResource, Error, WatchEvent};
 
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
@@ -92,7 +93,7 @@ fn may_be_unreadable_object(error: &Error) -> bool {
         // This message means that the server's watch cache cannot list the resource. If the wording changes, the
         // problem is still detected when a later list fails.
         Error::Status(status) if status.code == 429 => status.message.contains("failed to list"),
-        Error::Status(status) => matches!(status.code, 500 | 504),
+        Error::Status(status) => matches!(status.code, 500 | 504) && !is_cache_behind(error),
         _ => matches!(error, Error::Decode { .. }),
     }
 }

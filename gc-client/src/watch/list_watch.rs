@@ -11,7 +11,7 @@ use gc_core::api::escape_into;
 use super::ReflectorOptions;
 use super::random::Random;
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, ACCEPT_METADATA_LIST};
-use crate::list::{PAGES_MAX, can_continue, page_path};
+use crate::list::{PAGES_MAX, can_continue, is_cache_behind, page_path};
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};
 
@@ -415,6 +415,10 @@ impl ListWatch {
             return;
         }
         match self.phase.clone() {
+            Phase::List(list) if !list.continue_token.is_empty() && is_cache_behind(error) => {
+                self.phase =
+                    Phase::List(Listing { pages: list.pages, is_unpaged: true, ..Listing::default() });
+            }
             Phase::List(list) | Phase::ProbeList(list) => {
                 self.back_off(retry_after);
                 // Retry the page after a transient server or network error. Restart the list after any other error,

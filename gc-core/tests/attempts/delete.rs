@@ -257,6 +257,20 @@ fn d9_item_with_dependents_is_deleted_in_foreground() {
     "#]]);
 }
 
+/// A second DELETE changes the policy of the first owner to Background while the second owner is read.
+#[test]
+fn d5_owner_that_stops_waiting_keeps_its_dependent() {
+    check(expect![[r#"
+        both cm/a @ns uid=a finalizers=[foregroundDeletion x] deleting
+        both cm/child @ns uid=c owners=[cm/a#a cm/absent#b]
+        after #3 both cm/a @ns uid=a rv=2 finalizers=[x] deleting
+        after #3 later 1
+        attempt c
+        > read ns/child -> c v1; read ns/a -> a v1; read ns/absent -> 404
+        > = will be tried again: an owner has left foreground deletion since it was read
+    "#]]);
+}
+
 /// Otherwise a tenant could let the owner of somebody else go before its dependents.
 #[test]
 fn d9_dependent_in_another_namespace_unblocks_nothing() {
