@@ -58,7 +58,7 @@ enum Run {
     Last(fn(&mut Rig, &Api) -> Result<String, Failure>),
 }
 
-static ALL: [Check; 34] = [
+static ALL: [Check; 35] = [
     Check { name: "delete-preconditions", run: Run::Healthy(writes::delete_preconditions) },
     Check { name: "delete-on-a-stale-server", run: Run::Stale(writes::on_a_stale_server) },
     Check { name: "patch-preconditions", run: Run::Healthy(writes::patch_preconditions) },
@@ -93,6 +93,7 @@ static ALL: [Check; 34] = [
     },
     Check { name: "date-header", run: Run::Healthy(reads::date_header) },
     Check { name: "open-watch-is-behind", run: Run::Stale(watches::open_watch_is_behind) },
+    Check { name: "page-on-a-stale-server", run: Run::Stale(reads::page_on_a_stale_server) },
     Check { name: "ended-watch-is-behind", run: Run::Stale(watches::ended_watch_is_behind) },
     Check { name: "quiet-watch", run: Run::Throughout(watches::quiet_watch) },
     Check { name: "restored-etcd", run: Run::Last(restore::restored_etcd) },

@@ -232,6 +232,28 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("4 lists, {expired} refused after a compaction"))
 }
 
+pub fn page_on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
+    let collection = widgets().path(NAMESPACE, "");
+    // This waits until the watch cache is ready. Before that, all pages come from etcd.
+    ask::list(&servers.second, &collection)?;
+    servers.while_second_is_stale(|| {
+        servers.create(&widgets(), Value::Null)?;
+        let last = servers.create(&widgets(), Value::Null)?;
+        let first = ask::list(&servers.second, &format!("{collection}?limit=1"))?;
+        let next =
+            get(&servers.second, &format!("{collection}?limit=1&continue={}", meta(&first, "continue")));
+        let is_refused = matches!(&next, Reply::Refused(status)
+            if status.code == 504 && status.message.starts_with("Timeout: Too large resource version"));
+        ensure(is_refused, || format!("the second page: {next}"))?;
+        let whole = ask::list(&servers.second, &format!("{collection}?limit=0"))?;
+        let mut items = whole["items"].as_array().into_iter().flatten();
+        ensure(items.any(|item| meta(item, "name") == last.name), || {
+            format!("the list lacks {}", last.path)
+        })?;
+        Ok("504 for the second page, and a current list without pages".into())
+    })
+}
+
 pub fn metadata_lists(servers: &Servers) -> Result<String, Failure> {
     let owner =
         json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": "u", "controller": false });
