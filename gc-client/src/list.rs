@@ -125,7 +125,7 @@ impl Client {
             };
             match end {
                 Some(end) if !end.continue_token.is_empty() => {
-                    (continue_token, is_paged) = (end.continue_token, true)
+                    (continue_token, is_paged) = (end.continue_token, true);
                 }
                 _ => {
                     let Some(other) = other_namespace else { return Ok(()) };

@@ -144,7 +144,14 @@ impl State {
 
     /// Whether the owner in a reference was deleted with the policy Orphan.
     pub(crate) fn is_orphaned(&self, reference: &OwnerReference, item_namespace: &str) -> bool {
-        if !self.owners.is_uid_orphaned(&Uid::new(&reference.uid)) {
+        let OwnerReference { api_version, kind, name, uid, .. } = reference;
+        let uid = Uid::new(uid);
+        // The cache evicts entries, so it must not be the only source while the owner still has its finalizer.
+        let owner = self.graph.get(&uid).filter(|owner| !owner.is_virtual() && owner.is_orphaning());
+        if owner.is_some_and(|owner| owner.is_found_by([api_version, kind, name], item_namespace)) {
+            return true;
+        }
+        if !self.owners.is_uid_orphaned(&uid) {
             return false;
         }
         match self.owner_coordinate(reference, item_namespace) {

@@ -128,13 +128,13 @@ impl<V> CoordinateCache<V> {
         self.retain(|entry| !removed.contains(&entry.used.get()));
     }
 
-    /// The last use of each entry in the namespaces that have at least the average number of entries.
+    /// The last use of each entry in the namespaces that have at least half as many entries as the largest one.
     fn uses_in_large_namespaces(&self) -> Vec<u64> {
         let entries = || self.by_uid.values().flatten();
         let mut lens: HashMap<&str, usize> = HashMap::new();
         entries().for_each(|entry| *lens.entry(&entry.coordinate.namespace).or_default() += 1);
-        let average = self.len / lens.len().max(1);
-        let is_large = |entry: &&Entry<V>| average <= lens[&*entry.coordinate.namespace];
+        let largest = lens.values().max().copied().unwrap_or_default();
+        let is_large = |entry: &&Entry<V>| largest <= 2 * lens[&*entry.coordinate.namespace];
         entries().filter(is_large).map(|entry| entry.used.get()).collect()
     }
 
@@ -236,6 +236,16 @@ mod tests {
         (0..9).for_each(|i| cache.insert(at(&format!("other-{i}"), &i.to_string()), ()));
         (10..10_000).for_each(|i| cache.insert(at("hostile", &i.to_string()), ()));
         assert!((0..9).all(|i| cache.contains_uid(&Uid::new(&i.to_string()))));
+    }
+
+    /// Namespaces with one entry each make the average small, which must not make `busy` count as large.
+    #[test]
+    fn f3_only_the_largest_namespaces_lose_entries() {
+        let mut cache = cache(5_000, &[]);
+        (0..200).for_each(|i| cache.insert(at(&format!("idle-{i}"), &format!("idle-{i}")), ()));
+        (0..35).for_each(|i| cache.insert(at("busy", &i.to_string()), ()));
+        (35..10_000).for_each(|i| cache.insert(at("hostile", &i.to_string()), ()));
+        assert!((0..35).all(|i| cache.contains_uid(&Uid::new(&i.to_string()))));
     }
 
     #[test]

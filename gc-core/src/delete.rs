@@ -508,14 +508,17 @@ impl DeleteAttempt {
                 owners.find(|(class, _)| **class == Class::Solid).map(|(_, it)| it.uid.clone());
         }
         let node = state.graph().get(&self.uid);
+        let finalizer_policy = policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer));
+        // With the policy Foreground, the item waits for dependents that only the next list shows (S11).
+        let may_have_unseen_dependents = finalizer_policy != Propagation::Orphan
+            && decision.classes.contains(&Class::Waiting)
+            && state.watches.is_any_listed_by_namespace();
         decision.verdict = verdict(&Facts {
             classes: &decision.classes,
-            // With the policy Foreground, the item waits for dependents that only the next list shows (S11).
-            has_dependents: node.is_some_and(Node::has_dependents)
-                || (decision.classes.contains(&Class::Waiting) && state.watches.is_any_listed_by_namespace()),
+            has_dependents: node.is_some_and(Node::has_dependents) || may_have_unseen_dependents,
             has_dependent_in_foreground_deletion: node
                 .is_some_and(|node| node.local_dependents().any(Node::is_in_foreground_deletion)),
-            finalizer_policy: policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer)),
+            finalizer_policy,
         });
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);
         match decision.verdict {

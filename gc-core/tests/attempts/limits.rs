@@ -293,6 +293,19 @@ fn o1_busy_dependent_needs_an_existing_other_owner() {
     assert!(matches!(release("gone"), Outcome::Retry(_)), "the release alone would make it garbage");
 }
 
+/// Other owners push `o` out of the cache of orphaned owners. No watch has shown that the owner `lost` is gone.
+#[test]
+fn o1_full_cache_hides_no_lost_owner() {
+    let mut objects = "graph cm/lost @ns uid=l
+         both cm/d @ns uid=d owners=[cm/lost#l cm/o#o]
+         both cm/o @ns uid=o finalizers=[orphan] deleting"
+        .to_owned();
+    (0..5_001)
+        .for_each(|n| write!(objects, "\ngraph cm/x{n} @ns uid=x{n} finalizers=[orphan] deleting").unwrap());
+    let end = World::new(&objects).orphan("o");
+    assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
+}
+
 /// The dependent also has an absent owner, so it must not lose the references to both owners that orphan it.
 #[test]
 fn o1_busy_dependent_survives_a_second_orphaning() {
