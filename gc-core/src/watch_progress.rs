@@ -41,6 +41,9 @@ const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
 /// The timeout for an owner in foreground deletion that waits for watches. It covers a watch's maximum back-off (30
 /// seconds) plus the time to reconnect.
 const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
+/// Owners in foreground deletion do not wait for lists by namespace that take longer than this. Each level of each
+/// cascade would wait up to three times as long, for as long as the kind is broken.
+const LIST_BY_NAMESPACE_MAX: Duration = Duration::from_secs(5);
 /// An owner that has waited this long gets a warning.
 const LONG_WAIT: Duration = Duration::from_secs(10);
 /// The maximum number of kinds that a warning names.
@@ -65,14 +68,22 @@ struct Watch {
     /// When the current list began.
     list_began_at: Option<Duration>,
     caught_up_to: Option<Duration>,
-    /// When the last list by namespace began, and the namespaces that it covered (S11).
+    /// The last list by namespace (S11).
     #[serde(default)]
-    by_namespace: Option<(Duration, BTreeSet<String>)>,
+    by_namespace: Option<ListByNamespace>,
     /// When the last watch ended normally, if it was caught up.
     ended_at: Option<Duration>,
     /// An owner in foreground deletion has timed out waiting for this watch. Other owners skip the watch until it has
     /// caught up again.
     is_given_up: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct ListByNamespace {
+    began_at: Duration,
+    listed: BTreeSet<String>,
+    /// Namespaces that only the list before covered. Their owners wait for one more list, in case the failure is brief.
+    newly_failed: BTreeSet<String>,
 }
 
 /// A watch that is open.
@@ -172,18 +183,17 @@ impl WatchProgress {
     ) -> Option<Duration> {
         let watch = self.watches.get_mut(&source)?;
         let began_at = watch.list_began_at.take()?;
-        watch.by_namespace = Some((began_at, listed.clone()));
-        // An owner may wait for the rest of one list, a pause of the same length, and the next list.
-        watch.is_given_up &= FOREGROUND_WAIT_MAX / 3 < now.saturating_sub(began_at);
+        let before = watch.by_namespace.take().map(|before| before.listed).unwrap_or_default();
+        watch.by_namespace =
+            Some(ListByNamespace { began_at, newly_failed: &before - listed, listed: listed.clone() });
+        watch.is_given_up = LIST_BY_NAMESPACE_MAX < now.saturating_sub(began_at);
         Some(began_at)
     }
 
     /// Whether a resource is listed by namespace instead of being watched (S11). The graph then gets its new objects
     /// seconds late.
     pub(crate) fn is_any_listed_by_namespace(&self) -> bool {
-        self.watches
-            .values()
-            .any(|it| it.caught_up_to < it.by_namespace.as_ref().map(|(began_at, _)| *began_at))
+        self.watches.values().any(|it| it.caught_up_to < it.by_namespace.as_ref().map(|list| list.began_at))
     }
 
     /// Ends a complete list. The watch is now caught up to the start of the list.
@@ -302,13 +312,14 @@ impl WatchProgress {
         for watch in
             self.watches.values_mut().filter(|it| it.caught_up_to.is_some() || it.by_namespace.is_some())
         {
-            let listed = watch.by_namespace.as_ref().filter(|(began_at, _)| waiting.since <= *began_at);
-            if listed.is_some_and(|(_, listed)| namespace.is_empty() || listed.contains(namespace)) {
+            let is_enough = |list: &ListByNamespace| {
+                waiting.since <= list.began_at && !list.newly_failed.contains(namespace)
+            };
+            if watch.by_namespace.as_ref().is_some_and(is_enough) {
                 continue;
             }
             match watch.behind(waiting.since, now) {
-                // If only this owner's namespace cannot be listed, owners in other namespaces keep waiting.
-                Some(_) if FOREGROUND_WAIT_MAX <= waiting.waited => watch.is_given_up |= listed.is_none(),
+                Some(_) if FOREGROUND_WAIT_MAX <= waiting.waited => watch.is_given_up = true,
                 Some(left) if !watch.is_given_up => behind.push((watch.resource.to_string(), left)),
                 _ => {}
             }

@@ -499,3 +499,19 @@ fn s11_lists_by_namespace_count_as_progress() {
         > will be tried again in 2000 ms: a read did not find configmaps ns/o, but no watch has shown its deletion
     "#]]);
 }
+
+/// A broken conversion webhook makes the lists fail in every namespace that has such objects. Owners there must not wait
+/// for a timeout.
+#[test]
+fn s11_owner_skips_a_namespace_that_keeps_failing() {
+    check(expect![[r#"
+        discovery names configmaps widgets.example.com
+        > watches configmaps; watches widgets.example.com
+        configmaps lists; widgets.example.com lists-by-namespace other
+        > collecting: everything is listed, except in namespaces with unreadable objects
+        at 2; o waits-in-foreground; o is-checked
+        > will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents that no watch has shown yet: widgets.example.com
+        at 3; widgets.example.com lists-by-namespace other; o is-checked
+        > will be tried again in 2000 ms: a read did not find configmaps ns/o, but no watch has shown its deletion
+    "#]]);
+}

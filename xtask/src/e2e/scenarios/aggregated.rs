@@ -178,8 +178,13 @@ impl Store {
             let status = json!({ "apiVersion": "v1", "kind": "Status", "code": 404, "reason": "NotFound", "details": details });
             return Response::new(404, &status);
         };
+        let is_met =
+            |field: &&str| request.body["preconditions"][field] == self.objects[index]["metadata"][field];
         match request.method {
-            "DELETE" => Response::new(200, &self.objects.remove(index)),
+            "DELETE" if ["uid", "resourceVersion"].iter().all(is_met) => {
+                Response::new(200, &self.objects.remove(index))
+            }
+            "DELETE" => Response::new(409, "a precondition is missing or does not hold"),
             _ => Response { date: self.date.take(), ..Response::new(200, &self.objects[index]) },
         }
     }
