@@ -8,7 +8,6 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::api::Policy;
-use crate::collector::sum_of_samples;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
 use crate::extension::{self, ALL_VERBS, Request, Response};
@@ -45,29 +44,22 @@ pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&[&dependent])
 }
 
-/// S7: a server that keeps its objects in memory begins with low versions after each restart. This must not make
-/// gc-daemon list the resources of kube-apiserver again.
+/// S7: a server that keeps its objects in memory begins with low versions after each restart. This must not
+/// pause the collection of other resources.
 pub fn versions_restart(world: &mut World<'_>) -> Result<(), Failure> {
     let store = Store { watch_lasts: Duration::from_secs(1), ..Store::of(parts("restarts")) };
     let server = Server::start(world, store)?;
     let absent = Object::nonexistent(&kinds::config_map(), world.namespace()).reference(false);
-    world.start_collector()?;
-    let lists_of_secrets = |world: &World<'_>| -> Result<f64, Failure> {
-        let labels = r#"resource="secrets",scope="cluster",subresource="",verb="LIST""#;
-        Ok(sum_of_samples(&world.api().text("/metrics")?, "apiserver_request_total", labels))
-    };
-    let before = lists_of_secrets(world)?;
+    let collector = world.start_instance(&[])?;
     for _ in 0..3 {
         server.store().version /= 2;
         server.add(&json!({ "metadata": { "name": "garbage", "ownerReferences": [absent] } }));
         server.wait_for_objects(&[], DEADLINE)?;
     }
     world.settle()?;
-    let after = lists_of_secrets(world)?;
-    if before == 0.0 || after != before {
-        return Err(Failure::new(format!(
-            "{before} lists of Secrets before the restarts, {after} after them"
-        )));
+    // gc-daemon logs this at its start, and again after each pause.
+    if collector.process().whole_log().matches("collecting: ").count() != 1 {
+        return Err(Failure::new(format!("collection was paused\n{}", collector.log_tail())));
     }
     Ok(())
 }
