@@ -18,7 +18,10 @@ use crate::classify::{Known, is_possible_name};
 use crate::evidence::Evidence;
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
-use crate::{ApiResource, Class, DeleteAttempt, ORPHAN_FINALIZER, Outcome, Reply, Request, State, Step, Why};
+use crate::{
+    ApiResource, Class, DeleteAttempt, ORPHAN_FINALIZER, Outcome, OwnerReference, Reply, Request, State,
+    Step, Target, Why,
+};
 
 /// The maximum number of dependents that are released at the same time. An owner may have a hundred thousand, and each
 /// release takes a few hundred bytes.
@@ -31,8 +34,8 @@ const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// The maximum number of rounds that release dependents after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// The maximum number of owners that are read before a dependent is released. With more owners, only the graph is
-/// checked.
+/// The maximum number of owners that are read before a dependent is released. With more owners, the graph is
+/// checked, and only one of them is read.
 pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
 /// How many owners are classified from the graph if there are too many to read. The state is locked meanwhile.
 const CLASSIFIED_OWNERS_MAX: usize = 1_000;
@@ -369,7 +372,14 @@ impl OrphanAttempt {
             let node = state.graph().get(&dependent.uid).filter(|node| !has_many_owners(*node));
             patch.graph_version = node.map(Node::version).filter(|version| *version != 0);
         }
-        ReleaseAttempt { dependent, owner: self.uid.clone(), was_owned, other_owners, patch }
+        ReleaseAttempt {
+            dependent,
+            owner: self.uid.clone(),
+            was_owned,
+            other_owners,
+            solid_owner: None,
+            patch,
+        }
     }
 
     /// The last check before the finalizer is removed. Returns an outcome if the finalizer must stay. The
@@ -436,6 +446,17 @@ fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
     has_lost_owner
 }
 
+/// The UID and the target of an owner that keeps a dependent with many owners alive, according to the graph. The graph
+/// may be stale, so a read must confirm this before the dependent is released.
+fn solid_one_of_many_owners(state: &State, dependent: &Uid) -> Option<(String, Target)> {
+    let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it))?;
+    let is_solid =
+        |it: &OwnerReference| state.classify(it, node.namespace(), false) == Known::Class(Class::Solid);
+    let OwnerReference { uid, .. } = node.owner_references().take(CLASSIFIED_OWNERS_MAX).find(is_solid)?;
+    let target = state.target(&state.graph().get(&Uid::new(&uid))?.coordinate())?;
+    Some((uid, target))
+}
+
 fn check_orphaning(
     state: &mut State,
     owner: &Uid,
@@ -475,6 +496,9 @@ pub struct ReleaseAttempt {
     /// A nested attempt that runs first, to remove dangling references to other owners. Its DELETE requests are never
     /// sent.
     other_owners: Option<Box<DeleteAttempt>>,
+    /// If the dependent has too many owners for `other_owners`: the UID of the one that is read instead, and whether it
+    /// has been confirmed to exist.
+    solid_owner: Option<(String, bool)>,
     /// `None` if the dependent's kind is not served.
     patch: Option<PatchAttempt>,
 }
@@ -535,7 +559,20 @@ impl ReleaseAttempt {
         self.remove_reference(state, reply)
     }
 
-    fn remove_reference(&mut self, state: &mut State, reply: Option<Reply>) -> Step {
+    fn remove_reference(&mut self, state: &mut State, mut reply: Option<Reply>) -> Step {
+        if let Some((uid, is_confirmed @ false)) = &mut self.solid_owner {
+            match reply.take() {
+                Some(Reply::Object(live) | Reply::Malformed(live))
+                    if live.uid == *uid && !live.is_in_foreground_deletion() =>
+                {
+                    *is_confirmed = true
+                }
+                other => {
+                    let retry = Outcome::Retry("a read has not confirmed that its other owner exists".into());
+                    return Step::Done(Reply::unprocessed(other.as_ref()).unwrap_or(retry));
+                }
+            }
+        }
         if self.patch.is_none() && state.is_impossible(&self.dependent) {
             // Skip a dependent whose name cannot be used in a request, such as a Role with a very long name. This is
             // safe, because the garbage collector cannot delete it either.
@@ -552,6 +589,13 @@ impl ReleaseAttempt {
         }
         if reply.is_none() && has_many_lost_owners(state, self.uid()) {
             return Step::Done(Outcome::Enqueue(vec![self.uid().clone()]));
+        }
+        if reply.is_none()
+            && self.solid_owner.is_none()
+            && let Some((uid, target)) = solid_one_of_many_owners(state, self.uid())
+        {
+            self.solid_owner = Some((uid, false));
+            return Step::Call(Request::Read(target));
         }
         let Some(patch) = &mut self.patch else {
             let Coordinate { api_version, kind, .. } = self.dependent.clone();

@@ -293,6 +293,22 @@ fn o1_busy_dependent_needs_an_existing_other_owner() {
     assert!(matches!(release("gone"), Outcome::Retry(_)), "the release alone would make it garbage");
 }
 
+/// The graph has 16 other owners. The owner `o` may only go if the first of them really exists.
+#[test]
+fn o1_late_watch_hides_none_of_many_owners() {
+    let orphan = |known_to: &str| {
+        let owners: String = (0..16).map(|n| format!("{known_to} cm/x{n} @ns uid=x{n}\n")).collect();
+        let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
+        let objects = format!(
+            "{owners}both cm/d @ns uid=d owners=[cm/o#o{references}]
+             both cm/o @ns uid=o finalizers=[orphan] deleting"
+        );
+        World::new(&objects).orphan("o")
+    };
+    assert_eq!(orphan("both"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(matches!(orphan("graph"), Outcome::Retry(_)));
+}
+
 /// Other owners push `o` out of the cache of orphaned owners. No watch has shown that the owner `lost` is gone.
 #[test]
 fn o1_full_cache_hides_no_lost_owner() {
