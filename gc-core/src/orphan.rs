@@ -565,7 +565,7 @@ impl ReleaseAttempt {
                 Some(Reply::Object(live) | Reply::Malformed(live))
                     if live.uid == *uid && !live.is_in_foreground_deletion() =>
                 {
-                    *is_confirmed = true
+                    *is_confirmed = true;
                 }
                 other => {
                     let retry = Outcome::Retry("a read has not confirmed that its other owner exists".into());
