@@ -82,7 +82,7 @@ struct Watch {
 struct ListByNamespace {
     began_at: Duration,
     listed: BTreeSet<String>,
-    /// Namespaces that only the list before covered. Their owners wait for one more list, in case the failure is brief.
+    /// Namespaces that failed in this list, but not in the previous one. Their owners wait for one more list.
     newly_failed: BTreeSet<String>,
 }
 

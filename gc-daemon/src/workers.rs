@@ -36,7 +36,7 @@ const ORPHAN_TURN: Duration = Duration::from_secs(1);
 /// When references disagree about an owner's coordinate, the next candidate is tried after this delay times the number
 /// of references. Each try scans all references, which takes about 1% of the resulting delay.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The lower bound of that delay. With more candidates than the cache of absent owners keeps, the tries never end.
+/// The minimum delay between two candidates. If they do not all fit into the cache, they are checked for ever.
 const CANDIDATE_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
@@ -436,7 +436,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 Turn::Read(begun) => reading = Some(begun),
             }
         }
-        // A decision after a conflict must not use the replies of the decision before.
+        // After a conflict, the attempt decides again and must not use these old replies.
         read_ahead.clear();
         reply = Some(shared.send(&request, attempt.reason()));
     }
