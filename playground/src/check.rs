@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 use crate::directory::Directory;
 use crate::play::{LESSON, Playground};
 
-/// Shell commands, and a text that their output must contain. Each must succeed without a warning.
+/// Shell commands, each with a text that its output must contain. Every command must succeed without a warning.
 const COMMANDS: &[(&str, &str)] = &[
     ("kubectl api-resources", "configmaps"),
     ("kubectl explain deployment", "FIELDS:"),

@@ -13,7 +13,7 @@ use gc_client::{Client, Config, Method, Options, Request};
 
 /// The startup timeout. gc-daemon usually needs 0.3 s; the rest is a margin for busy machines.
 const READY_DEADLINE: Duration = Duration::from_secs(60);
-/// gc-daemon stops within 5 s.
+/// The shutdown timeout. gc-daemon stops within 5 s; the rest is a margin for busy machines.
 const STOP_DEADLINE: Duration = Duration::from_secs(15);
 const CHECK_EVERY: Duration = Duration::from_millis(10);
 

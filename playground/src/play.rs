@@ -47,7 +47,7 @@ Create an owner and a dependent yourself:
 "#;
 
 const CHECK_EVERY: Duration = Duration::from_millis(100);
-/// Slightly longer than the minute that the background process waits for gc-daemon to become ready.
+/// The startup timeout of the background process, which itself waits up to a minute for gc-daemon to become ready.
 const START_DEADLINE: Duration = Duration::from_secs(70);
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
@@ -164,7 +164,7 @@ pub fn run_in_background() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Stops what [`run`] or [`run_in_background`] has started, and waits until it has ended.
+/// Stops the playground that [`run`] or [`run_in_background`] has started, and waits until the playground has exited.
 pub fn stop() -> Result<(), Box<dyn Error>> {
     let directory = path()?;
     if !directory.exists() {

@@ -64,8 +64,8 @@ pub trait Server {
     /// Waits before a request is repeated.
     fn wait(&mut self);
 
-    /// Handles the directive `! compact`: earlier changes can no longer be watched. By default it does nothing, because
-    /// a real server has no changes from before a CRD was created.
+    /// Handles the directive `! compact`, after which earlier changes can no longer be watched. The default does
+    /// nothing. That suits a real server, because its history of a new custom resource begins when the CRD is created.
     fn forget_history(&mut self) {}
 }
 

@@ -104,8 +104,8 @@ fn orphan(world: &World<'_>, out: &mut dyn Write) -> Result<(), ExperimentError>
     world.delete("orphan-owner", Propagation::Orphan)?;
     world.wait_for("orphan-owner", "it is absent", |owner| owner.is_none())?;
     writeln!(out, "orphan: owner absent")?;
-    // The garbage collector releases the owner only after orphaning its dependents, so the reference must be gone by
-    // now.
+    // The garbage collector removes the owner's `orphan` finalizer only after it has orphaned the dependents. So the
+    // child's owner reference must be gone by now.
     world.check_lasting("orphan-child", "it has no ownerReferences and is not terminating", is_orphan)?;
     writeln!(out, "orphan: child ownerReferences removed")?;
     Ok(())

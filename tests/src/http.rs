@@ -37,7 +37,8 @@ const MAX_BODY_BYTES: usize = 3 * 1024 * 1024;
 const MAX_HEADERS: usize = 64;
 /// How often the thread of an idle watch checks whether the client has disconnected.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// A small stack is enough, because serde_json accepts at most 128 levels of nesting.
+/// The stack size of each connection's thread. It can be small, because serde_json accepts at most 128 levels of
+/// nesting.
 const STACK_BYTES: usize = 1024 * 1024;
 
 /// A running HTTP server. It stops when it is dropped.
@@ -86,7 +87,7 @@ impl Front {
         Ok(Front { shared, address, acceptor: Some(acceptor) })
     }
 
-    /// The address and port it listens on.
+    /// The address and port on which the server listens.
     pub fn address(&self) -> SocketAddr {
         self.address
     }

@@ -142,8 +142,8 @@ fn g8_background_deletion_is_linear() {
     is_linear(run, 60, 200, 1.1);
 }
 
-/// A relist reveals that `n` owners were deleted, each with one dependent. The list proves their absence for only five
-/// seconds, so most owners need an extra read.
+/// A relist reveals that `n` owners were deleted, each with one dependent. The collector accepts the list as proof of
+/// their absence for only five seconds, so it must read most owners again.
 #[test]
 fn s5_relist_with_many_deleted_owners_is_linear() {
     let run = |n: usize| {

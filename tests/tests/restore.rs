@@ -67,8 +67,8 @@ impl World {
         }
     }
 
-    /// Calls `act` on the reader, and passes the resulting events to the builder. The builder ignores them once it has
-    /// replaced this reader.
+    /// Calls `act` on the reader, and passes the resulting events to the graph builder. The builder ignores the events
+    /// if it has already replaced this reader.
     fn reader<T>(
         &mut self,
         act: impl FnOnce(&mut ListWatch, &mut dyn FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()>) -> T,

@@ -1,8 +1,8 @@
 //! Runs the first seeds of the simulation, and checks that it finds known mistakes.
 //!
-//! Seeds that found a bug are not kept here, because a seed gives another history after each change of the program or
-//! the simulation. Instead, each bug has a readable test next to the code that had it, whose comment says "found by
-//! simulation". In gc-graph, the comparison with a model (`gc-graph/src/tests/properties.rs`) finds such bugs.
+//! Seeds that found a bug are not kept here, because every change to gc-daemon or the simulation changes what a seed
+//! does. Instead, each bug has a regression test next to the fixed code, with the comment "found by simulation". In
+//! gc-graph, the comparison with a model (`gc-graph/src/tests/properties.rs`) finds such bugs.
 
 use std::path::Path;
 

@@ -86,7 +86,7 @@ impl Duty {
         flags
     }
 
-    /// Whether kube-controller-manager's log shows that all controllers have started. It has no endpoint for this.
+    /// Whether kube-controller-manager's log shows that all controllers have started. No HTTP endpoint reports this.
     fn is_begun(&self, log: &str) -> bool {
         let collects = log.contains("roceeding");
         // The log does not say which controller's caches have synced, so wait for the caches of all controllers.
@@ -118,8 +118,8 @@ pub struct Reference {
     pub certificate: PathBuf,
     /// The key of the certificate, in PEM.
     pub private_key: PathBuf,
-    /// Used only for delegated authentication and authorization. The controllers have the same permissions as
-    /// gc-daemon.
+    /// The kubeconfig for delegated authentication and authorization only. The controllers do not use it: they have the
+    /// same permissions as gc-daemon.
     pub admin_kubeconfig: PathBuf,
 }
 

@@ -31,7 +31,7 @@ pub struct Request<'r> {
 pub struct Response {
     pub code: u16,
     pub body: String,
-    /// The header `Date`. Without it, kube-apiserver sends its own time.
+    /// The header `Date`. If it is `None`, kube-apiserver fills in its own time.
     pub date: Option<&'static str>,
     /// How long the response stays open after its body, like a watch.
     pub open_for: Duration,

@@ -25,7 +25,7 @@ const CAUGHT_MIN: f64 = 0.95;
 const FAST_TIMEOUT_S: &str = "20";
 /// The timeout of all tests together. The simulation takes about half a minute.
 const SLOW_TIMEOUT_S: &str = "300";
-/// Few random cases are enough for the fast tests, because most mutants are easy to detect. The slow tests use more.
+/// The number of proptest cases in the fast tests. A few are enough, because most mutants are easy to detect.
 const FAST_PROPTEST_CASES: &str = "32";
 
 /// Runs cargo-mutants on each crate and prints the results. Returns whether the tests catch enough mutants and every

@@ -18,7 +18,7 @@ use crate::{interrupt, mistakes};
 
 /// The time between two progress lines.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
-/// Up to this many seeds run in the current build. For more seeds, rebuilding with optimization saves time.
+/// The maximum number of seeds that run without an optimized build. With more seeds, rebuilding saves time.
 const FEW: u64 = 500;
 
 /// Runs the seeds. By default, stops at the first seed that fails, and prints the command that reproduces it.
@@ -48,8 +48,8 @@ pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     runs.report()
 }
 
-/// The state that the threads share. They take seeds in ascending order and complete every seed below a failed one, so
-/// the lowest failed seed is the same in every run.
+/// The state that the threads share. Threads take seeds in ascending order. After a failure, they still finish all
+/// lower seeds, so every run reports the same lowest failed seed.
 struct Runs<'a> {
     flags: &'a Simulate,
     options: &'a Options,

@@ -13,7 +13,7 @@ use gc_client::{Client, Config, Options};
 use super::wire::{self, Listed, Made, places};
 use super::{ByteSource, Memory, Target, ensure, ensure_one_line, outline};
 
-/// This timeout is never reached, because the server closes each connection after its response.
+/// The request timeout. It is never reached, because the server closes each connection after its response.
 const WITHIN: Duration = Duration::from_secs(30);
 
 /// Fuzzes the raw HTTP response to a list request, including headers and chunked encoding.

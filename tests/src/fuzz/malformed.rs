@@ -87,7 +87,8 @@ fn metadata_in_protobuf(dice: &mut ByteSource<'_>) -> Vec<u8> {
     metadata
 }
 
-/// A field of any type with random content. An owner reference usually has random fields.
+/// Generates a protobuf field with a random wire type and content. Field 13 (`ownerReferences`) usually gets random
+/// nested fields.
 fn any_field(dice: &mut ByteSource<'_>, number: u8, depth: u8) -> Vec<u8> {
     let tag = u64::from(number) << 3;
     match dice.below(8) {

@@ -2,7 +2,8 @@
 
 use crate::simulation::random::Random;
 
-/// The maximum size of an input. Even a short input can test length limits, because it can announce a large length.
+/// The maximum size of an input. Short inputs can still test the decoders' size limits, because a length prefix can
+/// claim any size.
 const INPUT_BYTES_MAX: usize = 48 << 10;
 /// The maximum number of repetitions of a byte range or an opening bracket.
 const REPEATED_MAX: u32 = 3_000;

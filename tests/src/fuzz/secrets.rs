@@ -94,8 +94,8 @@ fn check_kubeconfig(input: &[u8]) -> Result<String, String> {
     Ok("usable".into())
 }
 
-/// Whether an error is about YAML syntax. Such an error must not contain a secret. Other errors may quote names, and a
-/// mutation can turn the secret into a name.
+/// Whether an error is about YAML syntax. Only these errors are checked for leaked secrets. Other errors may quote a
+/// name, and a mutation may have moved the secret into that name.
 fn is_about_yaml(error: &str) -> bool {
     error.contains("fix the YAML")
 }

@@ -155,8 +155,8 @@ fn check_list(input: &[u8]) -> Result<String, String> {
     }
 }
 
-/// Checks that a truncated list, or one with additional data after it, is an error. Only white space and empty fields
-/// at the end may be missing.
+/// Checks that truncating a list, or appending data to it, never changes the decoded list. Decoding must either fail or
+/// give the same result as for the complete body.
 pub(super) fn never_another_list(format: Format, body: &[u8], whole: &Listed) -> Result<(), String> {
     for at in places(body) {
         let cut = list(format, body.get(..at).unwrap_or_default());

@@ -11,13 +11,13 @@ use super::object;
 use super::registry::{Actor, Part, Registry, Scope};
 use super::resources::{Resource, from_definition};
 
-/// The maximum number of rounds of one [`Registry::settle`]. It stops early when a round changes nothing. The longest
-/// case is a namespace that is deleted together with a CustomResourceDefinition whose objects it contains.
+/// The maximum number of rounds in one call of [`Registry::settle`]. The most rounds are needed when a CRD and a
+/// namespace with objects of that CRD are deleted together.
 const ROUNDS: usize = 4;
 
 impl Registry {
-    /// Runs all controllers. This happens before every request and every poll, so tests need not trigger them when time
-    /// passes.
+    /// Runs all controllers. The server calls this before every request and every watch poll, so tests need not call
+    /// it.
     pub fn settle(&mut self, now: Timestamp, namespaces_too: bool) {
         if self.settled_at == Some((self.state.resource_version, namespaces_too)) {
             return;

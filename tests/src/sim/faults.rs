@@ -79,7 +79,7 @@ impl FaultRule {
         self
     }
 
-    /// Whether the rule applies to this request. Counts the request if it matches.
+    /// Whether the rule applies to this request. If so, decrements the rule's remaining `count`.
     pub(crate) fn takes(&mut self, request: &Request) -> bool {
         let subject = if self.path.contains('?') { request.target.as_str() } else { request.path() };
         let fits = self.method.is_none_or(|m| m == request.method)

@@ -33,8 +33,8 @@ struct Token {
     after: String,
 }
 
-/// Handles a list request. `cached` is the state of a stale watch cache and its resourceVersion, if the cache may
-/// answer.
+/// Handles a list request. `cached` is set if a stale watch cache may answer. It holds the cache's resourceVersion and
+/// objects.
 pub(crate) fn list(
     state: &State,
     cached: Option<(u64, BTreeMap<String, Arc<Value>>)>,

@@ -114,7 +114,7 @@ pub(crate) fn same_content(a: &Value, b: &Value) -> bool {
     a == b
 }
 
-/// Whether everything outside `metadata` is equal. `status` is ignored if it has a subresource (`status_apart`).
+/// Whether all fields outside `metadata` are equal. `status` is ignored if it is a subresource (`status_apart`).
 pub(crate) fn same_desired_state(a: &Value, b: &Value, status_apart: bool) -> bool {
     let strip = |object: &Value| {
         let mut map = object.as_object().cloned().unwrap_or_default();

@@ -183,9 +183,9 @@ fn merge_set(present: &[Value], patch: &[Value]) -> Vec<Value> {
     in_order(merged, patch, present, |v| Some(v))
 }
 
-/// Orders a merged list like `normalizeElementOrder` in apimachinery. Items in `patch` keep the patch's order, and the
-/// rest keep the order in `server`. When the two sequences are interleaved, the patch item goes first unless `server`
-/// has it after the other item.
+/// Orders a merged list like `normalizeElementOrder` in apimachinery. Items that occur in `patch` keep their order from
+/// `patch`. The other items keep their order from `server`. The two sequences are then merged: the next item from
+/// `patch` comes first, unless `server` has the two items in the opposite order.
 fn in_order(
     merged: Vec<Value>,
     patch: &[Value],

@@ -16,7 +16,7 @@ const MAGIC: &[u8] = b"k8s\0";
 enum Type {
     Text,
     Texts,
-    /// A number that is written to JSON even if it is 0. [`FIELDS`] therefore omits fields in which 0 means unset.
+    /// A number that is written to JSON even if it is 0. Do not use this type for fields in which 0 means unset.
     Number,
     Flag,
     TextMap,

@@ -46,8 +46,8 @@ pub(crate) struct Registry {
     pub writes: std::collections::VecDeque<Write>,
     /// The delay until a new CRD is established and its resource is served.
     pub establish_delay: jiff::SignedDuration,
-    /// The resourceVersion at which the controllers were last idle, and whether the namespace controller was enabled.
-    /// `None` if they may get work without a write, for example when a delay expires.
+    /// The resourceVersion at which the controllers were last idle, and whether the namespace controller was enabled
+    /// then. `None` if new work can appear without a write, for example when `establish_delay` expires.
     pub settled_at: Option<(u64, bool)>,
     random: u64,
 }

@@ -64,7 +64,8 @@ pub struct Write {
 }
 
 impl State {
-    /// Starts with a high resourceVersion, so that it cannot be confused with the small numbers in tests.
+    /// Creates an empty state. The first resourceVersion is high, so that it cannot be confused with small numbers in
+    /// tests.
     pub fn new() -> State {
         State { resource_version: 1_000, stores: BTreeMap::new(), resources: built_in() }
     }
@@ -116,7 +117,7 @@ impl State {
         (before, object)
     }
 
-    /// Removes an object. Returns its last state twice: as stored, and with the resourceVersion of the deletion.
+    /// Removes an object. Returns the object as it was stored, and a copy with the resourceVersion of the deletion.
     pub fn remove(&mut self, resource: &Resource, key: &str) -> Option<(Arc<Value>, Arc<Value>)> {
         let store = self.stores.get_mut(&resource.store)?;
         let before = store.objects.remove(key)?;

@@ -37,7 +37,7 @@ const WRITER: &str = "world";
 pub struct WorldError {
     /// The line.
     pub line: String,
-    /// What is wrong with it.
+    /// Why the line is invalid or was rejected.
     pub cause: String,
 }
 

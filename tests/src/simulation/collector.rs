@@ -27,8 +27,7 @@ use super::worker::Worker;
 /// The group and name of a resource.
 pub(super) type Name = (String, String);
 
-/// For every seed divisible by this number, the collector's state is round-tripped through a recording after each
-/// discovery.
+/// In one run out of this many, the collector's state is written to a recording and read back after each discovery.
 const RECORDED_SEEDS: u64 = 8;
 
 /// The configuration of the collector.
@@ -49,7 +48,7 @@ pub(super) struct Collector {
     pub builder: GraphBuilder,
     pub to_delete: WorkQueue<Uid>,
     pub to_orphan: WorkQueue<Uid>,
-    /// In the order in which their watches were started.
+    /// The readers, in the order in which their watches were started.
     pub readers: Vec<Reader>,
     pub findings: VecDeque<Finding>,
     pub workers: Vec<Worker>,
@@ -188,7 +187,7 @@ impl Collector {
         text + &self.carry_out(link)
     }
 
-    /// Applies the next finding of a worker to the graph.
+    /// Applies a worker's next finding to the graph, for example that an owner is absent.
     pub(super) fn take_finding(&mut self, link: &mut Link) -> String {
         let Some(finding) = self.findings.pop_front() else { return String::new() };
         self.state.set_now(link.now);

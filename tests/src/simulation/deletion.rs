@@ -64,8 +64,9 @@ impl Deletion {
             return Ok(Some(Deletion { world, path, resource, namespace, name, policy: "Background" }));
         }
         let Some(object) = users::any(&world.link, &mut chance) else { return Ok(None) };
-        // An Orphan deletion also removes invalid references from dependents in other namespaces, which can in turn
-        // affect this namespace. The preview does not look there, so use Background for such an owner.
+        // An Orphan deletion also removes invalid references from dependents in other namespaces, and that can affect
+        // this namespace. The preview ignores other namespaces, so delete an owner with such dependents with the
+        // Background policy.
         let Object { meta: ObjectMeta { uid, namespace, .. }, .. } = &object;
         let mut others = world.link.truth.objects.values().filter(|it| it.meta.namespace != *namespace);
         let is_named_elsewhere = !namespace.is_empty()

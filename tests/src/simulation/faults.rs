@@ -12,13 +12,14 @@ use super::users;
 use super::worker::fail_requests;
 use super::world::{Backup, World};
 
-/// Upper bounds, picked at random, for how long a starting kube-apiserver serves no custom resources. A real server
-/// needs 6 s with 300 CRDs, and more on a busy machine.
+/// Limits for the time in which a starting kube-apiserver serves no custom resources. One limit is picked at random. A
+/// real server needs 6 s with 300 CRDs, and more on a busy machine.
 const STARTING_MS_MAX: [u32; 4] = [1_000, 8_000, 8_000, 30_000];
-/// The minimum downtime of a restore: longer than a proof of absence is valid (gc-core's `PROOF_AGE_MAX`).
+/// The minimum downtime during a restore. It exceeds gc-core's `PROOF_AGE_MAX`, so every earlier proof that an owner is
+/// absent has expired afterwards.
 const AWAY_MIN: Duration = Duration::from_millis(5_001);
-/// The maximum number of restores in a run. After more, the collector would assume that the server's resourceVersions
-/// are not monotonic.
+/// The maximum number of restores in a run. After more restores, the collector would assume that the server's
+/// resourceVersions are unreliable, and would no longer treat a decrease as a restore.
 const RESTORES_MAX: u32 = 3;
 
 /// The share of runs with frequent restores.
@@ -39,7 +40,8 @@ pub(super) fn usual_faults(chance: &mut Random) -> Vec<usize> {
 }
 
 /// Whether a run has frequent restores. Such a run has two servers, one of which lags after each backup. Watches on the
-/// up-to-date server detect the restore, while lagging watches never delivered the writes that it undoes.
+/// up-to-date server detect the restore. Watches on the lagging server cannot, because they never received the writes
+/// that the restore undoes.
 pub(super) fn has_restores(seed: u64) -> bool {
     Random::apart(seed, 7).permille(RESTORE_WORLDS_PERMILLE)
 }
@@ -152,8 +154,9 @@ fn starts_for(chance: &mut Random) -> Duration {
     chance.millis(0, max)
 }
 
-/// Orphans dependents that the collector cannot see. Breaks the conversion webhook of a custom kind, restarts the
-/// collector so that it fails to list the kind, and deletes an owner of such an object with the Orphan policy.
+/// Starts an Orphan deletion whose dependents the collector cannot see. First breaks the conversion webhook of a custom
+/// kind. Then restarts the collector, which now fails to list that kind. Finally deletes the owner of an object of that
+/// kind with the Orphan policy.
 pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let objects = &world.link.truth.objects;
     let mut hidden = Vec::new();
@@ -273,8 +276,8 @@ fn back_up(world: &mut World<'_>) -> String {
     text
 }
 
-/// Restores the server from its backup, with a downtime longer than a proof of absence is valid. Skips restores that
-/// the collector could not detect; see "Restores from a backup" in `mod.rs`.
+/// Restores the server from its backup, with a downtime of at least [`AWAY_MIN`]. Skips restores that the collector
+/// could not detect; see "Restores from a backup" in `mod.rs`.
 fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
     if RESTORES_MAX <= world.link.restores {
         return "no more restores".into();
@@ -290,8 +293,8 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
             readers.any(|reader| reader.is_ahead_of(*version))
         }
     };
-    // Skip the restore if the collector is paused between a list and its watch, or with a request in flight. It could
-    // not detect the restore, or that a buffered response is stale (SAFETY.md, "What remains").
+    // Skip the restore if the collector is paused between a list and its watch, or while a request is in flight. The
+    // collector would miss the restore, or would trust a response from before it (SAFETY.md, "What remains").
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing = collector.workers.iter().all(|worker| worker.job.is_none());

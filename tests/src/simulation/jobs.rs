@@ -53,7 +53,7 @@ impl Jobs {
         self.versions.get(uid)?.get(resource_version).map(|job| &**job)
     }
 
-    /// Merges in the Job versions from just before a restore (`now`), because their events may still be delivered.
+    /// Adds the Job versions that were known just before a restore (`now`). Watches may still deliver their events.
     pub(super) fn go_back_from(&mut self, now: Jobs) {
         self.expired = now.expired;
         for (uid, versions) in now.versions {

@@ -20,12 +20,12 @@ pub struct Known {
     pub edits: &'static [Edit],
     /// Set if the mistake is in the simulation's client instead of gc-core. `edits` is then empty.
     pub of_client: Option<Mistake>,
-    /// Checks to ignore, because they would report the wrong request itself and not the harm that it does.
+    /// Checks to ignore. They would fail as soon as the wrong request is sent, before `checks` can detect the damage.
     pub ignored: &'static [Check],
     /// The seeds to try, starting with the seed last known to find the mistake. If the simulation or gc-core changes,
     /// the search may take longer, and prints the new seed to put here. Rare mistakes need thousands of seeds.
     pub seeds: Range<u64>,
-    /// The checks that may find the mistake. They show what harm it does.
+    /// The checks that are expected to detect the damage. One failed check is enough.
     pub checks: &'static [Check],
 }
 
@@ -260,7 +260,7 @@ pub const KNOWN: &[Known] = &[
             },
         ],
     ),
-    // Former bugs of gc-daemon, from before S8, O3 and S9. See "The simulation" in xtask/README.md.
+    // Bugs that gc-daemon had before it met the requirements S8, O3 and S9. See "The simulation" in xtask/README.md.
     client(
         "DefinitionsIgnored",
         Mistake::DefinitionsIgnored,

@@ -254,8 +254,8 @@ impl Link {
         self.reach_and_handle(&expiry_to_wire(request, self.mistake), None, None).map(drop)
     }
 
-    /// Whether to inject a spurious 404 for this object. Allowed once per object, and only after the collector has
-    /// observed the object, because no collector could detect other cases.
+    /// Whether to return a false 404 for this existing object. This happens at most once per object, and only after the
+    /// collector has observed the object. Otherwise no collector could tell that the 404 is false.
     fn deny(&mut self, request: &Request) -> bool {
         let (Request::Read(target) | Request::Delete { target, .. } | Request::Patch { target, .. }) =
             request;
@@ -422,8 +422,8 @@ impl Link {
     pub(super) fn poll(&mut self, id: WatchId) -> Result<WatchPoll, Violation> {
         let now = self.timestamp();
         self.answer_as(self.watches.get(&id).copied().unwrap_or_default());
-        // Drop the last events of a timed-out watch only half of the time: a paused process may still find them in its
-        // socket buffer.
+        // When a watch times out, drop its last events only half of the time. In reality, a paused process may still
+        // find these events in its socket buffer.
         self.server.switches.drops_events_at_end = self.faults.permille(500);
         let poll = self.server.poll_watch_decoded(now, id);
         self.truth.catch_up(&self.server, None)?;

@@ -21,7 +21,7 @@ pub(super) fn has_malformed(seed: u64) -> bool {
     Random::apart(seed, 6).permille(WORLDS_PERMILLE)
 }
 
-/// Whether an object is malformed. The finalizer threshold is halved, because users may have removed a few finalizers.
+/// Whether an object is malformed. Half of [`FINALIZERS`] is enough, because users may have removed a few finalizers.
 pub(super) fn is_malformed(object: &Value) -> bool {
     let list = |pointer: &str| object.pointer(pointer).and_then(Value::as_array).map(Vec::as_slice);
     let owners = list("/metadata/ownerReferences").unwrap_or_default();
@@ -59,7 +59,7 @@ pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Vio
     let namespace = if kind.namespaced { chance.pick(&NAMESPACES).copied().unwrap_or_default() } else { "" };
     let mut owner = reference(link, chance, namespace);
     let mut finalizers = Vec::new();
-    // Keep this case rare, because a list with such an object takes a hundred times as long.
+    // Keep objects with too many finalizers rare, because a list that contains one takes a hundred times as long.
     if chance.permille(10) {
         finalizers.extend((0..FINALIZERS).map(|number| format!("a.b/{number}")));
     } else {

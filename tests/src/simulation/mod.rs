@@ -18,12 +18,13 @@
 //! - A reference is *solid* if the server has an object with this UID and name, the apiVersion and kind are served, the
 //!   owner is in the dependent's namespace or cluster-scoped, and it is neither *waiting* (being deleted with
 //!   `foregroundDeletion` and without `orphan`) nor *orphaning* (being deleted with `orphan`).
-//! - The collector may delete an object if it had owner references at that version, and each owner was absent at the
-//!   time of the write, or waiting at some time since shortly before the attempt began. A read of a waiting owner may
-//!   be used for 50 ms by other dependents. The resourceVersion in the DELETE guarantees that the references have not
-//!   changed, but the owner may have changed after it was read.
-//! - It must never delete an object with an owner that is orphaning, whose Orphan deletion this collector process
-//!   completed, or that cannot be resolved.
+//! - The collector may delete an object if it had owner references at that version, and each owner was absent or
+//!   waiting. An absent owner must be absent at the time of the write. A waiting owner must have been waiting during
+//!   the attempt or up to 50 ms before it, because dependents may share one read of their owner for that long. The
+//!   resourceVersion in the DELETE guarantees that the references have not changed, but the owner may have changed
+//!   after it was read.
+//! - The collector must never delete an object if one of its owners is orphaning or cannot be resolved. The same
+//!   applies if this collector process has completed the Orphan deletion of one of the owners.
 //! - It removes `foregroundDeletion` from an owner only if no dependent observed in a list or watch blocks the owner.
 //!   In the first 30 s after the collector starts, unobserved dependents count too.
 //! - It removes `orphan` from an owner only if no dependent references the owner. Unobserved dependents count too, if
@@ -62,20 +63,21 @@
 //!
 //! # Restores from a backup
 //!
-//! When the server is restored (S7), the expected state is rolled back too. Connections end, and the server is down for
-//! longer than a proof of absence is valid. Requests that are in flight fail, except that sometimes reads wait for the
-//! restored server. Decisions based on older reads are then errors, with three exceptions:
+//! When the server is restored (S7), the expected state is rolled back too. Connections end, and the server is down
+//! until every proof that an owner is absent has expired. Requests that are in flight fail, except that sometimes reads
+//! wait for the restored server. A decision that is based on a read from before the restore is an error, with three
+//! exceptions:
 //!
 //! - The collector may continue an orphaning that the restore has undone, because this deletes nothing.
 //! - A restore may undo writes that no watch has delivered, for example the collector's own last writes. No collector
 //!   can detect this, so the simulation skips such restores.
 //! - A collector cannot detect a restore if new writes raise the resourceVersion above the last version it has seen. So
-//!   users write nothing until every watch has checked the server. If the collector's own writes close the gap, the run
-//!   ends early. If the restore bumps the resourceVersion and compacts the history, as etcd's documentation recommends,
-//!   every watch relists anyway.
+//!   users write nothing until every watch has checked the server. If the collector's own writes raise the
+//!   resourceVersion that far, the run ends early. If the restore bumps the resourceVersion and compacts the history,
+//!   as etcd's documentation recommends, every watch relists anyway.
 //!
 //! In one run in twenty, the server is restored often. These runs have two servers, one of which lags after each
-//! backup. So some watches detect the restore, while others never delivered the writes that it undoes.
+//! backup. So only some watches detect the restore. The others never received the writes that the restore undoes.
 //!
 //! ```
 //! use gc_tests::simulation::{Options, run};

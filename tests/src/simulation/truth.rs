@@ -154,10 +154,10 @@ pub(super) enum Owner {
 /// The request that caused a write of the collector.
 #[derive(Clone, Debug)]
 pub(super) struct Cause {
-    /// The step in which the attempt began. The attempt cannot use older reads, except for proofs of absence, which
-    /// stay valid.
+    /// The step in which the attempt began. The attempt must not rely on earlier reads, unless they proved that an
+    /// owner is absent.
     pub since: u64,
-    /// Which incarnation of the collector sent the request. Each restart increments it.
+    /// The number of the collector process that sent the request. Each restart increments this number.
     pub life: u32,
     pub is_delete: bool,
 }
@@ -514,8 +514,9 @@ impl Truth {
                 .is_some_and(|&until| self.began(cause.since) <= self.began(until) + gc_core::WAITING_AGE_MAX)
     }
 
-    /// Describes the referenced owner if its Orphan deletion has completed. A reference written after that deletion
-    /// began counts only until the collector restarts, because the server keeps no record of the deletion policy.
+    /// Describes the referenced owner if its Orphan deletion has completed. If the reference was written after that
+    /// deletion began, returns `None` once the collector has restarted. The new process cannot know the deletion
+    /// policy, because the server keeps no record of it.
     fn orphaned_by(&self, dependent: &Object, reference: &OwnerReference) -> Option<String> {
         let key = (dependent.meta.uid.clone(), reference.uid.clone());
         let is_older = |o: &&Orphaned| self.references.get(&key).is_some_and(|r| r.since.0 < o.since);

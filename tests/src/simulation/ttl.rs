@@ -22,7 +22,7 @@ use crate::sim::{Response, lend_meta};
 /// The user agent of the controller.
 pub(super) const EXPIRER: &str = "gc-ttl";
 const WORKERS: usize = 2;
-/// gc-daemon reads the clock at least this often, because the clock may have jumped.
+/// The longest interval between two reads of the clock. gc-daemon rereads the clock because it may have jumped.
 const TICK: Duration = Duration::from_secs(5);
 
 /// The TTL controller. A restart of the collector creates a new one.

@@ -66,8 +66,8 @@ pub(super) enum Traffic {
 
 impl Traffic {
     /// Sends a request. As in gc-daemon, writes fail while collection is paused. If no server is running, the request
-    /// fails at once, unless it is a read and `keeps_reads` is set. A real write may hang too; see "What remains" in
-    /// SAFETY.md.
+    /// fails at once, unless it is a read and `keeps_reads` is set. With a real server, a write may hang too; see "What
+    /// remains" in SAFETY.md.
     fn send(request: Request, collector: &Collector, link: &mut Link) -> Traffic {
         let is_read = matches!(request, Request::Read(_));
         if !is_read && !collector.builder.is_collecting() {
@@ -173,7 +173,6 @@ pub(super) fn step(
     Ok(finish(collector, number, link, job, text))
 }
 
-/// The result of a step.
 enum StepResult {
     Step(String),
     Done(Outcome),
@@ -251,7 +250,7 @@ impl Job {
     }
 
     /// Decides whether to read the owner or to wait for another worker's read. An attempt that has already waited reads
-    /// the owner itself, because the shared read was inconclusive.
+    /// the owner itself, because the other worker's read gave no usable result.
     fn reading_or_waiting(&self, request: &Request, collector: &Collector) -> Owner {
         match (&self.attempt, request) {
             (Attempt::Delete(attempt), Request::Read(owner)) if attempt.reads_owner() => {

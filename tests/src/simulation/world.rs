@@ -23,16 +23,16 @@ const REST_STEPS_MAX: u64 = 200_000;
 /// The interval between discovery runs. Each run sends two requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
-/// How many requests an idle collector may send per watch timeout. Each of the 7 watches needs one request to reopen,
-/// and one probe request if it received nothing.
+/// How many requests an idle collector may send per watch timeout, for all watches together. Each of the 7 watches
+/// needs one request to reopen, and one probe request if it received nothing.
 const IDLE_REQUESTS_PER_WATCH: u64 = 7 * 2;
 /// The page size of lists. It is small, so that lists span several pages.
 const PAGE_SIZE: u32 = 3;
 /// The minimum and maximum duration of the optional phase with faults but no user actions.
 const WITHOUT_USERS_MS: (u32, u32) = (30_000, 240_000);
 const WITHOUT_USERS_STEPS_MAX: u32 = 3_000;
-/// The extra idle request budget per minute in runs with Jobs. It covers the Job watch, and the retried reads of
-/// finished Jobs that have no finish time.
+/// The additional requests per minute that an idle collector may send in runs with Jobs. They cover the Job watch, and
+/// repeated reads of finished Jobs that have no finish time.
 const IDLE_REQUESTS_FOR_JOBS: u64 = 2 + 12;
 
 /// The state of one simulation run.
@@ -499,7 +499,7 @@ impl<'t> World<'t> {
 
     /// Checks that the collector sends only watch and discovery requests while nothing happens.
     fn idle(&mut self) -> Result<(), Violation> {
-        // Run past the next discovery first, because it requeues items that no longer need to wait for a kind.
+        // First wait for the next discovery. It requeues objects that were waiting for their owner's kind to be served.
         let next_discovery = self.link.now + POLL_INTERVAL;
         while self.link.now < next_discovery {
             self.any_move()?;

@@ -1,5 +1,5 @@
-//! A minimal collector with one worker and a simple server. It does everything that gc-daemon does in a cascade, and
-//! little else, so the counted work is that of the cascade.
+//! A minimal collector with one worker, and a simple server. The collector does what gc-daemon does in a cascade and
+//! little else, so the tests count only the work of the cascade.
 
 use std::collections::VecDeque;
 use std::time::Duration;

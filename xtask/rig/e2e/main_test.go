@@ -1,6 +1,6 @@
 // Runs Kubernetes' own end-to-end tests of API machinery, which include garbage collection and namespaces.
 //
-// Kubernetes' program for all of its end-to-end tests takes twice as long to build.
+// The other end-to-end tests are left out, because they would double the build time.
 package e2e
 
 import (

@@ -1,9 +1,9 @@
-// The work of gc-queue/examples/work, done by client-go's work queue: the same items, the same numbers of them, in the
-// same order. `cargo xtask bench --rows queue` builds both and runs them in turns.
+// Runs the workloads of gc-queue/examples/work on client-go's work queue, with the same items in the same order.
+// `cargo xtask bench --rows queue` builds both programs and runs them in turn.
 //
-// The argument names the work; the answer is nanoseconds for each item. The queue counts and measures for /metrics, by
-// the same provider as in kube-controller-manager; with "bare-" before the work's name it does not, and neither does
-// ours.
+// The argument selects the workload. The output is the time per item in nanoseconds. The queue records metrics with the
+// same provider as kube-controller-manager. The prefix "bare-" before the workload's name turns metrics off, in both
+// programs.
 package main
 
 import (
@@ -15,24 +15,25 @@ import (
 	"time"
 
 	"k8s.io/client-go/util/workqueue"
-	_ "k8s.io/component-base/metrics/prometheus/workqueue" // Sets the provider of metrics.
+	_ "k8s.io/component-base/metrics/prometheus/workqueue" // Registers the metrics provider.
 )
 
 const million = 1_000_000
 
-// item is 16 bytes, as a UID is.
+// item has the size of a UID: 16 bytes.
 type item [2]uint64
 
 type queue = workqueue.TypedRateLimitingInterface[item]
 
-// numbered gives items as they are: random, so that nothing profits from their order.
+// numbered returns the item for a number. Items look random, like real UIDs, so that no queue benefits from their
+// order.
 func numbered(number uint64) item {
 	const high, low = 0x9e3779b97f4a7c15, 0xf39cc0605cedc835
 	carry, product := bits.Mul64(number+1, low)
 	return item{product, carry + (number+1)*high}
 }
 
-// name makes the queue measure.
+// name is the name of the queue. client-go records metrics only if the name is not empty.
 var name = "speed"
 
 func newQueue() queue {

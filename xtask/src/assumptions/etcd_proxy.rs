@@ -1,8 +1,8 @@
 //! A proxy between a kube-apiserver and etcd that can delay watch events while it forwards all other traffic. The watch
 //! cache of that server is then stale, while its reads and writes are current.
 //!
-//! gRPC is HTTP/2. A watch is a stream that the client leaves open, while every other request ends the client's side of
-//! its stream before the answer comes. So the proxy needs to understand only the headers of frames.
+//! gRPC runs on HTTP/2. For a watch, the client keeps its side of the stream open. For every other request, the client
+//! closes its side before the response arrives. So frame headers are enough to recognize a watch.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};

@@ -42,7 +42,8 @@ pub fn leases(servers: &Servers) -> Result<String, Failure> {
 
 /// Races all candidates to claim `lease`, and checks that exactly one wins. Returns the winner's Lease.
 ///
-/// Holder identities are unique to each race, because a no-op update succeeds without changing the resourceVersion.
+/// Each race uses new holder identities. Otherwise a claim could be a no-op update, which succeeds without changing the
+/// resourceVersion.
 fn one_wins(
     servers: &Servers,
     lease: &Value,

@@ -35,7 +35,7 @@ const PAGE: &str = include_str!("../../../docs/assumptions.md");
 /// How many times etcd is paused, and for how long. kube-apiserver's timeouts for etcd are at least 2 s.
 const ETCD_PAUSES: (usize, Duration) = (3, Duration::from_millis(1500));
 
-/// A check that confirms either a guarantee of the API server or a known lack of one.
+/// A check of one assumption: the API server gives a certain guarantee, or is known not to give it.
 struct Check {
     /// The name used in `docs/assumptions.md`.
     name: &'static str,

@@ -135,7 +135,7 @@ fn each_change_shows(
         }
         thread::sleep(PAUSE);
         let resource = &resources[round % resources.len()];
-        // The number of kinds is odd, so each kind is written on both servers.
+        // The number of kinds is odd and the servers alternate, so each kind is written through both servers.
         let [writer, reader] = servers.in_alternating_order(round);
         let name = servers.fresh_name("shown");
         let path = resource.path(NAMESPACE, &name);

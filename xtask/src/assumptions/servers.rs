@@ -28,9 +28,9 @@ pub const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Two kube-apiservers in front of one etcd.
 pub struct Servers {
-    /// Runs the whole time.
+    /// The server that runs the whole time.
     pub first: Api,
-    /// Starts, gets a stale watch cache and stops while the checks run.
+    /// The server that starts, gets a stale watch cache and stops while the checks run.
     pub second: Api,
     etcd: SocketAddr,
     /// Where the servers store objects.
@@ -84,7 +84,8 @@ impl Servers {
         let namespaces = kinds::namespace().path("", "");
         eventually("the storage is compacted", DEADLINE, || {
             let revision = version_of(&ask::list(&self.first, &namespaces)?);
-            // This fails if another check has already compacted to this revision. Retry until a write advances it.
+            // Compaction fails if another check has already compacted to this revision. Retry until a write creates a
+            // newer revision.
             let is_done = compact(self.etcd, revision)?;
             Ok(if is_done { Poll::Done(()) } else { Poll::NotYet(format!("refused revision {revision}")) })
         })

@@ -365,8 +365,8 @@ pub fn quiet_watch(servers: &Servers) -> Result<String, Failure> {
                         quiet_since.elapsed().as_secs()
                     ));
                 }
-                // Tolerate one bookmark: reads by other checks, which have ended by now, may have requested a progress
-                // notification from etcd.
+                // Tolerate one bookmark. An earlier check's reads may have made the API server request a progress
+                // notification from etcd, which causes a bookmark.
                 has_bookmark = true;
                 quiet_since = Instant::now();
             }

@@ -16,7 +16,8 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::kinds;
 
-/// Much shorter than the shortest cascade, but long enough that polling puts little load on the server.
+/// The polling interval. It is much shorter than the shortest cascade, but long enough to put little load on the
+/// server.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The timeout of a cascade, with a margin for busy machines. kube-controller-manager needs up to 20 s, or a minute
 /// with its default rate limit.
@@ -183,7 +184,8 @@ fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<(), Fail
     Err(Failure::new(format!("{count} of {expected} orphans are there, {bound} of them with a reference")))
 }
 
-/// Measures the server's maximum deletion rate, immediately before the cascade that is compared with it.
+/// Measures how fast the server handles plain DELETE requests. Runs right before the cascade that is compared with this
+/// rate.
 fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Results) -> Result<(), Failure> {
     let count = background(plan).dependents();
     plan.print_progress(&format!("the server alone: plain DELETEs, round {round}"));

@@ -19,8 +19,8 @@ const RECORD: [&str; 4] = ["record-time", "record-memory", "record-pause", "reco
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon";
 /// The default of `--leader-elect-lease-duration`.
 const LEASE_DURATION: Duration = Duration::from_secs(15);
-/// How long a new follower needs to observe a renewal, from which it computes the Lease's expiry. The leader renews the
-/// Lease every two seconds.
+/// How long to wait until a new follower has seen the leader renew the Lease, which happens every two seconds. The
+/// follower computes the Lease's expiry from that renewal.
 const RENEWED_WITHIN: Duration = Duration::from_secs(5);
 /// The maximum polling interval while a deletion is timed.
 const PRECISION: Duration = Duration::from_millis(5);

@@ -3,8 +3,8 @@
 //!
 //! The programs take turns running the same workload on the same servers, in reverse order every other round. An
 //! unmeasured warm-up precedes the first round. Both programs have 20 workers and log with `-v 2`. Each result is the
-//! median of all rounds. If a result depends on the machine, its goal is a ratio of two results from the same run. A
-//! cascade ends when the API server has no objects left, whatever a collector reports. Each row (see [`rows`], or
+//! median of all rounds. If a result depends on the machine, its goal is relative to another result from the same run.
+//! A cascade ends when the API server has no objects left, whatever a collector reports. Each row (see [`rows`], or
 //! `--list`) describes what it measures and how.
 //!
 //! The loader, the servers and the collector share the machine. Therefore the server's own limit is measured too: no
@@ -52,7 +52,7 @@ pub struct Plan {
     pub objects: usize,
     /// Whether this is a short run with few objects.
     pub is_quick: bool,
-    /// The time from a collector's start until its settled memory and CPU time are measured.
+    /// How long a collector runs before its steady-state memory and CPU time are measured.
     pub minute: Duration,
     /// How long the CPU usage of an idle collector is measured.
     pub idle: Duration,

@@ -14,7 +14,7 @@ use crate::failure::{Doing, Failure};
 use crate::interrupt;
 use crate::rig::{Binaries, Extras, Rig};
 
-/// Turns off the audit log, which would cost the server time for each request.
+/// An audit policy that logs nothing, because logging would slow down each request.
 const NO_AUDIT: &str =
     r#"{ "apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{ "level": "None" }] }"#;
 

@@ -34,7 +34,7 @@ const DAY_S: i64 = 86_400;
 /// The timeout for all deletions, which take half a minute on an idle machine.
 const DEADLINE: Duration = Duration::from_secs(300);
 
-/// Records only deletions, without their bodies, which costs the server almost no time.
+/// An audit policy that records only deletions, without their bodies. This costs the server almost no time.
 pub const AUDIT_POLICY: &str = r#"{
     "apiVersion": "audit.k8s.io/v1",
     "kind": "Policy",
@@ -45,13 +45,13 @@ pub const AUDIT_POLICY: &str = r#"{
 /// What happens to a Job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum JobKind {
-    /// It is deleted when its TTL expires.
+    /// The Job is deleted when its TTL expires.
     Expires,
-    /// It has a TTL, but does not finish.
+    /// The Job has a TTL, but does not finish.
     Runs,
-    /// It finishes, but has no TTL.
+    /// The Job finishes, but has no TTL.
     HasNone,
-    /// It finishes. Before its TTL expires, the TTL is raised by a day.
+    /// The Job finishes. Before its TTL expires, the TTL is raised by a day.
     Raised,
 }
 

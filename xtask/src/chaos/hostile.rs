@@ -20,8 +20,8 @@ use crate::process::check_log;
 
 /// The size of each list.
 const BODY_BYTES: u64 = 300 << 20;
-/// The UID of the first object in the long list. Every object, including the first, references it as its owner, because
-/// owner references increase the graph's memory usage.
+/// The UID of the first object in the long list. All objects, including the first, name this UID as their owner. This
+/// makes the test harder, because owner references need memory in the graph.
 const OWNER: &str = "00000000-0000-4000-8000-000000000000";
 /// The size of one object in the long list, similar to a real object with its managed fields.
 const OBJECT_BYTES: usize = 1_600;

@@ -55,7 +55,7 @@ pub const IDLE_CPU_MAX: f64 = 0.05;
 /// only a few requests. While connections are cut, each of about sixty watches may restart every second.
 pub const REQUESTS_MAX: (usize, usize) = (12, 100);
 
-/// Records each deletion with its body, and the metadata of all other requests of gc-daemon.
+/// An audit policy that records each deletion with its body, and the metadata of all other requests of gc-daemon.
 const AUDIT_POLICY: &str = r#"{
     "apiVersion": "audit.k8s.io/v1",
     "kind": "Policy",

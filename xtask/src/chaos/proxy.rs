@@ -13,7 +13,7 @@ use crate::random::Random;
 
 /// How often an idle connection checks whether the mode has changed.
 const TICK: Duration = Duration::from_millis(20);
-/// A thread that only copies bytes needs a small stack.
+/// The stack size of the proxy's threads. It can be small, because they only copy bytes.
 const STACK_BYTES: usize = 128 << 10;
 const PIECE_BYTES: usize = 16 << 10;
 /// The value of `Connection::left` for a connection without a limit.
@@ -264,7 +264,6 @@ impl Connection {
 mod tests {
     use super::*;
 
-    /// Starts an echo server.
     fn echo() -> SocketAddr {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let address = listener.local_addr().unwrap();

@@ -27,7 +27,8 @@ const DEADLINE: Duration = Duration::from_secs(180);
 /// The longest time between a start and the next fault. All custom resources are served by then.
 const WAIT_MS_MAX: u64 = 9_000;
 
-/// How many times a CRD is changed after a server restart. The changes last about as long as discovery is incomplete.
+/// How many times a CRD is changed after a server restart. Together, the changes take about as long as the server needs
+/// to complete its discovery data.
 const CHANGES: usize = 12;
 const CHANGE_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -118,7 +119,8 @@ impl Scene {
         for family in &orphaned {
             self.wait_until_gone(&family.owner)?;
         }
-        // The orphaned dependents must survive a restart, which makes gc-daemon forget their owners' deletion policy.
+        // The orphaned dependents must survive a restart of gc-daemon, although the new process does not know that
+        // their owners were deleted with the Orphan policy.
         self.restart_daemon()?;
         self.settle(round)?;
         for family in &orphaned {
@@ -179,8 +181,8 @@ impl Scene {
         }
     }
 
-    /// Patches a CRD repeatedly to trigger discovery, which gc-daemon would otherwise rarely run while the server is
-    /// starting.
+    /// Patches a CRD repeatedly, which makes gc-daemon run discovery. Otherwise gc-daemon would rarely run discovery
+    /// while the server is starting.
     fn change_a_definition(&mut self) -> Result<(), Failure> {
         let path = kinds::custom_resource_definition().path("", &self.resources[0].to_string());
         for change in 0..CHANGES {

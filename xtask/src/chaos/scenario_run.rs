@@ -260,7 +260,7 @@ impl ScenarioRun<'_, '_> {
         self.wait_for_canary(&path, deadline).map(drop)
     }
 
-    /// Creates garbage and returns its path.
+    /// Creates a canary: an object whose owner never existed, so gc-daemon must delete it. Returns the canary's path.
     pub fn canary(&mut self, namespace: &str, kind: Kind) -> Result<String, Failure> {
         let resource = kind.resource();
         let nobody =

@@ -20,7 +20,7 @@ const WRITERS: usize = 4;
 const LASTS: Duration = Duration::from_secs(10);
 
 /// Each of 300 objects has all earlier objects as its owners. Finalizers keep all of them in foreground deletion, and
-/// the attacker changes them again and again. After each change, gc-daemon searches them for a cycle.
+/// the attacker changes them again and again. After each change, gc-daemon searches these objects for a cycle.
 pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 300;
     let mut attack = Attack::start(setup, "fair-nested", false)?;

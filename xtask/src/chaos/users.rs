@@ -21,8 +21,8 @@ const USERS: usize = 4;
 const RETRY_TIME_MAX: Duration = Duration::from_secs(180);
 /// The delay between retries.
 const PAUSE: Duration = Duration::from_millis(100);
-/// Users delete a family after they have created this many other families. By then, the collector has usually seen the
-/// family, and it works on several families at once.
+/// Users delete a family only after they have created this many other families. By then, the collector has usually seen
+/// the family. The delay also makes the collector work on several families at once.
 const LATER: usize = 2 * USERS;
 
 /// The UID of an owner that never existed.

@@ -59,7 +59,7 @@ pub fn run(flags: &Conformance) -> Result<bool, Failure> {
     Ok(outcome.tally.finish())
 }
 
-/// The fields are dropped in this order, so that clients stop before their server.
+/// The running servers and controllers. The fields are dropped in this order, so that clients stop before their server.
 struct Suite {
     collector: Collector,
     controllers: Process,
@@ -68,7 +68,7 @@ struct Suite {
 }
 
 impl Suite {
-    /// Builds everything before a server starts, because builds are slow and can fail.
+    /// Builds all programs, and then starts the servers. The builds come first, because they are slow and can fail.
     fn start(flags: &Conformance, run_dir: &RunDir) -> Result<Suite, Failure> {
         let programs = [rig::Program::KubeControllerManager, rig::Program::E2eTest];
         let binaries = rig::binaries_of(&flags.servers, &programs)?;
@@ -157,8 +157,8 @@ fn run_pods(api: &Api) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Counts the finished tests in the log, which has a bullet with the duration of each. This number is only for progress
-/// lines. The results come from the report.
+/// Counts the finished tests in the log, where each has a line that starts with `• [`. The count is used only for
+/// progress lines. The results come from the report.
 fn count_finished_specs(log: &Path) -> usize {
     let log = fs::read(log).unwrap_or_default();
     String::from_utf8_lossy(&log).lines().filter(|line| line.starts_with("• [")).count()

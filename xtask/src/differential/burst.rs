@@ -45,7 +45,7 @@ enum Done {
     Reparented,
     /// The object was deleted, or may have no live owner left. The collector may be changing related objects.
     Doomed,
-    /// The change would race with other steps on related objects, so the burst must not contain any.
+    /// The change to this object would race with other steps on related objects, so the burst allows no such steps.
     Alone,
 }
 
@@ -294,9 +294,9 @@ impl Burst {
         around.iter().filter_map(|number| self.objects.get(number)).any(|object| self.is_stuck(object))
     }
 
-    /// Whether any object in `around` has a non-blocking owner reference, which causes a race after a restart. The
-    /// collector may then see an owner in foreground deletion before its dependents. As long as a blocking dependent
-    /// exists, it processes only blocking dependents.
+    /// Whether any object in `around` has a non-blocking owner reference. Such a reference causes a race after a
+    /// restart: the collector may see an owner in foreground deletion before it sees the dependents. The collector then
+    /// processes only the blocking dependents, as long as any exist.
     fn has_loose_edges(&self, around: &BTreeSet<u32>) -> bool {
         self.edges.iter().any(|(dependent, _, blocks)| !blocks && around.contains(dependent))
     }
@@ -345,10 +345,10 @@ impl Burst {
         })
     }
 
-    /// Whether a single deletion, release or change of owners at `root` always has the same result, although some
-    /// objects stay half-deleted. `foreground` says whether it is a foreground deletion. In this comment, an object
-    /// *stays* if it or an object below it has a finalizer of another controller or an unresolvable owner reference.
-    /// kube-controller-manager has these races too:
+    /// Whether one step on `root` has the same result for every timing, even if some objects stay half-deleted. The
+    /// step is a deletion, a finalizer removal or a change of owners. `foreground` is true for a foreground deletion.
+    /// In this comment, an object *stays* if it or an object below it has a finalizer of another controller or an
+    /// unresolvable owner reference. The result depends on timing in these cases, with kube-controller-manager too:
     ///
     /// - *An object that stays has two owners that are deleted.* It may lose its reference to the first owner before it
     ///   is deleted itself. This depends on whether the deletion of the second owner has already begun.
@@ -385,8 +385,8 @@ impl Burst {
         if stays && self.dependents(number).any(|(dependent, _)| self.below(dependent).contains(&number)) {
             return false;
         }
-        // A terminating object with an affected owner other than `root` causes a race. The collectors also differ here
-        // on purpose, see the script "flag" in `intended`.
+        // There is a race if the object is terminating and the step also affects one of its owners other than `root`.
+        // The collectors also differ here on purpose, see the script "flag" in `intended`.
         !(object.deleting && owners.iter().any(|edge| edge.1 != root))
     }
 }

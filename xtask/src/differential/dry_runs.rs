@@ -1,5 +1,5 @@
-//! `cargo xtask differential --dry-runs`: `gc-daemon --dry-run` beside kube-controller-manager must announce exactly
-//! the deletions that the garbage collector of kube-controller-manager carries out.
+//! `cargo xtask differential --dry-runs`: runs `gc-daemon --dry-run` next to kube-controller-manager. The dry run must
+//! announce exactly the deletions that kube-controller-manager's garbage collector carries out.
 //!
 //! A dry run can announce the deletion of an object only while the object exists, so a proxy delays the requests of
 //! kube-controller-manager. Objects that a user also deletes are not compared, because the user races with the

@@ -24,7 +24,7 @@ const BURSTS_MAX: u32 = 14;
 const OBJECTS_MAX: usize = 14;
 /// A burst ends after this number of rejected steps.
 const REJECTED_MAX: u32 = 30;
-/// There are only a few names, so that deleted objects are often created again under the same name.
+/// Object names. The pool is small, so that deleted objects are often created again under the same name.
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// The server-wide disruption that a history contains. Only histories of the same class can run at the same time.
@@ -475,9 +475,10 @@ impl Generator {
         references
     }
 
-    /// Whether a reference may use the unwatched version. References to widgets must not use it before their CRD is
-    /// deleted, because gc-daemon can then prove widgets absent only in the watched version. For the other version, the
-    /// server returns a 404 that proves nothing, see [`evidence`](super::evidence).
+    /// Whether a reference may use the API version that collectors do not watch. References to widgets must not use
+    /// that version if their CRD will be deleted later. After that deletion, gc-daemon can prove that a widget is
+    /// absent only in the watched version. A 404 for the other version proves nothing, see
+    /// [`evidence`](super::evidence).
     fn may_name_other_version(&self, reference: &Reference) -> bool {
         let is_before = self.class == Class::Definitions && self.bursts < UNDEFINED_IN_BURST;
         !is_before || reference.named_kind() != Some(Kind::Widget)

@@ -11,8 +11,8 @@ use crate::differential::pair::{Pair, SettleTimes, Settled};
 use crate::differential::parse;
 use crate::failure::Failure;
 
-/// The quiet period between two bursts of a script. It is longer than usual, because there is no expected state to wait
-/// for.
+/// How long the objects must stay unchanged between two bursts of a script. This is longer than in random histories,
+/// because a script defines no expected state between its bursts.
 const BETWEEN: Duration = Duration::from_secs(2);
 
 /// A script that shows one difference.

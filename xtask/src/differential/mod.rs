@@ -3,11 +3,12 @@
 //! gc-daemon.
 //!
 //! A history (see [`generate`]) has 10 to 30 steps of users and other controllers, in bursts. After each burst, the
-//! test waits until both servers have the same objects, nothing has changed for the time `quiet` of [`SETTLE_TIMES`],
-//! and the queues of both collectors are empty. The next burst is generated from the objects that exist then. After
-//! *every* burst, the objects must have the same owner references, finalizers and deletion state on both servers. UIDs
-//! differ, so objects are identified by their order of creation. If the servers still differ at the `deadline`, the
-//! history has failed. Many histories run at the same time on the same two servers, each in two namespaces of its own.
+//! test waits until both servers have the same objects, nothing has changed for a short time (`quiet` in
+//! [`SETTLE_TIMES`]), and the queues of both collectors are empty. The next burst is generated from the objects that
+//! exist then. After *every* burst, the objects must have the same owner references, finalizers and deletion state on
+//! both servers. UIDs differ, so objects are identified by their order of creation. If the servers still differ at the
+//! `deadline`, the history has failed. Many histories run at the same time on the same two servers, each in two
+//! namespaces of its own.
 //!
 //! Histories contain:
 //!
@@ -35,11 +36,11 @@
 //! - *Orphaning new objects*: an owner is deleted with the policy Orphan only if its dependents existed before the
 //!   burst (kubernetes/kubernetes#131307).
 //! - *Half-deleted objects*: an object can stay in the middle of a cascade because of a finalizer or an unresolvable
-//!   owner reference. Then a burst has only one step for this object and all related ones, and no step that can lead to
-//!   one of the four races in the comment of `Burst::is_confluent`.
+//!   owner reference. A burst then has at most one step for this object and all related objects. That step must not
+//!   cause any of the four races that `Burst::is_confluent` describes.
 //! - *Restarts of the collector* cause one more race, see `Burst::has_loose_edges`.
-//! - *Deletion of a definition*: finalizers of other controllers are removed before, because they would block it.
-//!   Unresolvable owner references are created only afterwards.
+//! - *Deletion of a definition*: finalizers of other controllers are removed first, because they would block the
+//!   deletion. Unresolvable owner references are created only afterwards.
 //!
 //! Other results differ on purpose. Random histories avoid them. Scripts show them and check the results of both
 //! collectors, see [`intended`] and [`evidence`]. Two special cases have the same result with both collectors, and
@@ -79,7 +80,8 @@ use crate::suite::Tally;
 const AT_ONCE: usize = 30;
 /// In a run with at least this number of histories, each [`Feature`] must occur.
 const MANY: u64 = 60;
-/// A collector finishes within seconds. These timeouts leave room for several retries with back-off.
+/// The timeouts of the wait after each burst. A collector finishes within seconds, so they leave room for several
+/// retries with back-off.
 const SETTLE_TIMES: SettleTimes = SettleTimes {
     quiet: Duration::from_secs(1),
     stale: Duration::from_secs(15),

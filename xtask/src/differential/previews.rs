@@ -14,7 +14,7 @@ use crate::random::Random;
 
 const POLICIES: [Policy; 3] = [Policy::Background, Policy::Foreground, Policy::Orphan];
 
-/// The longest back-off of an object at the end of a history.
+/// The longest retry delay that a collector can have built up for an object by the end of a history.
 const BACK_OFF: Duration = Duration::from_secs(60);
 
 /// A deletion after a history, and the objects that the preview predicts it will delete.

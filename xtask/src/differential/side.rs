@@ -21,7 +21,8 @@ use crate::rig::Rig;
 /// The timeout for noticing a CRD change. kube-controller-manager runs discovery every 30 s, and then lists the new
 /// resources.
 const DISCOVERED_DEADLINE: Duration = Duration::from_secs(75);
-/// A patch is retried if it conflicts with a write by the collector. This many conflicts in a row indicate a bug.
+/// The maximum number of attempts for a patch that conflicts with writes by the collector. More conflicts in a row
+/// indicate a bug.
 const CONFLICTS_MAX: u32 = 50;
 
 /// A server and its collector. The fields are dropped in this order, so the collector stops before its server.

@@ -44,7 +44,8 @@ pub fn run(flags: &E2e) -> Result<bool, Failure> {
     Ok(tally.finish())
 }
 
-/// The fields are dropped in this order, so that the collector ends before its logs are removed and its server stops.
+/// The state that the scenarios share. The fields are dropped in this order, so that the collector ends before its logs
+/// are removed and its server stops.
 struct Suite {
     collector: Option<Collector>,
     launcher: Launcher,

@@ -27,7 +27,7 @@ pub struct World<'s> {
     launcher: &'s mut Launcher,
     collector: &'s mut Option<Collector>,
     namespace: String,
-    /// How many canary objects [`World::settle`] has created.
+    /// How many garbage objects ("canaries") [`World::settle`] has created.
     canaries: u32,
     /// The paths of objects that need explicit cleanup: cluster-scoped objects, which are not deleted with the
     /// namespace, and objects with finalizers, which would block its deletion.

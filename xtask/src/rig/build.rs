@@ -250,7 +250,7 @@ impl Module<'_> {
     }
 
     /// Rewrites `go.mod` to use the published staging modules (v0.36.3 for Kubernetes v1.36.3) instead of local
-    /// directories. Using that version in both `require` and `replace` lets the tests of `contrib/gctest` share Go's
+    /// directories. Both `require` and `replace` get that version, so that the tests of `contrib/gctest` can reuse Go's
     /// build cache.
     fn go_mod(&self, original: &str) -> String {
         let staging_version = self.version.replacen("v1", "v0", 1);

@@ -28,7 +28,7 @@ pub use build::{Binaries, Program, Release, binaries, binaries_of, queue, versio
 /// The permissions of gc-daemon.
 const RBAC: &str = include_str!("../../../deploy/rbac.yaml");
 
-/// Records each deletion with its body, which contains the preconditions.
+/// An audit policy that records each deletion with its body, which contains the preconditions.
 const AUDIT_POLICY: &str = r#"{
     "apiVersion": "audit.k8s.io/v1",
     "kind": "Policy",

@@ -35,7 +35,7 @@ pub(super) struct Due {
 /// A change of the graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Change {
-    /// An object was observed. The fields are the object's index and the number of its version ("content").
+    /// An object was observed. The fields are the object's index and its content number (see `server.rs`).
     Seen(usize, u8),
     /// An object was deleted. The fields are the object's index and its last content number.
     Gone(usize, u8),
@@ -425,7 +425,8 @@ fn orphan(mut attempt: OrphanAttempt, state: &mut State, now: Duration, reply: O
         OrphanStep::Call(request) => Ended::Goes(Box::new(Doing::Orphan(attempt, request))),
         OrphanStep::Done(outcome) => Ended::Done(outcome),
         OrphanStep::Search(_) => {
-            // Answer the server-side search with no results: these worlds consider only dependents in the graph.
+            // Report that the search for dependents found none. Small worlds test only the dependents that are in the
+            // graph.
             attempt.searched(FoundDependents::default());
             orphan(attempt, state, now, None)
         }

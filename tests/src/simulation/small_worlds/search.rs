@@ -57,8 +57,8 @@ struct Job {
     item: u8,
     is_orphan: bool,
     attempt: u32,
-    /// A bit set of the owners that have been in foreground deletion since the attempt began, or that the collector had
-    /// cached as such at that time.
+    /// A bit set of the owners that this attempt may treat as being in foreground deletion. Each was in foreground
+    /// deletion during the attempt, or the collector's cache said so when the attempt began.
     waited: u8,
 }
 

@@ -163,7 +163,8 @@ impl Server {
             references.fold(0, |bits, r| bits | bit_of(&self.uids, &r.uid))
         };
         let (names, blocks) = (bits(false), bits(true));
-        // Contents are numbered in search order, but the resourceVersion must increase with each change by a user.
+        // Content numbers follow the order of the search, not the order of changes. So the number of user changes gets
+        // a large weight, which makes the resourceVersion increase with each of them.
         meta.resource_version = (1_000 * usize::from(user_changes) + known.len() + 1).to_string();
         known.push(Content { meta, user_changes, names, blocks });
         u8::try_from(known.len() - 1).unwrap_or(GONE)

@@ -44,7 +44,7 @@ pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&[&dependent])
 }
 
-/// S7: a server that keeps its objects in memory begins with low versions after each restart. This must not
+/// S7: a server that keeps its objects in memory starts with low resourceVersions after each restart. This must not
 /// pause the collection of other resources.
 pub fn versions_restart(world: &mut World<'_>) -> Result<(), Failure> {
     let store = Store { watch_lasts: Duration::from_secs(1), ..Store::of(parts("restarts")) };
@@ -64,7 +64,8 @@ pub fn versions_restart(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// T3: the first read of an expired object is answered by a server whose clock stands at 1970.
+/// T3: the response to the first read of an expired object has a `Date` header from 1970. The object must still be
+/// deleted.
 pub fn wrong_date_header(world: &mut World<'_>) -> Result<(), Failure> {
     let tasks = TtlKind::custom_kind();
     let mut expired = tasks.status(End::Success, Timestamp::now().as_second() - 3_600)?;
@@ -89,11 +90,11 @@ struct Store {
     namespace: String,
     objects: Vec<Value>,
     version: u64,
-    /// Whether discovery begins with another resource of the same kind.
+    /// Whether discovery first lists another resource with the same kind.
     has_twin: bool,
-    /// The header `Date` of the next response with one object.
+    /// The `Date` header for the next response that contains a single object.
     date: Option<&'static str>,
-    /// Watches have no events, and end after this time.
+    /// The duration of each watch. Watches send no events.
     watch_lasts: Duration,
 }
 

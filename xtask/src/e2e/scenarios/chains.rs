@@ -68,9 +68,9 @@ impl Chain {
         Chain::create_with(world, name, true)
     }
 
-    /// Creates a chain that built-in controllers would leave alone. The Deployment is paused. The Pod is created before
-    /// the ReplicaSet, whose controller would adopt it instead of creating another Pod. The Pod is unschedulable, so
-    /// its deletion needs no kubelet.
+    /// Creates a chain that built-in controllers would not change. The Deployment is paused. The Pod is created before
+    /// the ReplicaSet, so the ReplicaSet controller would adopt this Pod instead of creating another one. The Pod is
+    /// unschedulable, so its deletion needs no kubelet.
     fn create_with(world: &mut World<'_>, name: &str, held: bool) -> Result<Chain, Failure> {
         let labels = json!({ "app": name });
         let pod_spec = json!({
@@ -102,8 +102,8 @@ impl Chain {
     }
 }
 
-/// Waits until the collector has seen the whole chain. Each kind has its own watch, so this creates garbage of these
-/// kinds after the chain, and waits until it is deleted.
+/// Waits until the collector has seen the whole chain. Creates a ReplicaSet and a Pod whose owner does not exist, and
+/// waits until both are deleted. Both kinds are needed, because each kind has its own watch.
 fn is_seen(world: &mut World<'_>, name: &str, pod_spec: &Value) -> Result<(), Failure> {
     let nobody = Object::nonexistent(&kinds::config_map(), world.namespace());
     let name = format!("{name}-later");

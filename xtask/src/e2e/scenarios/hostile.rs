@@ -39,8 +39,8 @@ pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
     expired
 }
 
-/// O1, F1: orphaning completes even if the dependents' other owners cannot be verified. A ComponentStatus has no UID,
-/// and some names are too long for a request.
+/// O1, F1: orphaning completes even if the dependents' other owners cannot be verified. One such owner is a
+/// ComponentStatus, which has no UID. The others have names that are too long for a request.
 pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
     let name = world.namespace().to_owned();
     let owner = world.object(&kinds::cluster_role(), &name).create()?;
@@ -105,7 +105,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
 /// decode it.
 pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
-    // The object will be undeletable, so its CRD is not registered for cleanup.
+    // This scenario creates an object that cannot be deleted, so its CRD is not registered for cleanup.
     world.api().define(&gadgets, &kinds::simple_definition(&gadgets))?;
     let hostile = world.second_namespace()?;
     let neighbor = world.object(&gadgets, "neighbor").in_namespace(&hostile).create()?;
@@ -125,7 +125,8 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&[&grandchild])?;
     world.all_stay(&[&kept])?;
 
-    // A new process never lists the kind completely, but must still respect the order of a foreground deletion.
+    // After a restart, the collector can never list this kind completely. In a foreground deletion, owners must still
+    // wait for their blocking dependents of this kind.
     world.kill_collector();
     world.start_collector()?;
     let owner = world.config_map("waiting").create()?;

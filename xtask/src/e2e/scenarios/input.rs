@@ -8,7 +8,7 @@ use crate::failure::{Doing, Failure};
 use crate::kinds;
 use crate::poll::Poll;
 
-/// This profile describes each active namespace as a job that has finished, with a TTL of 0.
+/// A dangerous TTL profile: it treats each active namespace as a finished job with a TTL of 0.
 const NAMESPACES_EXPIRE: &str = "
 profiles:
 - version: v1
@@ -29,7 +29,8 @@ pub fn ttl_for_namespaces(world: &mut World<'_>) -> Result<(), Failure> {
     }
 }
 
-/// S1, R9: the log names the resource that was probably meant, and the deletion that the flag has not prevented.
+/// S1, R9: a resource in `--gc-ignored-resources` is misspelled. The log must suggest the correct name, and must report
+/// the deletion of an object that the user meant to ignore.
 pub fn misspelled_resource(world: &mut World<'_>) -> Result<(), Failure> {
     let collector = world.start_instance(&["--gc-ignored-resources", "configmap", "-v", "0"])?;
     let absent = Object::nonexistent(&kinds::config_map(), world.namespace());

@@ -95,18 +95,19 @@ pub const ALL: &[Scenario] = &[
     own("dry_run", dry_run::changes_nothing).not_for_reference(),
     // kube-controller-manager sometimes sends only the UID precondition.
     own("every_delete_is_conditional", safety::every_delete_is_conditional).not_for_reference(),
-    // These run after `every_delete_is_conditional`, because the audit log lacks the bodies of their requests. They are
-    // for faults that gc-daemon has had.
+    // Regression tests for former bugs of gc-daemon. They must run after `every_delete_is_conditional`, because the
+    // audit log lacks the bodies of requests to aggregated APIs.
     own("aggregated_object_without_uid", aggregated::object_without_uid).not_for_reference(),
     own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind).not_for_reference(),
     own("aggregated_versions_restart", aggregated::versions_restart).not_for_reference(),
     own("aggregated_wrong_date", aggregated::wrong_date_header).not_for_reference(),
-    // The objects of this scenario have owners that never existed, so no collector may run at this time.
+    // This scenario creates objects whose owners never existed. No collector may run, because it would delete them.
     Scenario {
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)
     },
-    // Runs late, because it leaves 5,000 objects behind. kube-controller-manager follows corrupted continue tokens.
+    // Runs late, because it leaves 5,000 objects behind. kube-controller-manager fails it, because it uses corrupted
+    // continue tokens.
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
     // Runs last, because it breaks its kind permanently. kube-controller-manager stops collecting that kind.
     own("undecodable_object", hostile::undecodable_object).not_for_reference(),

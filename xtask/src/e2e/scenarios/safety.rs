@@ -22,7 +22,7 @@ pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure>
     let audit = world.audit()?;
     audit.check_preconditions()?;
     let deletes = audit.deletes.len();
-    // Each chain causes at least two deletions, and the Job one. Other scenarios cause more.
+    // Each chain causes at least two deletions, and the Job causes one. Other scenarios add more.
     if deletes >= 5 {
         Ok(())
     } else {

@@ -86,8 +86,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: e2e-live
 subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
 ";
 
-/// Every endpoint of the live page shows private objects on the plain port, but hides them from a tenant on the secure
-/// port (R14b).
+/// R14b: every endpoint of the live page shows all objects on the plain HTTP port. On the secure port, the endpoints
+/// hide objects that the tenant may not list.
 pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     for path in world.api().create_manifests(TENANT)? {
         world.remove_at_the_end(path);
@@ -107,7 +107,8 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     let [port] = free_ports::<1>()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
-    // A tenant must not learn a private owner's real name from the journal by referencing the owner's UID.
+    // A tenant references the UID of an owner that the tenant may not read. The journal must not reveal that owner's
+    // real name.
     let guessed = Object { name: "guessed".into(), ..gone[0].clone() };
     let probe = world.config_map("probe").owner(&guessed).create()?;
     world.all_gone(&[&probe])?;
