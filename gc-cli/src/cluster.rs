@@ -486,7 +486,7 @@ impl Cluster {
     }
 }
 
-/// The UID, if the user has written one instead of a type and a name.
+/// Returns the UID if the arguments are a single UID, instead of a type and a name.
 pub(crate) fn uid_in(words: &[String]) -> Option<&str> {
     let [word] = words else { return None };
     let is_valid = |(index, it): (usize, char)| match index {

@@ -183,7 +183,7 @@ fn take_resources(
     } else {
         version.resources.take().unwrap_or_default()
     };
-    // An entry without a kind only has subresources.
+    // Skip entries without a kind, which describe only subresources.
     entries.retain(|entry| !entry.kind().is_empty());
     let is_valid = entries.iter().all(|entry| is_path_segment(&entry.resource));
     if is_valid { Ok(entries) } else { Err(INVALID_NAME.into()) }

@@ -405,10 +405,10 @@ fn refuse_redacted(value: &str, location: &Location) -> Result<(), ConfigError> 
     ))
 }
 
-/// Fails if `path` is the contents of a file instead of its path. The error for a missing file repeats the path, which
-/// would put credentials into the log.
+/// Fails if `path` holds the contents of a file instead of a path. Otherwise the "file not found" error would print
+/// these contents, which may be credentials.
 pub(crate) fn refuse_contents(path: &str, location: &Location, fix: &str) -> Result<(), ConfigError> {
-    // YAML, JSON and PEM; then the same in base64. A JSON Web Token is JSON in base64, too.
+    // How YAML, JSON and PEM begin, as text and in base64. The prefix of base64 JSON also matches a JSON Web Token.
     const BEGINNINGS: [&str; 6] = ["apiVersion:", "{\"", "-----BEGIN ", "YXBpVmVyc2lvb", "eyJ", "LS0t"];
     let text = path.trim();
     let looks_like_contents = text.contains('\n') || BEGINNINGS.iter().any(|it| text.starts_with(it));

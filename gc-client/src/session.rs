@@ -309,7 +309,7 @@ fn build_agents(
     // Only direct TLS connections can use smaller socket buffers. Without TLS or with a proxy, HTTP headers must fit
     // into these buffers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
-    // Each stream is soon followed by the next one, so a few idle connections are enough.
+    // The next list or watch soon reuses an idle connection, so a small pool is enough.
     let streams = |bytes| agent(if is_direct_tls { bytes } else { SOCKET_BYTES }, IDLE_STREAMS_MAX);
     Ok(Agents {
         api: agent(SOCKET_BYTES, options.max_in_flight.max(1)),

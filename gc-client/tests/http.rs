@@ -325,7 +325,7 @@ fn r7_endless_body_is_cut_off() {
         .assert_eq(&error.to_string());
 }
 
-/// Unlike a closed connection, oversized headers cause no retry. The error must not blame the protocol.
+/// A request whose response headers are too large must not be retried, and must not be reported as a protocol error.
 #[test]
 fn r7_too_large_response_head_is_explained() {
     let server = Server::plain(|seen| {

@@ -18,12 +18,12 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 const TIMEOUT_FACTOR: u32 = 4;
 /// How long a slow request increases the timeout.
 const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
-/// How long a resource may use all workers after an answer.
+/// After each answer, a resource counts as healthy for this long, and its requests may occupy all workers.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 /// The interval between probe requests to a broken resource.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a namespace waits after a failed request before it may send its own probe. A tenant with many failing
-/// objects could take all the shared probes.
+/// After a failed request, a namespace may send its own probe to a broken resource after this time. Namespaces need
+/// their own probes, because one tenant with many failing objects could use up the shared probes.
 const NAMESPACE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// After this many errors in a row, a resource counts as broken. Otherwise all objects of a large cascade would be
 /// tried again and again.
@@ -40,7 +40,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// because requests only go to resources that discovery returns.
 const CIRCUITS_MAX: usize = 10_000;
 /// The maximum number of namespaces in [`Circuit::unanswered`] and [`CircuitBreaker::response_times`]. A full map is
-/// cleared, so each namespace may send another request.
+/// cleared, after which all namespaces count as healthy again.
 const NAMESPACES_MAX: usize = 10_000;
 /// A namespace counts as slow if its average response time exceeds this.
 const SLOW_AFTER: Duration = Duration::from_millis(750);
@@ -127,13 +127,13 @@ struct Circuit {
     failures: u32,
     /// When the resource was found broken. Only answers to later requests show that it works again.
     broken_since: Option<Duration>,
-    /// While the resource is broken, no request is sent before this time, except by a namespace that is not in
-    /// `unanswered`.
+    /// When a broken resource gets its next shared probe. Until then, only namespaces without a recent entry in
+    /// `unanswered` may send a request.
     probe_at: Duration,
     /// The end of the delay that the server requested with a 429.
     busy_until: Duration,
-    /// When each namespace last had a failed request, or sent a request while the resource was broken. Answers to
-    /// requests from before that time do not remove the entry.
+    /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when a request
+    /// that was sent at or after that time is answered.
     unanswered: HashMap<String, Unanswered>,
     postponed: Postponed,
     warned_at: Option<Duration>,
@@ -144,7 +144,7 @@ struct Circuit {
 #[derive(Clone, Copy, Debug, Default)]
 struct Unanswered {
     at: Duration,
-    /// False if the namespace only waits for the answer to its first request.
+    /// True if the request has failed. False if it was sent as a probe and has no answer yet.
     has_failed: bool,
 }
 
@@ -166,7 +166,8 @@ pub struct Postponed {
 }
 
 impl Postponed {
-    /// Returns the retry time of the next item: `step` after the previous item, but within ten seconds from `earliest`.
+    /// Returns the retry time of the next item: `step` after the previous item, and not before `earliest`. If that
+    /// would be ten seconds or more after `earliest`, the times start again at `earliest`.
     pub fn next(&mut self, earliest: Duration, step: Duration) -> Duration {
         let next = earliest.max(self.last + step);
         self.last = if next < earliest + DELAY_SPREAD { next } else { earliest };
@@ -211,7 +212,8 @@ impl CircuitBreaker {
         if circuit.probe_at <= now && is_below_share(8) {
             circuit.probe_at = now + PROBE_INTERVAL;
         } else if own.is_some_and(|it| !it.has_failed && now < it.at + LATE_AFTER) {
-            // The namespace's request may be answered in a moment, so do not wait behind the items of failing ones.
+            // This namespace's probe is in flight and may succeed soon. So retry after the minimum delay, ahead of the
+            // items of failing namespaces.
             return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
         } else if now < circuit.busy_until || !is_below_share(2) || own.is_some() {
             let (delay, should_warn) = circuit.postpone(now);

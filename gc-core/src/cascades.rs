@@ -28,8 +28,8 @@ pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
 /// Only this many owners of an object are checked. Only a hostile object has more.
 const OWNERS_MAX: usize = 16;
-/// How long the size of an allowed cascade is cached. Until it expires, that many objects may be deleted without
-/// counting again.
+/// How long the count of a cascade that is within the limits stays valid. During this time, the counted number of
+/// objects may be deleted without a recount.
 const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
 /// Owners with a longer UID are exempt from cascade limits. Real UIDs have 36 bytes, so such an owner never existed and
 /// cannot have been deleted by mistake.
@@ -39,8 +39,8 @@ const HELD_MAX: usize = 1_000;
 /// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every
 /// renewal of the Lease.
 const SAVED_MAX: usize = 32;
-/// The maximum number of tracked releases, including one for each intermediate owner in a released cascade. If a
-/// release is evicted, its cascade may be held again.
+/// The maximum number of stored releases (approvals of held cascades). Each owner inside a released cascade gets an
+/// entry too. If an entry is evicted, its cascade may be held again.
 const RELEASED_MAX: usize = 10_000;
 /// The interval at which a held cascade is counted again.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
@@ -48,8 +48,8 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 const HELD_DELAY: Duration = Duration::from_secs(300);
 /// How long restored objects wait before the first is deleted, because a backup tool creates them gradually.
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
-/// The maximum number of namespaces in [`Cascades::restored`]. The restored objects of any further namespace wait for
-/// another [`RESTORE_LASTS`].
+/// The maximum number of namespaces in [`Cascades::restored`]. If the map is full, restored objects in other namespaces
+/// are retried after [`RESTORE_LASTS`].
 const RESTORED_MAX: usize = 1_000;
 /// The minimum time between two counts of restored objects, because each reads all nodes of the graph: 15 ms for a
 /// million.
@@ -97,8 +97,8 @@ pub struct HeldCascade {
     /// Whether the hold was inherited from a previous leader. The cascade may be within the limits now.
     #[serde(default)]
     pub is_inherited: bool,
-    /// The object count of the last release that was refused as too low. That release stays invalid even if the cascade
-    /// shrinks, because somebody may be rescuing its objects.
+    /// The object count of the last release that was refused or is used up. That release stays invalid even if the
+    /// cascade shrinks, because a user may be rescuing the cascade's objects.
     pub refused: Option<usize>,
 }
 
@@ -112,7 +112,8 @@ impl HeldCascade {
     /// it comes from an untrusted owner reference, and could inject shell commands.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
-        // A refused release stays invalid, so add one to the count if the text would otherwise be the same.
+        // The suggested release must differ from the refused one, which stays invalid. If the counts are equal, add
+        // one.
         let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
         key.chars()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '/'))
@@ -153,7 +154,7 @@ pub(crate) struct Cascades {
     /// because only a manual release adds an entry.
     #[serde(with = "crate::recording::pairs")]
     released_objects: HashMap<Root, HashSet<Uid>>,
-    /// Owners of restored objects that an attempt has found absent, for as long as the graph has them as virtual nodes.
+    /// The owners of restored objects that an attempt has found absent, but that are still virtual nodes in the graph.
     absent_virtual_owners: HashSet<Uid>,
     pruned_at: Duration,
 }
@@ -185,7 +186,7 @@ impl Root {
 struct Restored {
     /// When the first restored object of the namespace was checked.
     since: Duration,
-    /// The number of checks since the last count, which is an upper bound on the number of new objects.
+    /// How many restored objects were checked since the last count. At most this many of them are new.
     checks: usize,
 }
 
@@ -276,7 +277,8 @@ impl State {
         let served = self.owner_coordinate(reference, namespace);
         let owner = served.clone().unwrap_or_else(|| reference.coordinate_in(""));
         let own = Root::Owner(owner.uid.clone(), owner.namespace.clone());
-        // If the cascade was held while the owner's kind was still served, its root may include the namespace.
+        // The owner's scope is unknown while its kind is not served. The cascade may have been held earlier under a
+        // root with the dependent's namespace, so look for that root too.
         let earlier = served.is_none().then(|| Root::Owner(owner.uid.clone(), namespace.into()));
         let restored = Root::Restored(namespace.into());
         let is_held = |root: &Root| self.cascades.held.contains_key(root);
@@ -349,7 +351,8 @@ impl State {
         namespace: &str,
         size: CascadeSize,
     ) -> HeldCascade {
-        // No tenant can cause a cluster-wide cascade, so it is not charged to a namespace when entries are evicted.
+        // A cluster-wide cascade gets no namespace, because no tenant can cause one. Held cascades are evicted by
+        // namespace, so a tenant's cascades cannot evict it.
         let is_cluster_wide = match root {
             Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
             Root::Kind(_) => true,
@@ -358,7 +361,7 @@ impl State {
         let namespace = if is_cluster_wide { "" } else { namespace };
         let (key, cause) = match root {
             Root::Restored(_) => (item.to_string(), CascadeCause::Restored),
-            // The prefix distinguishes this key from the item's key as a restored object. It cannot collide with a
+            // Without the prefix, this key would equal the key for `Root::Restored`. `Kind` cannot be mistaken for a
             // namespace, because namespaces are lowercase.
             Root::Kind(kind) => (format!("Kind/{item}"), CascadeCause::Kind(kind.clone())),
             Root::Owner(uid, _) => {
@@ -370,7 +373,8 @@ impl State {
                 )
             }
         };
-        // An exhausted release can still be in the Lease, and must not apply again.
+        // An earlier release with this key is used up, but may still be in the Lease. Mark it as refused, so that it
+        // does not apply again.
         let refused = self.cascades.released.get(&key).map(|release| release.objects);
         HeldCascade { refused, ..HeldCascade::new(cause, key, namespace.into(), size) }
     }
@@ -512,7 +516,8 @@ impl State {
         for cascade in cascades.iter().take(SAVED_MAX) {
             let root = cascade.root();
             if let Some(held) = self.cascades.held.get_mut(&root) {
-                // The hold is from an earlier term of this instance. Another leader may have refused a release since.
+                // This instance already held the cascade when it last was the leader. Another leader may have refused a
+                // release since then.
                 held.cascade.refused = cascade.refused.or(held.cascade.refused);
                 continue;
             }
@@ -618,7 +623,8 @@ impl Cascades {
 
     fn release(&mut self, key: String, objects: usize, is_in_lease: bool) {
         if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&key) {
-            // Prefer to evict derived releases. A release from the Lease would be read again, with a fresh budget.
+            // Keep the releases from the Lease if others can be evicted. An evicted release would be read from the
+            // Lease again, which would reset its budget.
             let has_others = self.released.values().any(|it| !it.is_in_lease);
             self.released.retain(|_, it| has_others && it.is_in_lease);
         }

@@ -20,7 +20,8 @@ pub(crate) enum Known {
     NeedsRead(Target),
     /// No resource serves the owner's kind (D7).
     KindNotServed,
-    /// The owner was absent and its kind is not served, but a restore from a backup may have brought both back.
+    /// The owner's kind is not served, and the proof that the owner is absent has expired. A restore from a backup may
+    /// have brought back the kind and the owner.
     KindMayReturn,
     /// The item is cluster-scoped and the owner's kind is namespaced, or the owner's name is invalid (D6).
     Unresolvable,
@@ -99,7 +100,7 @@ impl State {
         match proofs.into_iter().max().flatten() {
             None => Known::KindNotServed,
             Some(proved_at) if self.clock.is_recent(proved_at) => Known::Absent(proved_at),
-            // The item is queued again when the kind is served, or gone for good.
+            // The kind is only temporarily unserved. The item is requeued when the kind is served again or is removed.
             Some(_) if self.kinds.is_unserved(api_version, kind) => Known::KindNotServed,
             // Another version of the kind is served, but its scope differs from the scope in the proof.
             Some(_) if self.kinds.resolve_any_version(api_version, kind).is_some() => Known::KindNotServed,
@@ -146,7 +147,7 @@ impl State {
     pub(crate) fn is_orphaned(&self, reference: &OwnerReference, item_namespace: &str) -> bool {
         let OwnerReference { api_version, kind, name, uid, .. } = reference;
         let uid = Uid::new(uid);
-        // The cache evicts entries, so it must not be the only source while the owner still has its finalizer.
+        // Check the graph first: the cache may have evicted an owner that still has the finalizer `orphan`.
         let owner = self.graph.get(&uid).filter(|owner| !owner.is_virtual() && owner.is_orphaning());
         if owner.is_some_and(|owner| owner.is_found_by([api_version, kind, name], item_namespace)) {
             return true;

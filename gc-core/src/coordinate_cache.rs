@@ -35,7 +35,7 @@ pub(crate) struct CoordinateCache<V> {
 struct Entry<V> {
     coordinate: Coordinate,
     value: V,
-    /// [`CoordinateCache::uses`] at the last use.
+    /// The value of [`CoordinateCache::uses`] when this entry was last used.
     used: Cell<u64>,
 }
 
@@ -238,7 +238,8 @@ mod tests {
         assert!((0..9).all(|i| cache.contains_uid(&Uid::new(&i.to_string()))));
     }
 
-    /// Namespaces with one entry each make the average small, which must not make `busy` count as large.
+    /// Only `hostile` may lose entries. `busy` has more entries than the average namespace, but must not count as
+    /// large.
     #[test]
     fn f3_only_the_largest_namespaces_lose_entries() {
         let mut cache = cache(5_000, &[]);

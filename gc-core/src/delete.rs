@@ -101,8 +101,8 @@ struct Decision {
     facts: Vec<OwnerFact>,
     /// [`Verdict::Keep`] until all references are classified.
     verdict: Verdict,
-    /// Whether an owner exists, but its virtual node has wrong coordinates from another dependent's reference. The item
-    /// must then be retried, because the owner's deletion could otherwise go unnoticed.
+    /// Whether an owner was read and exists, but the graph has it as a virtual node with wrong coordinates, taken from
+    /// another dependent. The graph could miss this owner's deletion, so the item must be retried.
     has_untracked_owner: bool,
 }
 
@@ -372,7 +372,8 @@ impl DeleteAttempt {
             return forget(Why::NoOwners);
         }
         if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
-            // There are too many owners to read. They are checked in the graph instead, so retry until it has them.
+            // The object has too many owners to read them all, so `ReleaseAttempt` checks them in the graph. Retry
+            // until the graph has these owner references.
             return match state.graph().get(&self.uid).is_some_and(has_many_owners) {
                 true => forget(Why::OwnerAlive),
                 false => retry(format!("no watch has shown the owners of {} yet", item.target)),
@@ -393,8 +394,8 @@ impl DeleteAttempt {
             if self.is_before_release
                 && (references.iter().all(is_orphaned) || references.iter().any(is_solid))
             {
-                // The release cannot make the object garbage, so the caller may patch any version. Otherwise a busy
-                // object would never be released.
+                // The object keeps changing, but orphaning it cannot get it deleted: either an owner exists, or all
+                // owners are orphaning it. So let the caller patch it without a resourceVersion precondition.
                 return forget(Why::OwnerAlive);
             }
             return retry(format!("{} not deleted: another client keeps changing it", item.target));
@@ -440,8 +441,8 @@ impl DeleteAttempt {
         let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
         let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
         let is_orphaned = |it: &OwnerReference| state.is_orphaned(it, namespace);
-        // Orphaning removes all references with the owner's UID, also those with a wrong name or kind. Such a reference
-        // must not stop the check of other owners.
+        // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
+        // of them as orphaned. Otherwise a wrong reference could end the check before the other owners are read.
         if checked.iter().any(|it| it.uid == reference.uid && is_orphaned(it)) {
             return Known::Class(Class::Orphaned);
         }
@@ -509,7 +510,8 @@ impl DeleteAttempt {
         }
         let node = state.graph().get(&self.uid);
         let finalizer_policy = policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer));
-        // With the policy Foreground, the item waits for dependents that only the next list shows (S11).
+        // A resource that is listed by namespace (S11) may have dependents that the graph lacks until the next list.
+        // Assume that the item has some, so that it is deleted with Foreground and waits for that list.
         let may_have_unseen_dependents = finalizer_policy != Propagation::Orphan
             && decision.classes.contains(&Class::Waiting)
             && state.watches.is_any_listed_by_namespace();
@@ -647,8 +649,8 @@ fn check_foreground(state: &mut State, owner: &Uid) -> Option<Wait> {
     state.watches.check_foreground(owner, namespace, state.clock.now())
 }
 
-/// Whether a watch has shown that an owner no longer waits for its dependents, although an earlier read said so. Reading
-/// the other owners can take minutes, and a second DELETE can change the policy meanwhile.
+/// Whether an owner was read in foreground deletion, but has another policy according to the graph. Reading the other
+/// owners can take minutes, and a second DELETE can change the policy meanwhile.
 fn has_stopped_waiting(state: &State, decision: &Decision) -> bool {
     let mut owners = decision.classes.iter().zip(&decision.facts).zip(&decision.live.owner_references);
     owners.any(|((class, fact), reference)| {

@@ -34,8 +34,8 @@ impl Evidence {
         self.since = self.since.min(since);
     }
 
-    /// Adds a response that has just arrived. `answer` has the time at which its request was sent. If the earlier facts
-    /// are still valid, their age now counts from that time.
+    /// Adds a response that has just arrived. `answer` is the evidence from when its request was sent, and the result
+    /// has that time. The result is marked as expired if the earlier facts are too old by now.
     #[must_use]
     pub(crate) fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {
         let has_expired = self.has_expired || !clock.is_recent(self.since);

@@ -73,8 +73,8 @@ impl KindQueue {
         }
     }
 
-    /// Removes and returns the items that no longer have to wait, in the order of their UIDs. `is_decided` is whether a
-    /// kind is served now, or gone for good.
+    /// Removes and returns the items that no longer have to wait, sorted by UID. `is_decided` returns whether a kind is
+    /// now served or permanently removed.
     pub(crate) fn take_served(&mut self, graph: &Graph, is_decided: impl Fn(&str, &str) -> bool) -> Vec<Uid> {
         let mut served = Vec::new();
         self.items.retain(|uid, awaited| {
@@ -107,8 +107,8 @@ impl KindQueue {
     }
 }
 
-/// Whether `node` has the given kind, or an owner of that kind. An orphaning owner may wait for a dependent's kind
-/// instead. That does not count, so that the owner is requeued in case the dependent is gone.
+/// Whether `node` or one of its owners has the given kind. For a node that is orphaning its dependents, owners are
+/// ignored. Such a node waits for a dependent's kind, and must be requeued in case that dependent is gone.
 fn needs_kind(node: &Node<'_>, api_version: &str, kind: &str) -> bool {
     let is_own = node.api_version() == api_version && node.kind() == kind;
     let mut references = node.named_owners();

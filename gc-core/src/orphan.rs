@@ -34,10 +34,10 @@ const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// The maximum number of rounds that release dependents after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// The maximum number of owners that are read before a dependent is released. With more owners, the graph is
-/// checked, and only one of them is read.
+/// The maximum number of a dependent's owners that are read before it is orphaned. If it has more, they are looked up
+/// in the graph, and only one existing owner is read.
 pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
-/// How many owners are classified from the graph if there are too many to read. The state is locked meanwhile.
+/// The maximum number of a dependent's owners that are looked up in the graph. The lookups hold the state lock.
 const CLASSIFIED_OWNERS_MAX: usize = 1_000;
 /// How often an owner with a malformed dependent is checked again. A check costs no request.
 const MALFORMED_RETRY: Duration = Duration::from_secs(10);
@@ -115,7 +115,7 @@ impl FoundDependents {
 pub struct OrphanAttempt {
     uid: Uid,
     rounds: u32,
-    /// The round of the first complete search. If the release of a dependent from that search fails, the attempt ends.
+    /// The round of the first complete search. If a dependent from that search cannot be orphaned, the attempt ends.
     complete_round: Option<u32>,
     /// Dependents of this round that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
@@ -367,8 +367,8 @@ impl OrphanAttempt {
             .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))
             .flatten();
         if let (None, Some(patch)) = (&other_owners, &mut patch) {
-            // The check of other owners was skipped based on the graph, which may be stale. So make the graph's
-            // resourceVersion a precondition of the patch.
+            // The graph shows no other owners to check, but it may be stale. So use the graph's resourceVersion as a
+            // precondition of the patch.
             let node = state.graph().get(&dependent.uid).filter(|node| !has_many_owners(*node));
             patch.graph_version = node.map(Node::version).filter(|version| *version != 0);
         }
@@ -399,9 +399,9 @@ impl OrphanAttempt {
         state.kinds.resolve(api_version, kind).is_none() && self.unreleased_dependents(state).any(is_of_kind)
     }
 
-    /// The dependents in the graph that this attempt has not released. A stale graph may still have the reference of a
-    /// released dependent; if the resourceVersion has changed, the reference counts as added again. Objects outside a
-    /// namespaced owner's namespace are skipped, so that they cannot block its deletion.
+    /// The dependents in the graph that this attempt has not orphaned yet. If an orphaned dependent has a new
+    /// resourceVersion and still has the reference, it must be orphaned again. For a namespaced owner, objects in other
+    /// namespaces are skipped, so that they cannot block its deletion.
     fn unreleased_dependents<'s>(&self, state: &'s State) -> impl Iterator<Item = Node<'s>> {
         let is_released = |d: &Node<'_>| self.released.get(&d.uid()).is_some_and(|at| *at == d.version());
         let owner = state.graph().get(&self.uid);
@@ -429,8 +429,9 @@ pub(crate) fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
-/// Whether the dependent has too many owners to check here, and would be garbage after its release. Its own
-/// [`DeleteAttempt`] removes the references to deleted owners, within the limits for objects with many owners (F2).
+/// Whether the dependent has too many owners to read here, and its other owners seem to be gone. Orphaning would then
+/// get it deleted. So its own [`DeleteAttempt`] removes the references instead, under the limits for objects with many
+/// owners (F2).
 fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
     let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
     let Some(node) = node else { return false };
@@ -446,8 +447,8 @@ fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
     has_lost_owner
 }
 
-/// The UID and the target of an owner that keeps a dependent with many owners alive, according to the graph. The graph
-/// may be stale, so a read must confirm this before the dependent is released.
+/// For a dependent with too many owners to read, returns the UID and target of one owner that exists according to the
+/// graph. The graph may be stale, so the caller must read this owner before it orphans the dependent.
 fn solid_one_of_many_owners(state: &State, dependent: &Uid) -> Option<(String, Target)> {
     let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it))?;
     let is_solid =
@@ -496,8 +497,8 @@ pub struct ReleaseAttempt {
     /// A nested attempt that runs first, to remove dangling references to other owners. Its DELETE requests are never
     /// sent.
     other_owners: Option<Box<DeleteAttempt>>,
-    /// If the dependent has too many owners for `other_owners`: the UID of the one that is read instead, and whether it
-    /// has been confirmed to exist.
+    /// Replaces `other_owners` if the dependent has too many owners: the UID of the only owner that is read, and
+    /// whether that read has found it.
     solid_owner: Option<(String, bool)>,
     /// `None` if the dependent's kind is not served.
     patch: Option<PatchAttempt>,
@@ -544,7 +545,8 @@ impl ReleaseAttempt {
                 {
                     return Step::Done(Outcome::Retry("its owner is no longer being orphaned".into()));
                 }
-                // The dependent's reference to this owner is wrong and counts as dangling. Patch instead of deleting.
+                // The nested attempt wants to delete the dependent, because its reference to this owner has a wrong
+                // name or kind. Discard the DELETE and continue with the patch.
                 Step::Call(Request::Delete { .. }) => self.other_owners = None,
                 Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)))
                     if state.owners.is_uid_orphaned(&self.owner) =>

@@ -148,8 +148,8 @@ impl OwnerCache {
                 orphaned.is_replaced |= orphaned.version <= version;
             }
         }
-        // An owner that is no longer terminating was restored from a backup, unless it is served under two kinds: then
-        // one of its watches may just be stale.
+        // An orphaning owner that loses its deletion timestamp was restored from a backup, so forget its Orphan policy.
+        // The exception is an owner that is served under two kinds, because one of its two watches may just be stale.
         if !seen.being_deleted
             && self.orphaned.contains_uid(&uid)
             && self.orphaned.get_in_any_version(&seen.coordinate()).is_some()
@@ -162,9 +162,9 @@ impl OwnerCache {
         }
     }
 
-    /// Clears the caches after a restore from a backup (S7), except `orphaned`, which can only prevent
-    /// deletions. If kube-apiserver was restored, those entries are reset, because policy changes and
-    /// resourceVersions may have been rolled back.
+    /// Clears the caches after a restore from a backup (S7). `orphaned` is kept, because it can only prevent deletions.
+    /// If kube-apiserver was restored, `version` and `is_replaced` of its entries are reset, because the restore may
+    /// have rolled them back.
     pub(crate) fn begin_epoch(&mut self, is_aggregated: bool) {
         self.absent.clear();
         self.waiting.clear();

@@ -186,7 +186,7 @@ impl AttemptStep {
 }
 
 impl Start {
-    /// `started` is the time at which the state's clock was zero.
+    /// Creates a snapshot. `started` is the wall-clock time at which the state's clock was zero.
     pub fn new(started: &str, state: State, builder: GraphBuilder) -> Start {
         let version = env!("CARGO_PKG_VERSION").into();
         Start { version, started: started.into(), continues: false, state, builder }
@@ -252,8 +252,8 @@ pub struct Replay {
     pub decisions: usize,
     /// The number of decisions that differ from the recorded ones.
     pub differences: usize,
-    /// The number of decisions that could not be compared, because the recording lacks the start of their attempt, or
-    /// of a recent attempt that may have changed the caches.
+    /// The number of decisions that could not be compared. Either the recording lacks the start of their attempt, or it
+    /// lacks the start of another recent attempt, which may have changed the caches.
     pub unknown: usize,
     subject: Subject,
     /// The UIDs that the subject has selected so far.

@@ -198,8 +198,9 @@ impl State {
         self.release_late_dependent(seen, effects);
     }
 
-    /// A lagging watch can deliver a dependent after its owner has lost the finalizer `orphan`. This queues the removal
-    /// of the reference at once, because after a restart nothing would show that the dependent must stay (O3).
+    /// Queues the removal of a reference to an owner that was deleted with the Orphan policy (O3). A lagging watch can
+    /// deliver such a dependent after the owner has lost its finalizer. This is urgent, because a restart would forget
+    /// the owner's policy and delete the dependent.
     fn release_late_dependent(&self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         if !self.owners.has_orphaned() {
             return;

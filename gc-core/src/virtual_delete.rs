@@ -34,9 +34,10 @@ impl State {
     }
 
     /// Moves a virtual node to the next coordinate after `last` that needs a read, wrapping around (G9). Absent and
-    /// invalid coordinates are skipped, or long-lived dependents would keep a worker busy (D17). If all coordinates are
-    /// absent, the node is deleted. If only invalid coordinates remain, the node keeps one of them: a later dependent
-    /// with a valid reference then differs from the node, which triggers a check.
+    /// invalid coordinates are skipped, so that the node is not retried for ever (D17).
+    ///
+    /// If all coordinates are absent, the node is deleted. If some are invalid and the rest absent, the node keeps an
+    /// invalid one. A valid reference that is added later then differs from the node, and is checked.
     fn choose_coordinate(&mut self, last: &Coordinate, effects: &mut Vec<Effect>) {
         let node = self.graph.get(&last.uid).into_iter();
         let mut coordinates: Vec<Coordinate> = node.flat_map(Node::coordinates).collect();

@@ -41,8 +41,8 @@ const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
 /// The timeout for an owner in foreground deletion that waits for watches. It covers a watch's maximum back-off (30
 /// seconds) plus the time to reconnect.
 const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
-/// Owners in foreground deletion do not wait for lists by namespace that take longer than this. Each level of each
-/// cascade would wait up to three times as long, for as long as the kind is broken.
+/// If listing a resource namespace by namespace (S11) takes longer than this, owners in foreground deletion stop
+/// waiting for it. Otherwise each level of a cascade could wait three times as long as the list takes.
 const LIST_BY_NAMESPACE_MAX: Duration = Duration::from_secs(5);
 /// An owner that has waited this long gets a warning.
 const LONG_WAIT: Duration = Duration::from_secs(10);
@@ -71,7 +71,7 @@ struct Watch {
     /// The last list by namespace (S11).
     #[serde(default)]
     by_namespace: Option<ListByNamespace>,
-    /// When the last watch ended normally, if it was caught up.
+    /// When the previous watch ended. `None` if it failed or was not caught up.
     ended_at: Option<Duration>,
     /// An owner in foreground deletion has timed out waiting for this watch. Other owners skip the watch until it has
     /// caught up again.
@@ -82,7 +82,7 @@ struct Watch {
 struct ListByNamespace {
     began_at: Duration,
     listed: BTreeSet<String>,
-    /// Namespaces that failed in this list, but not in the previous one. Their owners wait for one more list.
+    /// The namespaces that were listed last time, but not this time. Owners in these namespaces wait for one more list.
     newly_failed: BTreeSet<String>,
 }
 
@@ -90,7 +90,7 @@ struct ListByNamespace {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Open {
     since: Duration,
-    /// The previous watch ended normally a moment ago, so there is almost nothing to replay.
+    /// Whether the previous watch ended normally a moment ago, so that there is almost nothing to replay.
     continues: bool,
 }
 
@@ -174,7 +174,8 @@ impl WatchProgress {
         self.watches.values().any(|watch| watch.list_began_at.is_some())
     }
 
-    /// Ends a list by namespace, which only owners in foreground deletion accept as progress. Returns when it began.
+    /// Records that a resource was listed namespace by namespace (S11), and returns when that list began. Such a list
+    /// counts as progress only for owners in foreground deletion.
     pub(crate) fn end_list_by_namespace(
         &mut self,
         source: SourceId,
@@ -431,7 +432,8 @@ impl Watch {
         let Some(open) = self.open.take() else { return };
         let is_replayed = open.since + REPLAYED_WITHIN <= now;
         if is_replayed {
-            // A failed connection may have been dead for a long time, so it is caught up only to when it opened.
+            // A failed connection may have been dead for a long time. So after a failure, the watch counts as caught up
+            // only to the time when it opened.
             self.catch_up(if is_normal { now.saturating_sub(REPLAYED_WITHIN) } else { open.since });
         }
         self.ended_at = (is_normal && (is_replayed || open.continues)).then_some(now);

@@ -50,7 +50,7 @@ pub struct WatchStatus {
 }
 
 impl WatchStatus {
-    /// Records an event. Returns whether a list was completed before it.
+    /// Records an event. Returns whether the resource had already been listed before this event.
     pub fn update<O>(&mut self, event: &WatchEvent<O>) -> bool {
         let was_listed = self.is_listed;
         match event {
@@ -173,7 +173,7 @@ impl Context {
 #[derive(Debug, Default)]
 pub struct Controllers {
     ttl: Vec<Arc<TtlController>>,
-    /// If the thread of this watch ends, terminating namespaces are no longer noticed.
+    /// The namespace controller and its watch, without which terminating namespaces would go unnoticed.
     namespaces: Option<(Arc<NamespaceController>, Watch)>,
     /// The worker threads, and the scheduler thread of each TTL controller.
     threads: Vec<JoinHandle<()>>,

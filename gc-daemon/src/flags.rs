@@ -788,8 +788,8 @@ pub struct ControllerChoice {
     pub runs: bool,
 }
 
-/// The loopback address at which metrics and health checks are served, if any. With the alias, clap does not take the
-/// `Option` to mean that the flag is absent.
+/// The loopback address for metrics and health checks; `None` turns them off. This is a type alias, because clap would
+/// treat a plain `Option` as "the flag is absent".
 pub type MetricsBindAddress = Option<SocketAddr>;
 
 /// The format of the log.

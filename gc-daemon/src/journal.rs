@@ -187,8 +187,8 @@ impl SharedJournal {
         let mut found = lock(&self.journal).find(&query);
         let is_own_deletion =
             |record: &Record| matches!(record.action, ActionName::Delete | ActionName::WouldDelete);
-        // If memory has no deletion by gc-daemon, search the file too: gc-daemon may have sent the DELETE before it
-        // restarted.
+        // If the entries in memory have no DELETE by gc-daemon, search the file too. gc-daemon may have sent the DELETE
+        // before it restarted.
         if let Some(file) = self.file.get()
             && !found.iter().any(is_own_deletion)
         {

@@ -134,7 +134,8 @@ impl Leadership {
         client.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
         client.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
         if state.leader_until.is_none() {
-            // Discard the value on losing leadership, because the next leader may change the held cascades.
+            // This instance is not the leader. Discard its unsaved held cascades, because the next leader may change
+            // them.
             state.held_to_save = None;
         }
         self.is_elected.notify_all();
@@ -283,7 +284,7 @@ impl Candidate {
 /// Reads and writes one Lease.
 struct LeaseClient {
     client: Client,
-    /// Not restricted to the leader, because writing the Lease is how an instance becomes the leader.
+    /// This writer works without leadership, because an instance becomes the leader by writing the Lease.
     writer: Writer,
     lease: Coordinate,
     /// The Lease as last seen. Updates keep the fields that this program does not know.

@@ -63,7 +63,8 @@ pub fn init(verbosity: u8, format: LogFormat) {
     }
 }
 
-/// Ignores errors: the reader may have exited, as in `gc-daemon 2>&1 | head -1`, and the daemon must keep running.
+/// Writes to standard error and ignores errors. The reader may have exited, as in `gc-daemon 2>&1 | head -1`, and the
+/// daemon must keep running.
 fn write_stderr(lines: &[u8]) {
     let _ = io::stderr().write_all(lines);
 }

@@ -10,7 +10,8 @@ use crate::threads::lock;
 
 /// The minimum retry delay for an attempt that gets no slot in `LongAttempts`.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
-/// A waiting flow loses its place if its retry is this late, because its object may be gone.
+/// A namespace loses its place in `Running::waiting` if its retry is overdue by this long, because its object may be
+/// gone.
 const RETRY_LATE_MAX: Duration = Duration::from_secs(3);
 /// The spacing between retries of postponed long attempts. Each retry scans all owner references of its object, of
 /// which there may be tens of thousands.
@@ -82,7 +83,7 @@ pub struct LongAttempts {
 #[derive(Debug, Default)]
 struct Running {
     flows: Vec<u64>,
-    /// The flows that wait for a slot, oldest first, each with the time of its next retry.
+    /// The flows (namespaces) that wait for a slot, oldest first, each with the time of its next retry.
     waiting: Vec<(u64, Duration)>,
     postponed: Postponed,
 }
@@ -119,11 +120,13 @@ impl LongAttempts {
             flows.push(flow);
             return Ok(LongAttempt { attempts: self, flow });
         }
-        // One item of each waiting flow retries soon, so that its slot does not stay idle.
+        // Retry one item of each waiting namespace after the minimum delay, so that a free slot is taken soon. The
+        // retries of its other items are spread out.
         match waiting.get_mut(place) {
             Some((_, at)) if now < *at => return postpone(),
             Some((_, at)) => *at = retry_at,
-            // While all slots are idle, new reservations could keep them idle for ever.
+            // No attempt is running, so all slots are reserved for waiting namespaces. Add no further reservation, or
+            // namespaces that never retry could keep the slots idle for ever.
             None if flows.is_empty() => {}
             None => waiting.push((flow, retry_at)),
         }
@@ -209,7 +212,7 @@ mod tests {
         assert!(attempts.begin(4, at(0)).is_err());
         drop(first);
         assert!(attempts.begin(1, at(0)).is_err() && attempts.begin(2, at(1)).is_ok());
-        // Flow 4 never returns, and loses its place.
+        // Flow 4 never retries, so its reservation expires.
         assert!(attempts.begin(3, at(2)).is_err() && attempts.begin(3, at(4)).is_ok());
     }
 

@@ -79,7 +79,7 @@ enum Event {
     Tick,
     /// A required thread has ended.
     ThreadEnded(String),
-    /// The program has received a signal, or a test ends.
+    /// The program has received a signal, or the caller of `daemon` has asked it to stop.
     Stop,
 }
 

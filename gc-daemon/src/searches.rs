@@ -27,8 +27,8 @@ use crate::workers::in_parallel;
 
 /// The number of kinds that a search lists in parallel. The client keeps this many connections for lists.
 const LISTS_IN_PARALLEL: usize = 4;
-/// The maximum number of running searches younger than `COUNTS_FOR`, not counting repeated searches. More would only
-/// compete for the server's capacity.
+/// The maximum number of running searches that started less than `COUNTS_FOR` ago. More would only compete for the
+/// server's capacity. Repeated searches have their own limit, `REPEATED_MAX`.
 const STARTED_MAX: usize = 8;
 /// How long a running search counts towards `STARTED_MAX`.
 const COUNTS_FOR: Duration = Duration::from_secs(1);
@@ -36,8 +36,8 @@ const COUNTS_FOR: Duration = Duration::from_secs(1);
 const SEARCHES_MAX: usize = 32;
 /// A search counts as repeated if its namespace was searched within this time.
 const REPEATED_WITHIN: Duration = Duration::from_secs(30);
-/// The maximum number of running repeated searches younger than [`REPEATED_COUNTS_FOR`]. Each search lists every kind,
-/// so a tenant that keeps triggering searches in many namespaces could otherwise overload the API server.
+/// The maximum number of running repeated searches that started less than [`REPEATED_COUNTS_FOR`] ago. Each search
+/// lists every kind, so a tenant that keeps triggering searches in many namespaces could overload the API server.
 const REPEATED_MAX: usize = 2;
 const REPEATED_COUNTS_FOR: Duration = Duration::from_secs(5);
 /// The maximum number of owners in a search.
@@ -53,10 +53,11 @@ const LARGE_BYTES_MAX: usize = 16 << 20;
 /// is returned even beyond this limit.
 const DEPENDENTS_MAX: usize = 10_000;
 
-/// Results expire if no worker takes any owner for this long, for example after a change of leader. The time in a busy
-/// queue does not count: all results would expire there, and no owner would ever finish.
+/// Results older than this are dropped, but only if no worker has taken an owner for this long, for example after a
+/// change of leader. Otherwise all results could expire in a long queue, and no owner would ever finish.
 const RESULT_VALID_FOR: Duration = Duration::from_secs(30);
-/// An attempt up to this size may wait for a worker while its namespace is searched again.
+/// If a finished search leaves a larger attempt waiting for a worker, the namespace is not searched again until a
+/// worker takes it; see `Schedule::large_results`.
 const SMALL_ATTEMPT_BYTES: usize = 4 << 10;
 
 /// The retry delay for the owners of a search whose thread could not be started or panicked.

@@ -124,7 +124,7 @@ pub struct Pages {
 
 /// TLS and access control for the secure port.
 pub struct Security {
-    /// Its certificate.
+    /// The server's certificate.
     pub certificate: Certificate,
     /// Who may read the pages.
     pub access: Access,
@@ -150,7 +150,7 @@ struct Shared {
     security: Option<Security>,
     stopping: AtomicBool,
     connections: Mutex<Connections>,
-    /// Notified when a connection is removed or ends its turn.
+    /// Notified when a connection is removed, or frees its slot for serving a page.
     changed: Condvar,
 }
 
@@ -160,7 +160,7 @@ type Connections = BTreeMap<u64, Connection>;
 struct Connection {
     stream: Arc<TcpStream>,
     client: IpAddr,
-    /// Whether the connection has a turn: one of the [`PAGES_MAX`] slots for serving a page. If so, it is not evicted.
+    /// Whether the connection holds one of the [`PAGES_MAX`] slots for serving a page. If so, it is not evicted.
     has_turn: bool,
 }
 
@@ -315,7 +315,7 @@ impl Shared {
     }
 
     /// Reads a request, and sends a page or a stream of server-sent events. Each event is authorized and waits for a
-    /// turn, like a new request. Between events, the connection can be evicted.
+    /// slot, like a new request. Between events, the connection can be evicted.
     fn serve_request(&self, id: u64, stream: &mut (impl Read + Write)) -> io::Result<()> {
         let head = match read_head(stream) {
             // Port scanners and connection pools connect without sending a request.
@@ -342,7 +342,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Blocks until fewer than [`PAGES_MAX`] pages are being served, takes a turn, and authorizes the request.
+    /// Waits for one of the [`PAGES_MAX`] slots for serving a page, takes it, and authorizes the request.
     fn admit(&self, id: u64, path: &str, authorization: &[u8]) -> Result<Viewer<'_>, Answer> {
         let must_wait = |open: &mut Connections| {
             open.contains_key(&id) && PAGES_MAX <= open.values().filter(|it| it.has_turn).count()

@@ -33,10 +33,11 @@ const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
 const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
-/// When references disagree about an owner's coordinate, the next candidate is tried after this delay times the number
-/// of references. Each try scans all references, which takes about 1% of the resulting delay.
+/// If references disagree about an owner's coordinate, the delay before the next candidate is this value times the
+/// number of references. Each try scans all references, which takes about 1% of that delay.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The minimum delay between two candidates. If they do not all fit into the cache, they are checked for ever.
+/// The minimum delay between two candidate coordinates. It limits the load if there are more candidates than the cache
+/// of absent owners holds, because they are then read again for ever.
 const CANDIDATE_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
@@ -191,8 +192,8 @@ impl Shared {
         let state = lock(&self.sources.state);
         let namespace = |uid| {
             let node = state.graph().get(uid)?;
-            // Any tenant can name a cluster-scoped owner. Such an owner belongs to the flow of a dependent, so that its
-            // retries cannot delay cluster-scoped objects.
+            // A virtual cluster-scoped owner uses the flow of its first dependent. Any tenant can refer to such owners,
+            // and their retries must not delay real cluster-scoped objects.
             let is_only_named = node.is_virtual() && node.namespace().is_empty();
             Some(node.dependents().next().filter(|_| is_only_named).unwrap_or(node).namespace())
         };
@@ -396,7 +397,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             Step::Call(_) if shared.context.is_stopping() => return None,
             Step::Call(request) => request,
         };
-        // A worker that has just waited for another worker's read reads the owner itself.
+        // Wait for another worker's read only once. If the owner is still unknown afterwards, this worker reads it.
         let has_waited_before = std::mem::take(&mut has_waited);
         if matches!(request, Request::Read(_))
             && !has_waited_before
@@ -416,7 +417,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                     let owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
                     read_ahead = read_all(shared, owners);
                 }
-                // The reply stays in the map, because references with different UIDs can have the same name.
+                // Keep the reply in the map: another reference may have the same name with a different UID.
                 if let Some((sent_at, answer)) = read_ahead.get(owner).cloned() {
                     attempt.was_sent_at(sent_at);
                     recorded.sent_at = Some(sent_at);
@@ -461,7 +462,8 @@ impl<'s> ReadBudget<'s> {
             return Ok(());
         }
         self.owner_reads += 1;
-        // Look ahead at the first read, so that a long attempt is postponed before it reads any owner.
+        // At the first read, count the reads that will follow. A long attempt can then be postponed before it sends
+        // any.
         let reads = match self.owner_reads {
             1 => attempt.next_owner_reads(&mut shared.state(), OWNER_READS_MAX + 1).len(),
             reads => reads,

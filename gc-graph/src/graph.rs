@@ -465,15 +465,16 @@ impl Graph {
             if is_new {
                 self.queue(owner, effects);
             } else if self.store.is(owner, ABSENT) {
-                // A removed reference may have pointed to the last live owner, so check the object again.
+                // The owner is already known to be absent. Check the object again, because this update may have removed
+                // its last existing owner.
                 check = true;
             } else {
                 // When an owner enters foreground deletion, its known dependents are queued. A dependent that is
                 // observed later must be queued too, because the order of observations must not matter.
                 check |= owner != index && self.store.is(owner, IN_FOREGROUND_DELETION);
                 check |= if known.references.contains(&(owner, self.store.edge(edge).alias())) {
-                    // Check a known mismatch again: the last attempt may have stopped early, at a reference that has
-                    // since been removed.
+                    // The reference is unchanged. If it does not match its owner, check it again: the last attempt may
+                    // have stopped before it, at a reference that has since been removed.
                     self.is_mismatched(edge)
                 } else {
                     self.needs_check(edge, &mut reported, effects)
@@ -644,7 +645,8 @@ impl Graph {
         state.seen = 0;
         state.parity ^= PARITY;
         let unseen = state.parity ^ PARITY;
-        // After an interrupted list, the nodes have both parities. Only this case needs a scan of the arena.
+        // If the previous list was interrupted, some nodes are marked as seen and some are not, so flipping the parity
+        // is not enough. Only this case needs a scan of all nodes.
         if std::mem::replace(&mut state.listing, true) {
             self.nodes_of(source)
                 .into_iter()

@@ -237,8 +237,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// The references to a virtual node, or only the first reference if all dependents use the node's own coordinate.
-    /// Empty for an observed node.
+    /// The references to a virtual node whose coordinates must be compared. If all dependents use the node's own
+    /// coordinate, the first reference is enough. Empty for an observed node.
     fn references_to_check(self) -> impl Iterator<Item = u32> + 'g {
         let store = &self.graph.store;
         let count = match (self.is_virtual(), store.is_ambiguous(self.index)) {

@@ -83,8 +83,8 @@ impl Graph {
         is_same.then(|| self.store.proof_time_of(index))
     }
 
-    /// Like [`Graph::absent_since`], but accepts a proof for any version of the object's API group. It also returns the
-    /// time if a new dependent has since made the absent node virtual again.
+    /// Like [`Graph::absent_since`], but accepts a proof for any version of the object's API group. The proof is
+    /// returned even if a new dependent has made the absent node virtual again.
     pub fn absent_since_in_any_version(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, VIRTUAL | ABSENT)?;
         let (node, namespace) = (Node::new(self, index), &coordinate.namespace);
@@ -220,8 +220,8 @@ impl Graph {
         self.cascade_of(&roots, roots.iter().copied().collect(), |_| true, references_max, visit)
     }
 
-    /// `roots` must be sorted. `is_possible` filters only their direct dependents. The nodes in `visited` count as
-    /// deleted.
+    /// Visits the objects that are deleted with `roots`, which must be sorted. `is_possible` filters only the direct
+    /// dependents of `roots`. The nodes in `visited` count as deleted.
     fn cascade_of<'g>(
         &'g self,
         roots: &[u32],

@@ -48,9 +48,8 @@ pub(crate) const OBSERVED: u16 = BEING_DELETED
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct NodeSlot {
     uid: [u8; 16],
-    /// The two halves of the resourceVersion, or 0 if it is not a number. In a virtual or absent node, the first half says
-    /// whether a dependent may name the node by other coordinates, and the second half is the time of the last proof
-    /// that the object is absent.
+    /// For an observed node: the two halves of the resourceVersion, or 0 if it is not a number. For a virtual or absent
+    /// node: whether dependents may refer to it by other coordinates, and the time of the last proof of absence.
     version: [u32; 2],
     pub(crate) name: TextRef,
     pub(crate) namespace: u32,
@@ -139,7 +138,7 @@ pub(crate) struct ReferenceCounts {
 }
 
 impl ReferenceCounts {
-    /// Pairs each counter with whether a reference contributes to it.
+    /// Returns each counter, and whether a reference with these properties counts towards it.
     fn of(&mut self, blocks: bool, is_idle: bool) -> [(&mut u32, bool); 3] {
         [(&mut self.references, true), (&mut self.blocking, blocks), (&mut self.idle, blocks && is_idle)]
     }
@@ -233,7 +232,7 @@ pub(crate) struct Store {
     /// Finds a node by its UID. Never iterate over this table: its order is not deterministic.
     pub(crate) table: HashTable<u32>,
     hasher: DefaultHashBuilder,
-    /// The counts of each node in foreground deletion. Only the renumbering of nodes iterates over this map.
+    /// The reference counts of each node in foreground deletion. The map is iterated only when nodes are renumbered.
     pub(crate) reference_counts: HashMap<u32, ReferenceCounts>,
     /// The number of nodes with the flag [`VIRTUAL`], [`ABSENT`] and [`MALFORMED`].
     pub(crate) virtual_len: usize,

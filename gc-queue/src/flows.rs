@@ -20,7 +20,8 @@ pub(crate) struct Flows {
     by_key: HashMap<u64, u32>,
     /// The flows with ready items, in round-robin order.
     turns: VecDeque<u32>,
-    /// For each ready slot, its index in `Flow::ready` plus `Flow::popped`. With it, removing an item needs no search.
+    /// For each ready slot, the sum of its index in `Flow::ready` and `Flow::popped`. This lets `remove` find an item
+    /// without a search.
     positions: Vec<u32>,
     len: usize,
     /// The rate limiter that each new flow copies, so that the failures of one flow do not delay the retries of others.
@@ -78,7 +79,7 @@ impl Flows {
         }
     }
 
-    /// Whether an item of `flow` stays there when it is added again with this key.
+    /// Whether an item stays in `flow` when it is added again with the flow key `key`.
     pub(crate) fn stays(&self, flow: u32, key: u64) -> bool {
         key == DEFAULT || self.flows[flow as usize].key == key
     }

@@ -95,10 +95,9 @@ pub struct Guard<'queue, T: Eq + Hash + Clone> {
     last_step: LastStep,
 }
 
-/// How many times a thread retries a contended lock before it blocks. It backs off exponentially by yielding, because
-/// frequent lock handovers bounce cache lines between CPUs, and blocking costs another thread a wake-up. With 20
-/// threads on two CPUs, this halves the time per item compared with a constant back-off, to a quarter more than with
-/// one thread.
+/// How many times a thread retries a contended lock before it blocks. Between tries it yields, with exponential
+/// back-off: frequent lock handovers move cache lines between CPUs, and blocking needs a wake-up. With 20 threads on
+/// two CPUs, this is twice as fast as a constant back-off.
 const TRIES: u32 = 4;
 
 /// The limit on the total back-off time. The lock is held for about 50 nanoseconds, so this limit is reached only if a
@@ -128,8 +127,8 @@ struct State<T> {
     waking_followers: usize,
     timekeeper: Option<Timekeeper>,
     drainers: usize,
-    /// Counts the calls of `shut_down`. Unlike a flag, a counter lets a drain detect a new call even if another drain
-    /// begins before it wakes.
+    /// The number of calls of `shut_down`. A drain compares this number to detect that it was interrupted. A flag would
+    /// not work, because another drain could reset it first.
     shut_downs: u64,
 }
 
@@ -415,8 +414,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         }
         state.sleeping_followers += 1;
         state = wait(&self.shared.followers, state, None);
-        // A follower that wakes spuriously may decrement `waking_followers` in place of the notified follower, which
-        // then decrements `sleeping_followers`. So both counters stay correct.
+        // After a spurious wake-up, this follower may decrement the wrong counter. The follower that was notified then
+        // decrements the other one, so both counters end up correct.
         if state.waking_followers > 0 {
             state.waking_followers -= 1;
         } else {

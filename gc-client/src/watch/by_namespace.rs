@@ -17,8 +17,8 @@ use crate::{ApiResource, Error, WatchEvent};
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
 /// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(50);
-/// The shortest pause after all namespaces were listed. It is at least as long as the lists took, up to the normal
-/// back-off. Owners in foreground deletion wait for the next lists, so the back-off alone would be too long.
+/// After all namespaces were listed, the back-off is capped at this value or at the time that the lists took, whichever
+/// is longer. The normal back-off is too long, because owners in foreground deletion wait for the next lists.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.

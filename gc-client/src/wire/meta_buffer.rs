@@ -298,7 +298,8 @@ fn escape_if_invalid(bytes: &[u8]) -> Cow<'_, str> {
     str::from_utf8(bytes).map_or_else(|_| bytes.escape_ascii().to_string().into(), Cow::Borrowed)
 }
 
-/// Returns `count` slots: from the array if it is long enough, otherwise from the vector.
+/// Returns a slice of `count` elements. It uses `few` if that is long enough, to avoid an allocation, and otherwise
+/// `many`.
 fn slots<'a, T: Clone + Default>(few: &'a mut [T], many: &'a mut Vec<T>, count: usize) -> &'a mut [T] {
     match few.get_mut(..count) {
         Some(slots) => slots,

@@ -33,7 +33,7 @@ pub struct MetaBatch {
     owner_flags: Vec<OwnerReference<()>>,
 }
 
-/// An object without its strings.
+/// The metadata of one object, except its strings, which are in `MetaBatch::text`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Object {
     being_deleted: bool,

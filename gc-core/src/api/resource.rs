@@ -32,7 +32,7 @@ pub struct ApiResource {
 }
 
 impl ApiResource {
-    /// A resource that is known without discovery. It counts as cluster-scoped, and its verbs are not set.
+    /// Creates a resource without discovery. `namespaced`, `preferred` and the flags for verbs are all false.
     pub fn new(group: &str, version: &str, resource: &str, kind: &str) -> ApiResource {
         let [group, version, resource, kind] = [group, version, resource, kind].map(str::to_owned);
         ApiResource { group, version, resource, kind, ..ApiResource::default() }

@@ -114,7 +114,8 @@ impl State {
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
             return Some(kind);
         }
-        // After a restart, some dependents may be listed late. Their owners must still join an inherited hold.
+        // After a restart, a dependent can be listed after the held cascade was inherited. Its owner was then never
+        // observed, but must still become part of that cascade.
         let is_late = self.graph.was_never_observed(&owner.uid);
         let is_inherited =
             self.cascades.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);

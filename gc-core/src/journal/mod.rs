@@ -368,7 +368,8 @@ impl Journal {
 
     fn push(&mut self, entry: Entry) -> u64 {
         let number = self.next_number();
-        // If a deletion by another client was already observed, keep that entry in the index: it came first.
+        // If another client's deletion of this object is already recorded, `deletions` keeps pointing to that earlier
+        // entry.
         let is_observed = |it: &Entry| it.action == ActionName::ObservedDeletion;
         if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(is_observed) {
             self.deletions.insert(entry.uid.clone(), number);
@@ -518,7 +519,8 @@ impl Journal {
             let deleted_at = deletion.map(|deletion| deletion.at).filter(|at| *at <= latest);
             let is_gone = match owner.class {
                 Some(Class::Dangling | Class::Waiting) => true,
-                // Ignore `deleted_at`: it may come from another object that refers to this owner by a wrong kind.
+                // The owner existed, and no watch has reported its deletion. Ignore `deleted_at`, which may come from
+                // another dependent that refers to this UID by a wrong kind.
                 Some(Class::Solid | Class::Orphaned) if !was_observed => false,
                 Some(Class::Solid | Class::Orphaned) | None => {
                     entry.action == ActionName::ObservedDeletion

@@ -34,7 +34,7 @@ pub(super) struct Size {
 }
 
 impl Journal {
-    /// The cascades that last deleted an object at most `within` ago, largest first.
+    /// The cascades that deleted an object during the last `within`, largest first.
     pub fn cascades(&self, now: Duration, within: Duration) -> Vec<PastCascade> {
         let recent = self.sizes.values().filter(|size| now.saturating_sub(size.last_at) <= within);
         let mut recent: Vec<&Size> = recent.collect();

@@ -14,15 +14,15 @@ use crate::watches::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 pub struct NamespacedKinds {
     /// Resources whose objects can be listed and deleted. kube-controller-manager ignores all others, too.
     pub(crate) resources: Vec<Arc<ApiResource>>,
-    /// CustomResourceDefinitions whose resource discovery does not return, as `resource.group`.
+    /// The CustomResourceDefinitions whose resource is missing from discovery, as `resource.group`.
     missing_definitions: Vec<String>,
     /// Group versions that discovery does not return, each with the reason.
     pub(crate) missing_versions: Vec<(String, String)>,
 }
 
 impl NamespacedKinds {
-    /// `definitions` are the names of all CustomResourceDefinitions. `api_services` are the names of all APIServices,
-    /// and whether each is served by an aggregated API server.
+    /// Combines the three sources. `definitions` has the names of all CustomResourceDefinitions. `api_services` has the
+    /// name of each APIService, and whether an aggregated API server serves it.
     pub fn new(
         discovery: &Discovery,
         definitions: &[String],

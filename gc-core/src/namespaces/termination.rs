@@ -109,8 +109,8 @@ pub struct Termination {
     finalize_delay: Duration,
     /// When the namespace was first read as terminating.
     since: Option<Duration>,
-    /// The non-empty lists of the last attempt, if nothing else blocks the deletion. New objects are rare in a
-    /// terminating namespace, so the other kinds are seldom relisted until these lists change.
+    /// The lists of the last attempt that still had objects, if only these objects block the deletion. The next
+    /// attempts usually relist only these resources, because new objects are rare in a terminating namespace.
     leftover: Vec<Listing>,
     /// When the kinds were last requested. Objects are listed after that.
     began_at: Duration,

@@ -451,7 +451,8 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
         }
         Outcome::NoFinishTime(_) | Outcome::Refused(_) => {
             if !job.was_observed && matches!(outcome, Outcome::NoFinishTime(_)) {
-                // Clear the due time, so that the next one observed counts as a change and cancels the back-off.
+                // Clear the due time. The next watch event with a due time then counts as a change, and cancels the
+                // back-off.
                 job.due_ms = None;
             }
             Some(job.back_off(now_ms, (REFUSED_FIRST_MS, REFUSED_MAX_MS)))

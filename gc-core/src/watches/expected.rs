@@ -54,9 +54,10 @@ struct Definition {
     resource_version: String,
     /// Whether the object has been observed since the current list began.
     is_listed: bool,
-    /// A flag that the watched metadata lacks, and the resourceVersion for which it is valid. For a
-    /// CustomResourceDefinition, whether the server serves its resource: it does not if its names conflict with another
-    /// definition, or if no version is marked as served. For an APIService, whether an aggregated API server serves it.
+    /// A flag that needs a separate read, and the resourceVersion for which it is valid.
+    ///
+    /// For a CustomResourceDefinition, the flag says whether its resource is served. It is false after a name conflict,
+    /// or if no version is marked as served. For an APIService, it says whether the API is aggregated.
     status: Option<(bool, String)>,
 }
 
@@ -82,7 +83,7 @@ impl ExpectedKinds {
         }
     }
 
-    /// Known objects are kept until the list is complete.
+    /// Begins a list of CRDs or APIServices. The known objects are kept until the list is complete.
     pub(crate) fn begin_list(&mut self, defines: Defines) {
         self.objects(defines).values_mut().for_each(|object| object.is_listed = false);
     }

@@ -86,9 +86,9 @@ impl GraphBuilder {
         state.set_now(now);
     }
 
-    /// If collection is paused because no API server responded, the first response (even an error status) restarts the
-    /// pause's timeout, so that the other watches have time to reconnect. Until then the pause cannot time out, even if
-    /// some watches look healthy: a connection can die silently.
+    /// Records that an API server has responded, even with an error status. If collection is paused because no server
+    /// responded, this starts the pause's timeout, so that the other watches have time to reconnect. An open watch
+    /// alone is not enough, because its connection may have died silently.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,

@@ -52,7 +52,8 @@ pub struct Monitor {
     pub api_version: String,
     pub(crate) id: MonitorId,
     is_synced: bool,
-    /// Whether a list by namespace has ended (S11). A complete list may never follow, so collection does not wait for it.
+    /// Whether the resource was listed namespace by namespace (S11). Collection then does not wait for a complete list,
+    /// which may never succeed.
     #[serde(default)]
     pub(crate) is_listed_by_namespace: bool,
     last_error: Option<String>,
@@ -63,8 +64,8 @@ pub struct Monitor {
     /// Number of connection errors in a row.
     lost: u32,
     missing_since: Option<Duration>,
-    /// The path is not served, or the reader has died. When discovery next returns the resource, a new reader starts at
-    /// once, without back-off.
+    /// Whether the path is not served or the reader has died. If so, a new reader starts without back-off when
+    /// discovery next returns the resource.
     is_unserved: bool,
     /// Whether an aggregated API server has ever served this version. Its APIService may be gone by now.
     is_aggregated: bool,
@@ -111,8 +112,8 @@ impl Monitor {
         Defines::of(&self.resource)
     }
 
-    /// Records the resourceVersion of an event or a bookmark. A later list with a lower resourceVersion reveals a
-    /// restore, even if it is newer than the previous list.
+    /// Records the resourceVersion of an event or a bookmark. If a later list has a lower resourceVersion, the server
+    /// was restored from a backup. Comparing only the lists could miss this.
     pub(crate) fn record_version(&mut self, version: &str) {
         if let Some(version) = parse_version(version) {
             self.version = self.version.max(version);

@@ -239,7 +239,8 @@ fn r5e_few_late_dependents_are_deleted_after_a_minute() {
     "#]]);
 }
 
-/// An owner that is recreated with the same name was observed before, so its dependents are not restored objects.
+/// An owner is deleted and recreated with the same name. The old owner was observed, so its dependents must not be held
+/// as restored objects.
 #[test]
 fn r5e_replaced_owners_hold_nothing() {
     check_with_restore_limit(expect![[r#"

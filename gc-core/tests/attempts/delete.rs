@@ -127,7 +127,7 @@ fn d6_cluster_scoped_item_with_namespaced_owner_stays() {
         > read nodes n -> n v1
         > = names an owner that can never be resolved (a namespaced kind without a namespace, or an impossible name)
         ---
-        // Its virtual owner is not read either: without a namespace, the URL would not identify the ConfigMap.
+        // The virtual owner is not read either: without a namespace, the URL would not identify the ConfigMap.
         graph node/n uid=n owners=[cm/owner#o]
         attempt o
         > = ConfigMap.v1 owner (o) cannot be read
@@ -149,8 +149,8 @@ fn d6_item_with_impossible_owner_name_stays() {
 #[test]
 fn d6_unresolvable_reference_does_not_affect_other_dependents() {
     check(expect![[r#"
-        // kubernetes/kubernetes#98040: the virtual owner has no namespace. That it is absent there does not prove the real
-        // owner absent.
+        // kubernetes/kubernetes#98040: a cluster-scoped dependent gives the virtual owner no namespace. The real owner
+        // in namespace `a` must not count as absent because of this.
         graph node/n uid=n owners=[cm/owner#o]
         both cm/good @a uid=good owners=[cm/owner#o]
         live cm/owner @a uid=o
@@ -271,7 +271,8 @@ fn d5_owner_that_stops_waiting_keeps_its_dependent() {
     "#]]);
 }
 
-/// Otherwise a tenant could let the owner of somebody else go before its dependents.
+/// An object in another namespace must not cause references to be made non-blocking. Otherwise a tenant could make
+/// somebody else's owner disappear before its dependents.
 #[test]
 fn d9_dependent_in_another_namespace_unblocks_nothing() {
     check(expect![[r#"
@@ -603,7 +604,7 @@ fn d3_new_blocking_dependent_keeps_the_finalizer() {
 #[test]
 fn kubernetes_131307_late_dependent_of_orphaned_owner_stays() {
     check(expect![[r#"
-        // The owner was orphaned and is gone. The watch shows its dependent late.
+        // The owner was deleted with Orphan and is gone. Its dependent is observed only afterwards.
         graph cm/o @ns uid=o finalizers=[orphan] deleting
         gone cm/o @ns uid=o
         both cm/late @ns uid=l rv=9 owners=[cm/o#o! cm/gone#g]

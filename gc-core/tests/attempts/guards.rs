@@ -10,7 +10,7 @@ use gc_graph::{SourceId, Uid};
 #[test]
 fn d2_recreated_item_is_another_object() {
     check(expect![[r#"
-        // The owner of the new object does not exist either. But this attempt is for the old object, which is gone.
+        // The attempt is for the old object, which is gone. It must not delete the new one, which is garbage too.
         graph cm/child @ns uid=c owners=[cm/gone#g]
         live cm/child @ns uid=c2 owners=[cm/gone#g]
         attempt c

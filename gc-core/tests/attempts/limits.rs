@@ -46,7 +46,7 @@ fn d3_cycle_patch_is_retried_ten_times() {
 fn o1_dependent_patch_has_limited_retries() {
     let world = "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/1 @ns uid=1 owners=[cm/o#o]";
     for conflict in ["conflict", "422"] {
-        // Ten retries follow the patch at the graph's version, and ten follow the patch without a version.
+        // 22 patches: one with the graph's resourceVersion and ten retries, then one without a version and ten retries.
         let mut world = answering(world, conflict, (1..100).step_by(2));
         let end = world.orphan("o");
         assert_eq!(patches(world, &end), 22);
@@ -277,7 +277,8 @@ fn o3_object_with_impossible_name_hides_no_dependent() {
     assert!(world.transcript().contains("patch ns/victim"));
 }
 
-/// Each round has three requests: it reads the dependent, reads its other owner, and patches the dependent.
+/// A dependent that keeps changing may be orphaned without a precondition only if its other owner exists. Each round
+/// then has three requests: it reads the dependent, reads the other owner, and patches the dependent.
 #[test]
 fn o1_busy_dependent_needs_an_existing_other_owner() {
     let release = |other_owner: &str| {
@@ -293,7 +294,8 @@ fn o1_busy_dependent_needs_an_existing_other_owner() {
     assert!(matches!(release("gone"), Outcome::Retry(_)), "the release alone would make it garbage");
 }
 
-/// The graph has 16 other owners. The owner `o` may only go if the first of them really exists.
+/// The dependent has 16 other owners in the graph, which may be stale. `o` may lose its finalizer only if a read
+/// confirms that the first of them exists.
 #[test]
 fn o1_late_watch_hides_none_of_many_owners() {
     let orphan = |known_to: &str| {
@@ -309,7 +311,8 @@ fn o1_late_watch_hides_none_of_many_owners() {
     assert!(matches!(orphan("graph"), Outcome::Retry(_)));
 }
 
-/// Other owners push `o` out of the cache of orphaned owners. No watch has shown that the owner `lost` is gone.
+/// The dependent's other owner `lost` is gone, but still in the graph. It must be read even if `o` was evicted from the
+/// cache of orphaned owners.
 #[test]
 fn o1_full_cache_hides_no_lost_owner() {
     let mut objects = "graph cm/lost @ns uid=l
@@ -322,7 +325,8 @@ fn o1_full_cache_hides_no_lost_owner() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// The dependent also has an absent owner, so it must not lose the references to both owners that orphan it.
+/// The dependent keeps changing, and its second owner is deleted with Orphan too. It must not be patched without a
+/// precondition: only the reference to the absent third owner would remain, and get it deleted.
 #[test]
 fn o1_busy_dependent_survives_a_second_orphaning() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting

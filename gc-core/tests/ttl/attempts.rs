@@ -12,7 +12,7 @@ use gc_core::{RETRY_AFTER_MAX, Reply, Target};
 #[test]
 fn t2_ttl_raised_after_the_read_prevents_deletion() {
     check(expect![[r#"
-        // kube-controller-manager's delete names only the UID, so it would delete this job.
+        // kube-controller-manager uses only the UID as a precondition, so it would delete this job.
         both job/pi @ns uid=u rv=1 Complete=12:00:00 ttl=10
         after #1 live job/pi @ns uid=u rv=2 Complete=12:00:00 ttl=3600
         until 12:01:00
@@ -90,7 +90,7 @@ fn kubernetes_98471_single_404_does_not_drop_a_watched_job() {
         until 12:02:00
         > 12:01:10 ns/pi: read -> u v1; delete u v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 60000 }
         ---
-        // After two of them in a row, the job is removed.
+        // After two 404s in a row, the engine forgets the job.
         seen job/pi @ns uid=u Complete=12:00:00 ttl=10
         until 12:02:00
         > 12:00:10 ns/pi: read -> 404; = Gone(NotFound)

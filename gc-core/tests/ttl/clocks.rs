@@ -152,7 +152,7 @@ fn t6_wrong_date_postpones_by_at_most_a_minute() {
 #[test]
 fn t3_clock_skew_is_reported_above_two_seconds() {
     check(expect![[r#"
-        // Up to two seconds are not reported: clocks may differ by one, and the server omits fractions of a second.
+        // A skew of up to 2 s is not reported: 1 s is normal, and the server's time has a resolution of 1 s.
         server -2
         both job/pi @ns uid=u Complete=12:00:00 ttl=10
         until 12:00:11

@@ -189,7 +189,7 @@ fn t2_job_missing_in_a_list_is_not_retried() {
         show
         > 12:01:00 nothing waits
         ---
-        // If the job is shown again at the same time, it waits again.
+        // If the job is observed again before its attempt ends, it is retried.
         both job/a @ns uid=a Complete=12:00:00 ttl=10
         #1 timeout
         after #1 list

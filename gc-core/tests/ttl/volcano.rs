@@ -7,7 +7,7 @@ use gc_core::ttl::ProfileSpec;
 #[test]
 fn t1_finished_phases_match_volcanos_own() {
     check(expect![[r#"
-        // The same phases as in Volcano's own collector. In the others, a job may still change.
+        // The same phases count as finished as in Volcano's own collector. In other phases, a job may still change.
         seen vcjob/Pending @ns uid=Pending phase=Pending since=12:00:00 ttl=10
         seen vcjob/Aborting @ns uid=Aborting phase=Aborting since=12:00:00 ttl=10
         seen vcjob/Aborted @ns uid=Aborted phase=Aborted since=12:00:00 ttl=10

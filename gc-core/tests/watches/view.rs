@@ -483,7 +483,8 @@ fn o3_an_owner_stays_while_a_watch_is_closed() {
     "#]]);
 }
 
-/// Collection starts without a timeout, and an owner in foreground deletion waits for the next list of its namespace.
+/// A resource can only be listed namespace by namespace. Collection must start without waiting for the timeout, and an
+/// owner in foreground deletion must wait for the next list of its namespace.
 #[test]
 fn s11_lists_by_namespace_count_as_progress() {
     check(expect![[r#"
@@ -500,8 +501,8 @@ fn s11_lists_by_namespace_count_as_progress() {
     "#]]);
 }
 
-/// A broken conversion webhook makes the lists fail in every namespace that has such objects. Owners there must not wait
-/// for a timeout.
+/// A broken conversion webhook makes lists fail in every namespace that has objects of its kind. Owners in these
+/// namespaces must not wait until the timeout.
 #[test]
 fn s11_owner_skips_a_namespace_that_keeps_failing() {
     check(expect![[r#"

@@ -52,7 +52,7 @@ impl NamespaceController {
     ///
     /// # Errors
     ///
-    /// A one-line message in a dry run.
+    /// Returns a one-line message in dry-run mode, which this controller does not support.
     pub fn new(context: &Arc<Context>, queue: Queue<Uid>) -> Result<NamespaceController, String> {
         Ok(NamespaceController {
             context: Arc::clone(context),

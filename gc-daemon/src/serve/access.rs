@@ -78,7 +78,8 @@ impl Viewer<'_> {
         {
             return *is_allowed;
         }
-        // The budget stays at zero if the review fails, so that a response waits for at most one timeout.
+        // `take` sets the budget to zero, and only a successful review restores the rest. So a response waits for at
+        // most one review that times out.
         let Some(left) = reviews_left.take().checked_sub(1) else { return false };
         let Ok(status) = access.client.review(Review::SubjectAccess, &spec) else { return false };
         reviews_left.set(left);

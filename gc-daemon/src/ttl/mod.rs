@@ -40,7 +40,8 @@ pub fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, String> {
     }
     let mut profiles = config::with_built_in(given);
     profiles.retain(|profile| flags.runs(controller_of(profile)));
-    // With Foreground or Orphan, objects stay terminating for ever unless the garbage collector watches them.
+    // A job that is deleted with Foreground or Orphan stays terminating for ever if the garbage collector ignores its
+    // resource.
     for profile in profiles.iter().filter(|_| flags.runs(Controller::GarbageCollector)) {
         let (resource, name, policy) = (profile.name(), controller_of(profile).name(), profile.propagation());
         if policy != Propagation::Background && flags.gc_ignored_resources.iter().any(|it| it == resource) {

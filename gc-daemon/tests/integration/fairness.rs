@@ -94,8 +94,8 @@ fn f2_owners_with_many_dependents_take_turns() {
     others_are_collected(&world);
 }
 
-/// A tenant names the UID of another namespace's object before a list has shown that object. The object must not wait
-/// in the tenant's part of the queue, which takes half a minute.
+/// A tenant uses the UID of another namespace's object in an owner reference, before that object is listed. The object
+/// must not be queued behind the tenant's items, which take half a minute.
 #[test]
 fn f2_named_uid_does_not_delay_its_object() {
     let objects = "cm/first @tenant\nsecret/garbage @others owners=[cm/nobody#gone]";
@@ -109,7 +109,8 @@ fn f2_named_uid_does_not_delay_its_object() {
     are_collected(&world, "secrets", |_| true);
 }
 
-/// Each response about such an object takes megabytes, so the requests of one namespace must not overlap.
+/// Each response for a dependent with over 1,000 owners can take megabytes. So such dependents in one namespace must be
+/// patched one at a time.
 #[test]
 fn f3_large_dependents_are_released_one_by_one() {
     const FIRST_PATCH_TAKES: Duration = Duration::from_millis(1_800);
@@ -127,8 +128,8 @@ fn f3_large_dependents_are_released_one_by_one() {
     assert_eq!(world.show().matches("secret/large").count(), 3);
 }
 
-/// A tenant names 600 UIDs, each with an impossible name and as a cluster-scoped owner whose reads fail. At ten retries a
-/// second, a cluster-scoped object that shared their rate limit would wait for a minute.
+/// A tenant refers to 600 cluster-scoped owners whose reads keep failing. Their retries must not delay a real
+/// cluster-scoped object. With a shared rate limit of ten retries per second, that object would wait for a minute.
 #[test]
 fn f2_named_owners_take_no_retries_from_others() {
     const OWNERS: usize = 600;
@@ -141,7 +142,7 @@ fn f2_named_owners_take_no_retries_from_others() {
         }
         server.faults.push(for_daemon(FaultRule::new("/api/v1/nodes/unreadable", Effect::PlainNotFound)));
     });
-    // The first hundred retries need not wait.
+    // Wait until the rate limiter's burst of 100 retries is used up.
     world.until("retries wait", |world| 110 <= world.count(Method::Get, "/api/v1/nodes/unreadable"));
     world.fault(FaultRule::new("*/clusterroles/garbage", Effect::PlainNotFound).times(2));
     let cluster_roles = "clusterroles.rbac.authorization.k8s.io";
@@ -150,14 +151,14 @@ fn f2_named_owners_take_no_retries_from_others() {
     are_collected(&world, cluster_roles, |_| true);
 }
 
-/// A tenant's object has so many owners that reading them takes a minute. With four workers, there is one slot for long
-/// attempts, which another namespace's object with twenty owners needs.
+/// Reading all owners of a tenant's object takes a minute. This must not occupy the only slot for long attempts, which
+/// an object with twenty owners in another namespace needs.
 #[test]
 fn f2_large_object_leaves_slots_for_long_attempts() {
     let owners = (0..20).map(|n| format!("secret/owner-{n} @others finalizers=[example.com/hold]\n"));
     let objects = owners.collect::<String>() + "cm/first @tenant";
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
-        // The object `unserved` names the owners first, so nothing but the attempt for `large` reads them.
+        // `a-unserved` refers to the owners first, by an unserved kind. So only the attempt for `large` reads them.
         for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
             let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": n.to_string(), "uid": n.to_string() });
             create_in_tenant(server, name, (0..1_200).map(reference));
@@ -178,11 +179,12 @@ fn f2_large_object_leaves_slots_for_long_attempts() {
     others_are_collected(&world);
 }
 
-/// The object names one Pod under 200 UIDs. Its attempt reads ahead, and must not read this name for each of them.
+/// The object has 200 owner references with the same Pod name and different UIDs. Its attempt must share the prefetched
+/// reply between them, instead of reading the Pod 200 times.
 #[test]
 fn f2_owners_with_one_name_share_their_reads() {
     let world = World::with("cm/first @tenant", &[], |server| {
-        // The object `a-unserved` names the owners first, so nothing but the attempt for `garbage` reads them.
+        // `a-unserved` refers to the owners first, by an unserved kind. So the attempt for `garbage` has to read them.
         for (name, kind) in [("a-unserved", "Nothing"), ("garbage", "Pod")] {
             let reference =
                 |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": "same", "uid": n.to_string() });

@@ -254,7 +254,8 @@ fn s3_unavailable_group_keeps_watches_with_unaggregated_discovery() {
 #[test]
 fn s3_empty_or_failed_discovery_changes_nothing() {
     let world = World::with("cm/owner @ns\nsecret/child @ns owners=[cm/owner]", &[], define_things);
-    // Switch between two discoveries. Otherwise one of them gets half of the kinds, which is not empty.
+    // Enable empty discovery only while no discovery is in progress. Otherwise `/api` could return its kinds and
+    // `/apis` none, and the result would not be empty.
     world.until("discovery is empty", |world| {
         world.server(|server| {
             let count = |path| server.requests().filter(|it| path_of(it) == path).count();

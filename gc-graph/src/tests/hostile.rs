@@ -64,8 +64,8 @@ fn only_numeric_resource_versions_are_stored() {
     assert_eq!(["", "007", "+1", "opaque", "18446744073709551616"].map(version), [0; 5]);
 }
 
-/// An object with 50,000 references, first to different owners, then all to the same one, then to different ones again.
-/// With quadratic time, this test would not end.
+/// Updates of an object with 50,000 references must take linear time, or this test does not finish. The references
+/// point to different owners, then all to one owner, then to different owners again.
 #[test]
 fn many_references_in_one_object_take_linear_time() {
     let count = 50_000;
