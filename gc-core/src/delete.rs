@@ -8,7 +8,7 @@ use crate::blocking_cycle::owners_in_a_cycle;
 use crate::classify::Known;
 use crate::evidence::{Evidence, WAITING_AGE_MAX};
 use crate::journal::{FactSource, OwnerFact, Reason};
-use crate::orphan::{CHECKED_OWNERS_MAX, has_many_owners};
+use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
 use crate::patch::{Edit, edit_references};
 use crate::patch_attempt::{Change, PatchAttempt};
@@ -104,6 +104,8 @@ struct Decision {
     /// Whether an owner was read and exists, but the graph has it as a virtual node with wrong coordinates, taken from
     /// another dependent. The graph could miss this owner's deletion, so the item must be retried.
     has_untracked_owner: bool,
+    /// Whether owners that exist in the graph must be read, until a read has found one of them.
+    must_confirm_owner: bool,
 }
 
 /// Where an object's metadata comes from.
@@ -374,7 +376,7 @@ impl DeleteAttempt {
         if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
             // The object has too many owners to read them all, so `ReleaseAttempt` checks them in the graph. Retry
             // until the graph has these owner references.
-            return match state.graph().get(&self.uid).is_some_and(has_many_owners) {
+            return match state.graph().get(&self.uid).is_some_and(|node| has_same_owners(node, &live)) {
                 true => forget(Why::OwnerAlive),
                 false => retry(format!("no watch has shown the owners of {} yet", item.target)),
             };
@@ -440,19 +442,13 @@ impl DeleteAttempt {
     ) -> Known {
         let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
         let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
-        let is_orphaned = |it: &OwnerReference| state.is_orphaned(it, namespace);
         // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
         // of them as orphaned. Otherwise a wrong reference could end the check before the other owners are read.
-        if checked.iter().any(|it| it.uid == reference.uid && is_orphaned(it)) {
+        if checked.iter().any(|it| it.uid == reference.uid && state.is_orphaned(it, namespace)) {
             return Known::Class(Class::Orphaned);
         }
         match state.classify(reference, namespace, decision.source == Source::Graph) {
-            // Another owner is orphaning the item. Read this owner in case the graph is stale: if it is gone, its
-            // reference must be removed too. Once one owner is confirmed to exist, the item is safe and the others need
-            // no read.
-            Known::Class(Class::Solid)
-                if checked.iter().any(is_orphaned) && !decision.classes.contains(&Class::Solid) =>
-            {
+            Known::Class(Class::Solid) if decision.must_confirm_owner => {
                 state.classify_without_graph(reference, namespace)
             }
             known => known,
@@ -503,6 +499,13 @@ impl DeleteAttempt {
     /// (D15). For a patch, the object is read first.
     fn execute(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         keep_orphaned_dependents(state, &item, &mut decision);
+        if decision.source == Source::Read
+            && let Some(index) = decision.unconfirmed_owner()
+        {
+            decision.classes.truncate(index);
+            decision.facts.truncate(index);
+            return self.classify(state, item, Decision { must_confirm_owner: true, ..decision });
+        }
         if self.is_before_release {
             let mut owners = decision.classes.iter().zip(&decision.live.owner_references);
             self.solid_owner =
@@ -624,15 +627,40 @@ impl DeleteAttempt {
 
 impl Decision {
     fn new(live: ObjectMeta, source: Source) -> Decision {
-        let (classes, facts) = (Vec::new(), Vec::new());
-        Decision { live, source, classes, facts, verdict: Verdict::Keep, has_untracked_owner: false }
+        let (classes, facts, verdict) = (Vec::new(), Vec::new(), Verdict::Keep);
+        Decision {
+            live,
+            source,
+            classes,
+            facts,
+            verdict,
+            has_untracked_owner: false,
+            must_confirm_owner: false,
+        }
+    }
+
+    /// If the object is being orphaned, and only the graph says that another owner exists: the index of this owner.
+    /// The graph may be stale. If the owner is gone and its reference stays, the orphan becomes garbage (O1).
+    fn unconfirmed_owner(&self) -> Option<usize> {
+        let is_confirmed =
+            |(class, fact): (&Class, &OwnerFact)| *class == Class::Solid && fact.source == FactSource::Read;
+        let is_at_risk = self.classes.contains(&Class::Orphaned)
+            && !self.classes.iter().zip(&self.facts).any(is_confirmed);
+        self.classes.iter().position(|class| is_at_risk && *class == Class::Solid)
     }
 
     /// Adds the class of the next owner reference.
     fn add(&mut self, class: Class, source: FactSource, since: Duration) {
+        self.must_confirm_owner &= class != Class::Solid;
         self.classes.push(class);
         self.facts.push(OwnerFact { source, since });
     }
+}
+
+/// Whether the graph has the same owners for an object as a read has shown.
+fn has_same_owners(node: Node<'_>, live: &ObjectMeta) -> bool {
+    let coordinate = |reference: &OwnerReference| reference.coordinate_in("");
+    node.owner_references().map(|it| coordinate(&it)).eq(live.owner_references.iter().map(coordinate))
 }
 
 /// The last check before the finalizer `foregroundDeletion` is removed. Returns an outcome if the finalizer must stay.

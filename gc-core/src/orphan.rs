@@ -369,7 +369,7 @@ impl OrphanAttempt {
         if let (None, Some(patch)) = (&other_owners, &mut patch) {
             // The graph shows no other owners to check, but it may be stale. So use the graph's resourceVersion as a
             // precondition of the patch.
-            let node = state.graph().get(&dependent.uid).filter(|node| !has_many_owners(*node));
+            let node = state.graph().get(&dependent.uid);
             patch.graph_version = node.map(Node::version).filter(|version| *version != 0);
         }
         ReleaseAttempt {
@@ -425,7 +425,7 @@ fn has_other_owners(dependent: Node<'_>) -> bool {
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
 }
 
-pub(crate) fn has_many_owners(dependent: Node<'_>) -> bool {
+fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
@@ -526,7 +526,7 @@ impl ReleaseAttempt {
             self.other_owners = DeleteAttempt::before_release(state, self.dependent.clone()).map(Box::new);
             self.patch =
                 PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()));
-            reply = None;
+            (self.solid_owner, reply) = (None, None);
         }
         // A tenant can refer to owners that can never be read, such as a TokenReview or a ComponentStatus. They must
         // not block this owner's deletion. Transient errors (a failure, a 404 without proof, many conflicts) are
@@ -534,7 +534,7 @@ impl ReleaseAttempt {
         let reads = self.other_owners.as_ref().map(|it| it.next_owner_reads(state, 1)).unwrap_or_default();
         let is_unwatched = reads.iter().any(|owner| !owner.resource.can_watch);
         let may_succeed_later = !is_unwatched
-            && matches!(reply, Some(Reply::Failed(_) | Reply::NotFound { .. } | Reply::Object(_)));
+            && !matches!(reply, Some(Reply::Refused(_) | Reply::UnsupportedMediaType | Reply::Malformed(_)));
         if is_unwatched && matches!(reply, Some(Reply::Failed(_) | Reply::TooManyRequests { .. })) {
             (self.other_owners, reply) = (None, None);
         }

@@ -29,7 +29,7 @@ pub(crate) enum Change {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PatchAttempt {
     pub(crate) object: Coordinate,
-    /// The resourceVersion precondition of a patch that is sent without a read.
+    /// If the decision to patch is based on the graph, the resourceVersion that the object must still have.
     pub(crate) graph_version: Option<u64>,
     target: Target,
     change: Change,
@@ -128,6 +128,9 @@ impl PatchAttempt {
         }
         if live.resource_version.is_empty() {
             return self.retry("it was read without a version");
+        }
+        if self.graph_version.is_some_and(|version| version.to_string() != live.resource_version) {
+            return self.retry("no watch has shown its latest version yet");
         }
         let edit = |_: usize, reference: &OwnerReference| self.edit(reference);
         let request = match self.change {

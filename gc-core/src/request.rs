@@ -161,6 +161,17 @@ impl Reply {
 
     /// Keeps only what a [`DeleteAttempt`](crate::DeleteAttempt) needs from the read of an owner. The owner's own
     /// references and finalizers can take megabytes (F3).
+    ///
+    /// ```
+    /// use gc_core::{ObjectMeta, Reply};
+    ///
+    /// let owner = |finalizers: &[&str], owner_references| {
+    ///     let finalizers = finalizers.iter().map(|it| it.to_string()).collect();
+    ///     Reply::Object(ObjectMeta { finalizers, owner_references, ..ObjectMeta::default() })
+    /// };
+    /// let read = owner(&["example.com/hold", "orphan"], vec![Default::default()]);
+    /// assert_eq!(read.about_owner(), owner(&["orphan"], Vec::new()));
+    /// ```
     #[must_use]
     pub fn about_owner(mut self) -> Reply {
         if let Reply::Object(owner) | Reply::Malformed(owner) = &mut self {

@@ -311,6 +311,70 @@ fn o1_late_watch_hides_none_of_many_owners() {
     assert!(matches!(orphan("graph"), Outcome::Retry(_)));
 }
 
+/// The dependent's own attempt also removes the reference to `o`, so it must not trust the graph either.
+#[test]
+fn o1_delete_attempt_confirms_one_of_many_owners() {
+    let attempt = |known_to: &str| {
+        let owners: String = (0..16).map(|n| format!("{known_to} cm/x{n} @ns uid=x{n}\n")).collect();
+        let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
+        let objects = format!(
+            "{owners}both cm/d @ns uid=d owners=[cm/o#o{references}]
+             both cm/o @ns uid=o finalizers=[orphan] deleting"
+        );
+        World::new(&objects).attempt("d")
+    };
+    assert_eq!(attempt("both"), Outcome::Forget(Why::ReferencesRemoved(1)));
+    assert!(attempt("graph").to_string().contains("a read did not find owner ConfigMap.v1 ns/x0"));
+}
+
+/// `lost` is gone, but still in the graph. It is classified before a watch shows that `o` orphans the dependent.
+#[test]
+fn o1_orphaning_during_an_attempt_hides_no_lost_owner() {
+    let mut world = World::new(
+        "graph cm/lost @ns uid=l
+         both cm/waits @ns uid=w finalizers=[foregroundDeletion] deleting
+         both cm/o @ns uid=o
+         both cm/d @ns uid=d owners=[cm/lost#l cm/waits#w cm/o#o]
+         after #2 both cm/o @ns uid=o rv=2 finalizers=[orphan] deleting",
+    );
+    let end = world.attempt("d");
+    assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
+}
+
+/// The server is restored while `c` is orphaned, before the check of the other owners of `d` has begun.
+#[test]
+fn o1_s7_restore_skips_no_check_of_other_owners() {
+    let mut world = World::new(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/c @ns uid=c owners=[cm/o#o cm/absent#a]
+         both cm/d @ns uid=d owners=[cm/o#o cm/absent#a]
+         after #1 restored",
+    );
+    assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
+    assert!(!world.transcript().contains("patch "));
+}
+
+/// In the graph, `d` has an owner that exists. On the server, an absent owner has replaced it.
+#[test]
+fn o1_stale_dependent_with_many_owners_stays() {
+    for orphaned in [16, 1_001] {
+        let orphan = |live_owner: &str| {
+            let owners: String = (0..orphaned)
+                .map(|n| format!("both cm/x{n} @ns uid=x{n} finalizers=[orphan] deleting\n"))
+                .collect();
+            let references: String = (0..orphaned).map(|n| format!(" cm/x{n}#x{n}")).collect();
+            let objects = format!(
+                "{owners}both cm/alive @ns uid=a
+                 graph cm/d @ns uid=d rv=1 owners=[cm/alive#a{references}]
+                 live cm/d @ns uid=d rv=2 owners=[{live_owner}{references}]"
+            );
+            World::new(&objects).orphan("x0")
+        };
+        assert!(matches!(orphan("cm/lost#l"), Outcome::Retry(_)), "{orphaned}");
+        assert_eq!(matches!(orphan("cm/alive#a"), Outcome::Forget(_)), orphaned == 16, "{orphaned}");
+    }
+}
+
 /// The dependent's other owner `lost` is gone, but still in the graph. It must be read even if `o` was evicted from the
 /// cache of orphaned owners.
 #[test]
