@@ -56,7 +56,8 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// A worker is free unless it waits for a resource in one of the last two states of the table.
 ///
 /// A resource may seem broken although only the objects of one tenant fail. Therefore, every other namespace may still
-/// have one request in flight, for as long as its requests are answered (F2).
+/// have one request in flight, for as long as its requests are answered (F2). If the tenant's requests fail quickly,
+/// the other namespaces share half of the free workers instead.
 ///
 /// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces
 /// together may use half of the workers (F2). They share this half, because an overloaded API server is slow
@@ -127,6 +128,8 @@ struct Circuit {
     failures: u32,
     /// When the resource was found broken. Only answers to later requests show that it works again.
     broken_since: Option<Duration>,
+    /// Whether the resource is broken because of a late request or a 429, and not only because of quick failures.
+    is_unresponsive: bool,
     /// When a broken resource gets its next shared probe. Until then, only namespaces without a recent entry in
     /// `unanswered` may send a request.
     probe_at: Duration,
@@ -184,7 +187,8 @@ impl CircuitBreaker {
     /// Decides whether a request for `target` may be sent now.
     pub fn admit(&mut self, target: &Target, now: Duration) -> Admission {
         let (workers, namespace) = (self.workers, target.namespace.as_str());
-        let is_broken = self.circuits.get(&target.resource).is_some_and(|circuit| circuit.is_broken(now));
+        let is_broken =
+            self.circuits.get(&target.resource).is_some_and(|circuit| circuit.is_broken_for(namespace, now));
         if !is_broken
             && self.is_slow(namespace, now)
             && !self.has_place_for_slow(namespace, now)
@@ -265,10 +269,10 @@ impl CircuitBreaker {
             RequestEnd::Failed if !is_late && circuit.failures < FAILURES_MAX => circuit.failures += 1,
             // The resource has answered other requests in the meantime, so the problem is this object.
             RequestEnd::Failed if circuit.answered_at.is_some_and(|at| sent_at < at) => {}
-            RequestEnd::Failed => circuit.break_until(now, now + PROBE_INTERVAL),
+            RequestEnd::Failed => circuit.break_until(now, now + PROBE_INTERVAL, is_late),
             RequestEnd::Busy(delay) => {
                 circuit.busy_until = circuit.busy_until.max(now + delay);
-                circuit.break_until(now, now + delay);
+                circuit.break_until(now, now + delay, true);
             }
         }
         if end != RequestEnd::NotSent {
@@ -351,10 +355,19 @@ impl Circuit {
 
     /// A late request in flight already marks the resource as broken, because its timeout may be a minute away.
     fn is_broken(&self, now: Duration) -> bool {
-        let is_late = |(sent_at, _): &(Duration, String)| {
+        self.broken_since.is_some() || self.has_late_request(now)
+    }
+
+    /// Requests that fail quickly occupy no workers, so they only restrict the namespaces that sent them (F2).
+    fn is_broken_for(&self, namespace: &str, now: Duration) -> bool {
+        let has_failed = || self.unanswered.get(namespace).is_some_and(|it| it.has_failed);
+        self.is_unresponsive || self.has_late_request(now) || self.broken_since.is_some() && has_failed()
+    }
+
+    fn has_late_request(&self, now: Duration) -> bool {
+        self.in_flight.first().is_some_and(|(sent_at, _)| {
             LATE_AFTER <= now.saturating_sub(*sent_at) && self.answered_at.is_none_or(|at| at < *sent_at)
-        };
-        self.broken_since.is_some() || self.in_flight.first().is_some_and(is_late)
+        })
     }
 
     fn add_unanswered(&mut self, namespace: &str, now: Duration, has_failed: bool) {
@@ -387,15 +400,16 @@ impl Circuit {
         self.answered_at = Some(now);
         self.failures = 0;
         if self.broken_since.is_none_or(|since| since <= sent_at) {
-            self.broken_since = None;
+            (self.broken_since, self.is_unresponsive) = (None, false);
             self.unanswered.clear();
             self.probe_at = Duration::ZERO;
             self.postponed = Postponed::default();
         }
     }
 
-    fn break_until(&mut self, now: Duration, probe_at: Duration) {
+    fn break_until(&mut self, now: Duration, probe_at: Duration, is_unresponsive: bool) {
         self.broken_since = Some(now);
+        self.is_unresponsive |= is_unresponsive;
         self.probe_at = self.probe_at.max(probe_at);
     }
 }

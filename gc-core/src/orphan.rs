@@ -26,6 +26,8 @@ use crate::{
 /// The maximum number of dependents that are released at the same time. An owner may have a hundred thousand, and each
 /// release takes a few hundred bytes.
 const RELEASES_MAX: usize = 1_000;
+/// The maximum total length of these dependents' names. The name of a Role can take thousands of bytes (F3).
+const RELEASED_NAME_BYTES_MAX: usize = 256 << 10;
 /// The maximum number of rounds in which one attempt releases new dependents. After that, the owner returns to the
 /// queue with back-off.
 const ROUNDS_MAX: u32 = 10;
@@ -305,7 +307,10 @@ impl OrphanAttempt {
             }
             if !dependents.is_empty() {
                 return self.begin_round(owner).or_else(|| {
-                    let releases = dependents.into_iter().map(|dependent| self.release_one(state, dependent));
+                    let releases = dependents.into_iter().map(|dependent| {
+                        let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
+                        self.release_one(state, dependent, was_owned)
+                    });
                     Some(OrphanStep::Release(releases.collect()))
                 });
             }
@@ -342,12 +347,14 @@ impl OrphanAttempt {
 
     /// The next batch of releases in this round. Skips dependents that have left the graph.
     fn next_releases(&mut self, state: &State) -> Vec<ReleaseAttempt> {
-        let mut releases = Vec::new();
+        let (mut releases, mut name_bytes) = (Vec::new(), 0);
         while releases.len() < RELEASES_MAX
+            && name_bytes < RELEASED_NAME_BYTES_MAX
             && let Some(uid) = self.to_release.next()
         {
             let Some(dependent) = state.graph().get(&uid).map(Node::coordinate) else { continue };
-            releases.push(self.release_one(state, dependent));
+            name_bytes += dependent.name.len();
+            releases.push(self.release_one(state, dependent, true));
         }
         if self.to_release.len() == 0 {
             // Free the buffer, since the attempt may wait for a search.
@@ -356,12 +363,11 @@ impl OrphanAttempt {
         releases
     }
 
-    fn release_one(&mut self, state: &State, dependent: Coordinate) -> ReleaseAttempt {
+    fn release_one(&mut self, state: &State, dependent: Coordinate, was_owned: bool) -> ReleaseAttempt {
         if let Some(node) = state.graph().get(&dependent.uid) {
             self.released.insert(dependent.uid.clone(), node.version());
         }
         let mut patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
-        let was_owned = is_owned(state, &dependent.uid, &self.uid) == Some(true);
         let needs_check = |node| !has_many_owners(node) && has_other_owners(node);
         let other_owners = (!was_owned || state.graph().get(&dependent.uid).is_some_and(needs_check))
             .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))

@@ -166,6 +166,8 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
         }
     };
     fail(&mut breaker, ms(1_000));
+    assert!(1 < send_all(&mut breaker.clone(), &other, ms(1_000)), "quick failures restrict nobody else");
+    breaker.finish(&hostile, ms(1_000), ms(1_000), RequestEnd::Busy(ms(1)));
     for now in [1_010, 1_020, 1_030].map(ms) {
         assert_eq!(
             send_all(&mut breaker, &other, now),
@@ -187,14 +189,15 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
 fn f2_failing_namespace_does_not_postpone_others() {
     let (mut breaker, hostile) = (CircuitBreaker::new(WORKERS), resource("pods"));
     let other = Target { namespace: "other".into(), ..hostile.clone() };
-    while breaker.admit(&hostile, ms(0)) == Admission::Send {
-        breaker.finish(&hostile, ms(0), ms(0), RequestEnd::Failed);
-    }
-    let last = (0..9_000).map(|_| delay(breaker.admit(&hostile, ms(0)))).max();
+    assert_eq!(breaker.admit(&hostile, ms(0)), Admission::Send);
+    breaker.finish(&hostile, ms(0), ms(0), RequestEnd::Busy(ms(1)));
+    assert_eq!(breaker.admit(&hostile, ms(1)), Admission::Send);
+    breaker.finish(&hostile, ms(1), ms(1), RequestEnd::Failed);
+    let last = (0..9_000).map(|_| delay(breaker.admit(&hostile, ms(1)))).max();
     assert!(last.is_some_and(|last| ms(9_000) < last), "{last:?}");
     assert_eq!(breaker.admit(&other, ms(1)), Admission::Send);
     assert_eq!(delay(breaker.admit(&other, ms(2))), ms(200));
-    assert!(ms(9_000) < delay(breaker.admit(&other, ms(501))), "its own request is late now");
+    assert!(ms(9_000) < delay(breaker.admit(&other, ms(502))), "its own request is late now");
 }
 
 #[test]

@@ -26,9 +26,9 @@ pub struct Reads {
 
 /// Tells a worker whether to read an owner itself, or what happened to another worker's read.
 #[derive(Debug)]
-pub enum Turn<'r> {
+pub enum SharedRead<'r> {
     /// The caller must read the owner.
-    Read(Reading<'r>),
+    Send(Reading<'r>),
     /// Another worker has just read it.
     Ended,
     /// Another worker is reading it, and waiting for that read has timed out.
@@ -45,23 +45,23 @@ pub struct Reading<'r> {
 impl Reads {
     /// Registers a read of the owner `target`. If another worker is already reading it, blocks until that read ends,
     /// for at most [`LATE_AFTER`].
-    pub fn begin(&self, target: &Target) -> Turn<'_> {
+    pub fn begin(&self, target: &Target) -> SharedRead<'_> {
         let mut in_flight = lock(&self.in_flight);
         let mut has_waited = false;
         while let Some((_, since)) = in_flight.iter().find(|(read, _)| read == target) {
             let left = LATE_AFTER.saturating_sub(since.elapsed());
             if left.is_zero() {
-                return Turn::Late;
+                return SharedRead::Late;
             }
             has_waited = true;
             in_flight =
                 self.one_ended.wait_timeout(in_flight, left).unwrap_or_else(PoisonError::into_inner).0;
         }
         if has_waited {
-            return Turn::Ended;
+            return SharedRead::Ended;
         }
         in_flight.push((target.clone(), Instant::now()));
-        Turn::Read(Reading { reads: self, target: target.clone() })
+        SharedRead::Send(Reading { reads: self, target: target.clone() })
     }
 }
 
@@ -166,31 +166,34 @@ mod tests {
         let reads = Reads::default();
         let (sender, receiver) = channel();
         std::thread::scope(|scope| {
-            let Turn::Read(reading) = reads.begin(&owner("a")) else { panic!("nobody reads it yet") };
-            assert!(matches!(reads.begin(&owner("b")), Turn::Read(_)), "another owner is not waited for");
+            let SharedRead::Send(reading) = reads.begin(&owner("a")) else { panic!("nobody reads it yet") };
+            assert!(
+                matches!(reads.begin(&owner("b")), SharedRead::Send(_)),
+                "another owner is not waited for"
+            );
             for _ in 0..3 {
                 let (reads, sender) = (&reads, sender.clone());
                 scope.spawn(move || {
-                    sender.send(matches!(reads.begin(&owner("a")), Turn::Ended | Turn::Read(_)))
+                    sender.send(matches!(reads.begin(&owner("a")), SharedRead::Ended | SharedRead::Send(_)))
                 });
             }
             assert!(receiver.try_recv().is_err(), "while it is being read nobody goes on");
             drop(reading);
             let all: Vec<_> = (0..3).map(|_| receiver.recv()).collect();
-            // All threads must now return. `Turn::Read` is valid too, for a thread that started after the read ended.
+            // All threads must now return. `SharedRead::Send` is valid too, for a thread that started after the read ended.
             assert!(all.iter().all(|it| *it == Ok(true)), "{all:?}");
         });
         assert!(lock(&reads.in_flight).is_empty());
-        assert!(matches!(reads.begin(&owner("a")), Turn::Read(_)));
+        assert!(matches!(reads.begin(&owner("a")), SharedRead::Send(_)));
     }
 
     #[test]
     fn f1_hanging_read_does_not_block_other_workers() {
         let reads = Reads::default();
         let _hangs = reads.begin(&owner("a"));
-        assert!(matches!(reads.begin(&owner("a")), Turn::Late));
+        assert!(matches!(reads.begin(&owner("a")), SharedRead::Late));
         let start = Instant::now();
-        assert!(matches!(reads.begin(&owner("a")), Turn::Late));
+        assert!(matches!(reads.begin(&owner("a")), SharedRead::Late));
         assert!(start.elapsed() < LATE_AFTER);
     }
 
@@ -235,6 +238,6 @@ mod tests {
             });
             reader.join().is_err()
         });
-        assert!(panicked && matches!(reads.begin(&owner("a")), Turn::Read(_)));
+        assert!(panicked && matches!(reads.begin(&owner("a")), SharedRead::Send(_)));
     }
 }

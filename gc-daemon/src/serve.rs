@@ -161,7 +161,7 @@ struct Connection {
     stream: Arc<TcpStream>,
     client: IpAddr,
     /// Whether the connection holds one of the [`PAGES_MAX`] slots for serving a page. If so, it is not evicted.
-    has_turn: bool,
+    has_slot: bool,
 }
 
 impl Server {
@@ -220,7 +220,7 @@ impl Connection {
 /// Picks the connection to evict: the oldest connection of the client with the most connections. Connections that are
 /// being served a page are ignored.
 fn oldest_of_largest_client(connections: &Connections) -> Option<(u64, &Connection)> {
-    let waiting = || connections.iter().filter(|(_, it)| !it.has_turn);
+    let waiting = || connections.iter().filter(|(_, it)| !it.has_slot);
     let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
     let (id, connection) = waiting().max_by_key(|(id, it)| (count(it.client), Reverse(**id)))?;
     Some((*id, connection))
@@ -277,7 +277,7 @@ impl Shared {
             connections.remove(&oldest);
             self.changed.notify_all();
         }
-        connections.insert(id, Connection { stream, client, has_turn: false });
+        connections.insert(id, Connection { stream, client, has_slot: false });
     }
 
     fn answer_connection(&self, id: u64, stream: &TcpStream) {
@@ -309,7 +309,7 @@ impl Shared {
         } else {
             self.serve_request(id, &mut socket)?;
         }
-        self.end_turn(id);
+        self.free_slot(id);
         stream.shutdown(Shutdown::Write)?;
         discard_unread_input(stream, start)
     }
@@ -333,7 +333,7 @@ impl Shared {
         send(stream, &first.to_bytes())?;
         while first.content_type == live_page::EVENTS && !first.head_only && start.elapsed() < STREAM_TIME_MAX
         {
-            self.end_turn(id);
+            self.free_slot(id);
             let is_open = |open: &mut Connections| open.contains_key(&id);
             drop(self.changed.wait_timeout_while(lock(&self.connections), EVENT_INTERVAL, is_open));
             let Answer { code: 200, body, .. } = next() else { break };
@@ -345,21 +345,21 @@ impl Shared {
     /// Waits for one of the [`PAGES_MAX`] slots for serving a page, takes it, and authorizes the request.
     fn admit(&self, id: u64, path: &str, authorization: &[u8]) -> Result<Viewer<'_>, Answer> {
         let must_wait = |open: &mut Connections| {
-            open.contains_key(&id) && PAGES_MAX <= open.values().filter(|it| it.has_turn).count()
+            open.contains_key(&id) && PAGES_MAX <= open.values().filter(|it| it.has_slot).count()
         };
         let waited = self.changed.wait_while(lock(&self.connections), must_wait);
         match waited.unwrap_or_else(PoisonError::into_inner).get_mut(&id) {
-            Some(connection) => connection.has_turn = true,
+            Some(connection) => connection.has_slot = true,
             // The connection was evicted while it waited.
             None => return Err(Answer::error(503, "there are too many connections")),
         }
         let Some(security) = &self.security else { return Ok(Viewer::Unrestricted) };
-        security.access.check(authorization, path, Instant::now()).inspect_err(|_| self.end_turn(id))
+        security.access.check(authorization, path, Instant::now()).inspect_err(|_| self.free_slot(id))
     }
 
-    fn end_turn(&self, id: u64) {
+    fn free_slot(&self, id: u64) {
         if let Some(connection) = lock(&self.connections).get_mut(&id) {
-            connection.has_turn = false;
+            connection.has_slot = false;
             self.changed.notify_all();
         }
     }

@@ -21,7 +21,7 @@ use log::{debug, info, trace, warn};
 
 use crate::controller::Context;
 use crate::metrics::Sources;
-use crate::reads::{LongAttempt, LongAttempts, Reads, Turn};
+use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead};
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
@@ -33,12 +33,12 @@ const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
 const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
-/// If references disagree about an owner's coordinate, the delay before the next candidate is this value times the
-/// number of references. Each try scans all references, which takes about 1% of that delay.
+/// A repeated check of an owner is delayed by this value times the number of references to it. The check scans these
+/// references, which takes about 1% of the delay.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The minimum delay between two candidate coordinates. It limits the load if there are more candidates than the cache
-/// of absent owners holds, because they are then read again for ever.
-const CANDIDATE_DELAY_MIN: Duration = Duration::from_secs(10);
+/// The minimum of this delay. If references name more coordinates than the cache of absent owners holds, the checks
+/// never end.
+const RECHECK_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
 
@@ -152,7 +152,7 @@ impl Shared {
         for (effect, flow) in effects.drain(..).zip(flows) {
             match effect {
                 Effect::AttemptToDelete(uid) => self.sources.to_delete.add_to_flow(uid, flow),
-                Effect::AttemptToDeleteRateLimited(uid) => self.try_other_coordinate(uid, flow),
+                Effect::AttemptToDeleteRateLimited(uid) => self.queue_rate_limited(uid, flow),
                 Effect::AttemptToOrphan(uid) => self.sources.to_orphan.add_to_flow(uid, flow),
                 Effect::InvalidOwnerReference(invalid) => {
                     debug!(
@@ -174,16 +174,16 @@ impl Shared {
         }
     }
 
-    /// Requeues an owner to try its next candidate coordinate, when owner references with the same UID disagree about
-    /// it. A tenant can create thousands of candidates, so the delay grows with the number of references (F2).
-    fn try_other_coordinate(&self, owner: Uid, flow: u64) {
+    /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so the
+    /// delay grows with the number of references (F2).
+    fn queue_rate_limited(&self, owner: Uid, flow: u64) {
         let references =
             lock(&self.sources.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
         if references < DELAYED_REFERENCES_MIN {
             return self.sources.to_delete.add_rate_limited_to_flow(owner, flow);
         }
         let references = u32::try_from(references).unwrap_or(u32::MAX);
-        let delay = DELAY_PER_REFERENCE.saturating_mul(references).max(CANDIDATE_DELAY_MIN);
+        let delay = DELAY_PER_REFERENCE.saturating_mul(references).max(RECHECK_DELAY_MIN);
         self.sources.to_delete.add_after(owner, delay);
     }
 
@@ -426,20 +426,24 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 }
             }
             match shared.reads.begin(owner) {
-                Turn::Ended => {
+                SharedRead::Ended => {
                     has_waited = true;
                     continue;
                 }
-                Turn::Late => {
+                SharedRead::Late => {
                     reply = Some(shared.sources.permits.postpone(&owner.resource));
                     continue;
                 }
-                Turn::Read(begun) => reading = Some(begun),
+                SharedRead::Send(begun) => reading = Some(begun),
             }
         }
         // After a conflict, the attempt decides again and must not use these old replies.
         read_ahead.clear();
         reply = Some(shared.send(&request, attempt.reason()));
+        if budget.slot.is_some() && matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))) {
+            // Free the slot, because the next decision may read all owners again (F2).
+            return Some(Outcome::Retry("it has changed while its owners were read".into()));
+        }
     }
 }
 

@@ -208,7 +208,8 @@ pub enum Effect {
     /// Add the object to the attempt-to-delete queue.
     AttemptToDelete(Uid),
     /// Add the object to the attempt-to-delete queue after a rate-limited delay. The object is an unobserved owner
-    /// whose next candidate coordinate must be checked (G9).
+    /// whose next candidate coordinate must be checked (G9), or an owner with many dependents that has entered
+    /// foreground deletion again (F2).
     AttemptToDeleteRateLimited(Uid),
     /// Add the object to the attempt-to-orphan queue.
     AttemptToOrphan(Uid),

@@ -31,6 +31,10 @@ pub struct Graph {
 /// have longer names.
 const REPORTED_CHARS_MAX: usize = 253;
 
+/// If an owner with more incoming references than this leaves foreground deletion and enters it again, its dependents
+/// are not visited again. A tenant can change the policy of a deletion hundreds of times a second (F2).
+const REQUEUED_REFERENCES_MAX: u32 = 1_000;
+
 /// If [`Graph::queued`] has grown beyond this number of nodes, its memory is freed after the change.
 const QUEUED_KEPT_MAX: usize = 4_096;
 
@@ -317,11 +321,17 @@ impl Graph {
         if (flags ^ before) & BEING_DELETED != 0 {
             self.store.update_owner_counts(index, seen.being_deleted);
         }
-        if flags & IN_FOREGROUND_DELETION == 0 {
+        let is_large = flags & BEING_DELETED != 0
+            && self.store.reference_counts(index).is_some_and(|it| REQUEUED_REFERENCES_MAX < it.references);
+        if flags & IN_FOREGROUND_DELETION == 0 && !is_large {
             self.store.stop_counting(index);
         }
         self.store.change_flags(index, METADATA_FLAGS, flags);
         let enters_foreground = flags & !before & IN_FOREGROUND_DELETION != 0;
+        if enters_foreground && is_large {
+            // The owner's attempt queues the blocking dependents. The others are queued when the owner is gone.
+            return effects.push(Effect::AttemptToDeleteRateLimited(self.store.to_uid(index)));
+        }
         if enters_foreground {
             self.store.start_counting(index);
             self.queue_dependents(index, effects);

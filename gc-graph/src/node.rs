@@ -224,7 +224,8 @@ impl<'g> Node<'g> {
 
     /// The number of owner references that point to this node. One dependent can have several.
     pub fn incoming_references_len(self) -> usize {
-        self.graph.store.references_to(self.index).count()
+        let counted = self.graph.store.reference_counts(self.index).map(|it| it.references as usize);
+        counted.unwrap_or_else(|| self.graph.store.references_to(self.index).count())
     }
 
     /// For a virtual node, the apiVersion and kind of each incoming reference that does not match the node's

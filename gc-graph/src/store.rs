@@ -125,7 +125,8 @@ pub(crate) struct Alias {
 }
 
 /// Counts the references to a node in foreground deletion, so that a check takes constant time however many dependents
-/// the node has. Other nodes, which are the great majority, have no such counts.
+/// the node has. A node with many references keeps its counts if the policy of its deletion changes. Other nodes, which
+/// are the great majority, have no counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReferenceCounts {
     pub(crate) references: u32,
@@ -744,13 +745,13 @@ impl Store {
 
     /// Removes the counts of a node that is removed, or is no longer in foreground deletion.
     pub(crate) fn stop_counting(&mut self, index: u32) {
-        if self.is(index, IN_FOREGROUND_DELETION) {
+        if self.is(index, BEING_DELETED) {
             self.reference_counts.remove(&index);
         }
     }
 
     pub(crate) fn reference_counts(&self, index: u32) -> Option<&ReferenceCounts> {
-        if self.is(index, IN_FOREGROUND_DELETION) { self.reference_counts.get(&index) } else { None }
+        if self.is(index, BEING_DELETED) { self.reference_counts.get(&index) } else { None }
     }
 
     /// Updates the `idle` counts of a node's owners. Call this when the node gets a deletion timestamp, or loses it
@@ -761,7 +762,7 @@ impl Store {
             let Edge { owner, next_reference, .. } = *self.edge(at);
             if owner != NONE
                 && self.blocks(self.edge(at))
-                && self.is(owner, IN_FOREGROUND_DELETION)
+                && self.is(owner, BEING_DELETED)
                 && let Some(counts) = self.reference_counts.get_mut(&owner)
             {
                 counts.idle = if is_being_deleted { counts.idle - 1 } else { counts.idle + 1 };
@@ -773,7 +774,7 @@ impl Store {
     /// Updates the counts of the owner after an edge was added, or before it is removed.
     fn update_counts(&mut self, edge: u32, update: fn(&mut ReferenceCounts, bool, bool)) {
         let edge = *self.edge(edge);
-        if self.is(edge.owner, IN_FOREGROUND_DELETION) {
+        if self.is(edge.owner, BEING_DELETED) {
             let (blocks, is_idle) = (self.blocks(&edge), !self.is(edge.dependent, BEING_DELETED));
             if let Some(counts) = self.reference_counts.get_mut(&edge.owner) {
                 update(counts, blocks, is_idle);

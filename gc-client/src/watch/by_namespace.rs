@@ -16,10 +16,10 @@ use crate::{ApiResource, Error, WatchEvent};
 
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
 /// namespaces.
-const LIST_INTERVAL: Duration = Duration::from_millis(50);
+const LIST_INTERVAL: Duration = Duration::from_millis(10);
 /// After all namespaces were listed, the back-off is capped at this value or at the time that the lists took, whichever
 /// is longer. The normal back-off is too long, because owners in foreground deletion wait for the next lists.
-const PAUSE_MIN: Duration = Duration::from_secs(2);
+const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
 const TRUSTED_NAMESPACE: &str = "kube-system";
@@ -66,7 +66,7 @@ impl Reflector {
         }
         self.previous_namespaces = namespaces;
         if !matches!(error, Error::Status(status) if status.retry_after.is_some()) {
-            self.list_watch.shorten_wait(began.elapsed().max(PAUSE_MIN));
+            self.list_watch.shorten_wait(began.elapsed().max(PAUSE_LIMIT_MIN));
         }
         sink(WatchEvent::NamespacesListed(listed))
     }

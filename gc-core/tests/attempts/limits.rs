@@ -409,3 +409,12 @@ fn o1_dependent_that_keeps_changing_is_released() {
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
     assert!(world.transcript().contains(r#"],"uid":"d"}}"#), "the last patch names no resourceVersion");
 }
+
+#[test]
+fn f3_long_names_are_orphaned_in_smaller_batches() {
+    let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
+    (0..100).for_each(|i| write!(script, "\nboth cm/{i:04096} @ns uid={i} owners=[cm/o#o]").unwrap());
+    let mut world = World::new(&script);
+    let step = OrphanAttempt::new(Uid::new("o")).step(&mut world.state, world.now, None);
+    assert!(matches!(step, OrphanStep::Release(releases) if releases.len() == 64));
+}

@@ -176,3 +176,19 @@ fn g12_buffers_grow_by_an_eighth() {
     reserve_one_eighth(&mut roomy, 11);
     assert_eq!(roomy.capacity(), 990 + 123);
 }
+
+/// The policy of a deletion changes from Foreground to Background and back, and a dependent is added in between.
+#[test]
+fn f2_policy_changes_queue_many_dependents_only_once() {
+    for (dependents, effects_len) in [(999, 1_001), (1_001, 1)] {
+        let mut fixture = Fixture::new();
+        let script: String = (0..dependents).map(|i| format!("cm/{i} @ns owners=[cm/o!]\n")).collect();
+        let waits = "cm/o @ns finalizers=[hold, foregroundDeletion] deleting";
+        fixture.run(&format!("cm/o @ns\n{script}{waits}\ncm/o @ns finalizers=[hold] deleting")).unwrap();
+        fixture.run("cm/late @ns owners=[cm/o!]").unwrap();
+        let mut effects = Vec::new();
+        fixture.parse(waits).unwrap()[0].change.apply(&mut fixture.graph, &mut effects);
+        assert_eq!(effects.len(), effects_len);
+        fixture.graph.check_invariants().unwrap();
+    }
+}

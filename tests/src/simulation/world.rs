@@ -25,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
 /// How many requests an idle collector may send per watch timeout, for all watches together. Each of the 7 watches
 /// needs one request to reopen, and one probe request if it received nothing.
-const IDLE_REQUESTS_PER_WATCH: u64 = 7 * 2;
+const IDLE_REQUESTS_PER_TIMEOUT: u64 = 7 * 2;
 /// The page size of lists. It is small, so that lists span several pages.
 const PAGE_SIZE: u32 = 3;
 /// The minimum and maximum duration of the optional phase with faults but no user actions.
@@ -521,7 +521,7 @@ impl<'t> World<'t> {
         }
         let minutes = idle.as_secs().div_ceil(60) + 1;
         let watches_per_minute = 60_u64.div_ceil(*self.setup.reflector.watch_timeout_s.start());
-        let per_minute = IDLE_DISCOVERY_PER_MINUTE + IDLE_REQUESTS_PER_WATCH * watches_per_minute;
+        let per_minute = IDLE_DISCOVERY_PER_MINUTE + IDLE_REQUESTS_PER_TIMEOUT * watches_per_minute;
         let sent = self.link.requests - requests;
         let for_jobs = if self.setup.has_jobs { IDLE_REQUESTS_FOR_JOBS } else { 0 };
         if minutes * (per_minute + for_jobs) < sent {
