@@ -208,6 +208,10 @@ impl CircuitBreaker {
                 return Admission::Postpone { delay, should_warn };
             }
             let places = if circuit.is_trusted(now) { workers } else { (free / 2).max(1) };
+            if places <= in_flight && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
+                // The requests in flight will probably fail, so no worker may wait for them.
+                return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
+            }
             return circuit.send_if(in_flight < places, namespace, now);
         }
         // Limit each broken resource to a share of the free workers, so that some remain for healthy resources.
@@ -344,8 +348,11 @@ impl CircuitBreaker {
 
 impl Circuit {
     fn is_trusted(&self, now: Duration) -> bool {
-        let is_recent = |at: Duration| now.saturating_sub(at) <= TRUSTED_FOR;
-        self.answered_at.is_some_and(is_recent) && !self.is_broken(now)
+        self.has_answered_lately(now) && !self.is_broken(now)
+    }
+
+    fn has_answered_lately(&self, now: Duration) -> bool {
+        self.answered_at.is_some_and(|at| now.saturating_sub(at) <= TRUSTED_FOR)
     }
 
     fn slowest(&self, now: Duration) -> Option<Duration> {

@@ -368,7 +368,10 @@ impl OrphanAttempt {
             self.released.insert(dependent.uid.clone(), node.version());
         }
         let mut patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
-        let needs_check = |node| !has_many_owners(node) && has_other_owners(node);
+        // Without a numeric resourceVersion in the graph, only a read shows that the graph is current.
+        let needs_check = |node: Node<'_>| {
+            node.version() == 0 && !node.is_malformed() || !has_many_owners(node) && has_other_owners(node)
+        };
         let other_owners = (!was_owned || state.graph().get(&dependent.uid).is_some_and(needs_check))
             .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))
             .flatten();
@@ -445,7 +448,7 @@ fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
     for reference in node.owner_references().take(CLASSIFIED_OWNERS_MAX) {
         match state.classify(&reference, node.namespace(), false) {
             Known::Class(Class::Orphaned) => {}
-            Known::Absent(_) => has_lost_owner = true,
+            Known::Absent(_) | Known::KindMayReturn => has_lost_owner = true,
             Known::NeedsRead(owner) if owner.resource.can_watch => has_lost_owner = true,
             _ => return false,
         }
@@ -526,8 +529,7 @@ impl ReleaseAttempt {
     pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
-        let is_conflict = matches!(reply, Some(Reply::Conflict | Reply::Invalid(_)));
-        if is_conflict && self.patch.as_ref().is_some_and(|patch| patch.graph_version.is_some()) {
+        if self.patch.as_ref().is_some_and(|patch| patch.shows_stale_graph(reply.as_ref())) {
             // The graph is stale, so the dependent may have other owners after all.
             self.other_owners = DeleteAttempt::before_release(state, self.dependent.clone()).map(Box::new);
             self.patch =
@@ -569,9 +571,11 @@ impl ReleaseAttempt {
 
     fn remove_reference(&mut self, state: &mut State, mut reply: Option<Reply>) -> Step {
         if let Some((uid, is_confirmed @ false)) = &mut self.solid_owner {
+            // If this owner has begun to orphan its dependents, the patch would remove its reference too.
+            let is_orphaning = state.graph().get(&Uid::new(uid)).is_some_and(Node::is_orphaning);
             match reply.take() {
                 Some(Reply::Object(live) | Reply::Malformed(live))
-                    if live.uid == *uid && !live.is_in_foreground_deletion() =>
+                    if live.uid == *uid && !live.is_in_foreground_deletion() && !is_orphaning =>
                 {
                     *is_confirmed = true;
                 }

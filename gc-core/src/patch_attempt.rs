@@ -92,6 +92,15 @@ impl PatchAttempt {
         }
     }
 
+    /// Whether `reply` shows that the object no longer has the version `graph_version`.
+    pub(crate) fn shows_stale_graph(&self, reply: Option<&Reply>) -> bool {
+        self.graph_version.is_some_and(|version| match (self.sent, reply) {
+            (Sent::Patch, Some(Reply::Conflict | Reply::Invalid(_))) => true,
+            (Sent::Read, Some(Reply::Object(live))) => live.resource_version != version.to_string(),
+            _ => false,
+        })
+    }
+
     fn begin(&mut self, state: &State) -> Step {
         let patch = match &self.change {
             Change::RemoveOwner(owner) => {
@@ -128,9 +137,6 @@ impl PatchAttempt {
         }
         if live.resource_version.is_empty() {
             return self.retry("it was read without a version");
-        }
-        if self.graph_version.is_some_and(|version| version.to_string() != live.resource_version) {
-            return self.retry("no watch has shown its latest version yet");
         }
         let edit = |_: usize, reference: &OwnerReference| self.edit(reference);
         let request = match self.change {

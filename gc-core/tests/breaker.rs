@@ -166,7 +166,9 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
         }
     };
     fail(&mut breaker, ms(1_000));
-    assert!(1 < send_all(&mut breaker.clone(), &other, ms(1_000)), "quick failures restrict nobody else");
+    let mut after_quick_failures = breaker.clone();
+    assert!(1 < send_all(&mut after_quick_failures, &other, ms(1_000)));
+    assert_eq!(delay(after_quick_failures.admit(&other, ms(1_000))), ms(200), "no worker waits");
     breaker.finish(&hostile, ms(1_000), ms(1_000), RequestEnd::Busy(ms(1)));
     for now in [1_010, 1_020, 1_030].map(ms) {
         assert_eq!(

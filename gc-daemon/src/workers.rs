@@ -48,6 +48,9 @@ const OWNER_READS_MAX: usize = 16;
 /// valid for a few seconds, which is too short to read thousands of owners sequentially.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
+/// After more conflicts than this, a long attempt frees its slot, because each new decision may read all owners again
+/// (F2). One retry is needed: it can use the proofs of absence that the first decision has just cached.
+const LONG_CONFLICTS_MAX: usize = 1;
 /// An object with more owner references than this is large. A response about it takes up to 15 MB (F3), and reading its
 /// owners can take minutes (F2).
 const REFERENCES_MAX: usize = 1_000;
@@ -384,7 +387,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     }
     let mut attempt = DeleteAttempt::new(uid.clone());
     let (mut reply, mut reading, mut has_waited) = (None, None, false);
-    let mut budget = ReadBudget::default();
+    let (mut budget, mut conflicts) = (ReadBudget::default(), 0);
     let mut read_ahead: HashMap<Target, (Duration, Reply)> = HashMap::new();
     let mut recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
     loop {
@@ -440,9 +443,9 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         // After a conflict, the attempt decides again and must not use these old replies.
         read_ahead.clear();
         reply = Some(shared.send(&request, attempt.reason()));
-        if budget.slot.is_some() && matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))) {
-            // Free the slot, because the next decision may read all owners again (F2).
-            return Some(Outcome::Retry("it has changed while its owners were read".into()));
+        conflicts += usize::from(matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))));
+        if budget.slot.is_some() && LONG_CONFLICTS_MAX < conflicts {
+            return Some(Outcome::Retry("it keeps changing while its owners are read".into()));
         }
     }
 }

@@ -371,7 +371,7 @@ fn o1_stale_dependent_with_many_owners_stays() {
             World::new(&objects).orphan("x0")
         };
         assert!(matches!(orphan("cm/lost#l"), Outcome::Retry(_)), "{orphaned}");
-        assert_eq!(matches!(orphan("cm/alive#a"), Outcome::Forget(_)), orphaned == 16, "{orphaned}");
+        assert_eq!(orphan("cm/alive#a"), Outcome::Forget(Why::FinalizerRemoved("orphan")), "{orphaned}");
     }
 }
 
@@ -417,4 +417,32 @@ fn f3_long_names_are_orphaned_in_smaller_batches() {
     let mut world = World::new(&script);
     let step = OrphanAttempt::new(Uid::new("o")).step(&mut world.state, world.now, None);
     assert!(matches!(step, OrphanStep::Release(releases) if releases.len() == 64));
+}
+
+/// `lost` is gone, but still in the graph. `p` is read instead of it, and is deleted with Orphan during this read.
+#[test]
+fn o1_orphaning_owner_confirms_no_dependent() {
+    let owners: String =
+        (0..16).map(|n| format!("both cm/x{n} @ns uid=x{n} finalizers=[orphan] deleting\n")).collect();
+    let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
+    let mut world = World::new(&format!(
+        "{owners}both cm/p @ns uid=p
+         graph cm/lost @ns uid=l
+         both cm/d @ns uid=d owners=[cm/p#p cm/lost#l{references}]
+         after #1 both cm/p @ns uid=p rv=2 finalizers=[orphan] deleting"
+    ));
+    let end = world.orphan("x0");
+    assert_eq!(patches(world, &end), 0);
+}
+
+/// The graph cannot store this resourceVersion, so only a read shows that the dependent has got another owner.
+#[test]
+fn o1_dependent_without_a_numeric_version_is_read() {
+    let mut world = World::new(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         graph cm/d @ns uid=d rv=a owners=[cm/o#o]
+         live cm/d @ns uid=d rv=b owners=[cm/o#o cm/absent#x]",
+    );
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(world.transcript().contains("2 owner references removed"));
 }
