@@ -129,7 +129,7 @@ fn outlook_text(outlook: Outlook) -> &'static str {
         Outlook::InProgress => " and is in progress. Nobody has to act while objects keep going.",
         Outlook::Waiting => " and waits for a controller that works on it. Nobody has to act yet.",
         Outlook::Unknown => ". It may still be in progress; nothing proves that it is stuck.",
-        Outlook::Stuck => " and is stuck. Somebody has to act.",
+        Outlook::Stuck => " and is stuck. It needs manual action.",
     }
 }
 

@@ -13,7 +13,7 @@ fn x1_namespace_while_an_aggregated_api_is_down() {
         delete ns/shop
         down metrics.k8s.io/v1beta1
         $ why namespace shop
-        > namespace/shop has been terminating for 3d and is stuck. Somebody has to act.
+        > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > API metrics.k8s.io/v1beta1 is not available, so nobody knows whether it has objects here
         >   Reason   endpoints for service/metrics-server in "kube-system" have no addresses
@@ -41,7 +41,7 @@ fn x1_namespace_after_cert_manager_was_uninstalled() {
         lease kube-system/cert-manager-controller 72h
         delete ns/shop
         $ why ns/shop
-        > namespace/shop has been terminating for 3d and is stuck. Somebody has to act.
+        > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > Finalizer finalizer.acme.cert-manager.io on challenge.acme.cert-manager.io/web-1, challenge.acme.cert-manager.io/web-2
         >   Holds        namespace/shop
@@ -78,7 +78,7 @@ fn x1_webhook_that_refuses_to_remove_a_finalizer() {
         delete ns/longhorn-system
         refused volumes
         $ why ns/longhorn-system
-        > namespace/longhorn-system has been terminating for 3d and is stuck. Somebody has to act.
+        > namespace/longhorn-system has been terminating for 3d and is stuck. It needs manual action.
         >
         > Finalizer longhorn.io on volume.longhorn.io/data
         >   Holds        namespace/longhorn-system
@@ -177,7 +177,7 @@ fn x1_webhook_that_changes_immutable_fields() {
         backups/daily @shop finalizers=[example.com/backup] deleting
         invalid backups Backup.example.com "daily" is invalid: spec.schedule: Invalid value: "object": field is immutable
         $ why backup/daily
-        > backup.example.com/daily has been terminating for 3d and is stuck. Somebody has to act.
+        > backup.example.com/daily has been terminating for 3d and is stuck. It needs manual action.
         >
         > Finalizer example.com/backup on backup.example.com/daily
         >   Controller   unknown; nothing shows who has added the finalizer
@@ -198,7 +198,7 @@ fn x1_pod_of_a_job_that_nobody_counts() {
         pod/import-1 @shop finalizers=[batch.kubernetes.io/job-tracking] deleting
         invalid pods Pod "import-1" is invalid: spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`
         $ why pod/import-1
-        > pod/import-1 has been terminating for 3d and is stuck. Somebody has to act.
+        > pod/import-1 has been terminating for 3d and is stuck. It needs manual action.
         >
         > Finalizer batch.kubernetes.io/job-tracking on pod/import-1
         >   Controller   the Job controller, which runs: node-1 holds the Lease kube-system/kube-controller-manager
@@ -220,7 +220,7 @@ fn x1_snapshot_that_was_never_ready() {
         warning volumesnapshots.snapshot.storage.k8s.io/daily @shop SnapshotContentMissing VolumeSnapshotContent is missing
         lease kube-system/snapshot-controller-leader 48h
         $ why volumesnapshot/daily
-        > volumesnapshot.snapshot.storage.k8s.io/daily has been terminating for 3d and is stuck. Somebody has to act.
+        > volumesnapshot.snapshot.storage.k8s.io/daily has been terminating for 3d and is stuck. It needs manual action.
         >
         > Finalizer snapshot.storage.kubernetes.io/volumesnapshot-bound-protection on volumesnapshot.snapshot.storage.k8s.io/daily
         >   Controller   snapshot-controller, which is not running: it has no pod, and the Lease kube-system/snapshot-controller-leader was last renewed 2d ago
@@ -276,7 +276,7 @@ fn x1_claim_that_a_completed_pod_uses() {
         uses pod/backup-1 @shop data
         cm/other @shop
         $ why pvc data
-        > persistentvolumeclaim/data has been terminating for 3d and is stuck. Somebody has to act.
+        > persistentvolumeclaim/data has been terminating for 3d and is stuck. It needs manual action.
         >
         > Used by pod/backup-1
         >   Holds        persistentvolumeclaim/data
@@ -362,7 +362,7 @@ fn x1_controller_that_needs_a_new_object() {
         delete ns/shop
         condition buckets.s3.aws.m.upbound.io/data @shop Synced cannot track ProviderConfig usage: providerconfigusages.aws.m.upbound.io "a" is forbidden: unable to create new content in namespace shop because it is being terminated
         $ why ns/shop
-        > namespace/shop has been terminating for 3d and is stuck. Somebody has to act.
+        > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > Finalizer finalizer.managedresource.crossplane.io on bucket.s3.aws.m.upbound.io/data
         >   Holds        namespace/shop

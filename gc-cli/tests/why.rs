@@ -14,7 +14,7 @@ fn x1_namespace_with_a_broken_conversion_webhook() {
         delete ns/shop
         broken challenges.acme.cert-manager.io
         $ why ns/shop
-        > namespace/shop has been terminating for 3d and is stuck. Somebody has to act.
+        > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > challenges.acme.cert-manager.io cannot be listed, so nobody knows whether any are left
         >   Reason   conversion webhook for Challenge.acme.cert-manager.io failed
@@ -32,7 +32,7 @@ fn x1_foreground_deletion_without_a_garbage_collector() {
         deploy/web @shop finalizers=[foreground] deleting
         rs/web-1 @shop owners=[deploy/web*!]
         $ why deploy/web
-        > deployment.apps/web has been terminating for 3d and is stuck. Somebody has to act.
+        > deployment.apps/web has been terminating for 3d and is stuck. It needs manual action.
         >
         > Not deleted yet: replicaset.apps/web-1
         >   Holds        deployment.apps/web
@@ -51,7 +51,7 @@ fn x1_pod_on_a_node_that_is_not_ready() {
         runs pod/web @shop a
         delete pod/web @shop
         $ why pod/web
-        > pod/web has been terminating for 3d and is stuck. Somebody has to act.
+        > pod/web has been terminating for 3d and is stuck. It needs manual action.
         >
         > Containers of pod/web have not stopped
         >   Controller   the kubelet of its node, which is not running: node a is not ready
@@ -127,7 +127,7 @@ fn x1_empty_namespace_without_a_controller() {
         stopped namespace-controller
         delete ns/shop
         $ why ns/shop
-        > namespace/shop has been terminating for 3d and is stuck. Somebody has to act.
+        > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > Not deleted yet: configmap/a
         >   Holds        namespace/shop
