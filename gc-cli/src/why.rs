@@ -126,8 +126,8 @@ fn causes_as_json(cluster: &Cluster, sections: &[Section]) -> Value {
 
 fn outlook_text(outlook: Outlook) -> &'static str {
     match outlook {
-        Outlook::InProgress => " and is in progress. Nobody has to act while objects keep going.",
-        Outlook::Waiting => " and waits for a controller that works on it. Nobody has to act yet.",
+        Outlook::InProgress => " and is in progress. It needs no action while objects are being deleted.",
+        Outlook::Waiting => " and waits for a controller that works on it. It needs no action yet.",
         Outlook::Unknown => ". It may still be in progress; nothing proves that it is stuck.",
         Outlook::Stuck => " and is stuck. It needs manual action.",
     }
