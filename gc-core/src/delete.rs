@@ -520,9 +520,9 @@ impl DeleteAttempt {
             && state.watches.is_any_listed_by_namespace();
         decision.verdict = verdict(&Facts {
             classes: &decision.classes,
-            has_dependents: node.is_some_and(Node::has_dependents) || may_have_unseen_dependents,
-            has_dependent_in_foreground_deletion: node
-                .is_some_and(|node| node.local_dependents().any(Node::is_in_foreground_deletion)),
+            has_dependents: node.is_some_and(|it| it.local_dependents().next().is_some())
+                || may_have_unseen_dependents,
+            has_dependent_in_foreground_deletion: node.is_some_and(may_be_in_a_cycle),
             finalizer_policy,
         });
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);
@@ -655,6 +655,12 @@ impl Decision {
         self.classes.push(class);
         self.facts.push(OwnerFact { source, since });
     }
+}
+
+/// Whether a dependent in foreground deletion could also be an owner of `node`, directly or indirectly (D9). Only an
+/// object in the same namespace could: a namespaced object cannot own a cluster-scoped one.
+fn may_be_in_a_cycle(node: Node<'_>) -> bool {
+    node.dependents().any(|it| it.is_in_foreground_deletion() && it.namespace() == node.namespace())
 }
 
 /// Whether the graph has the same owners for an object as a read has shown.

@@ -444,7 +444,8 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
 fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
     let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
     let Some(node) = node else { return false };
-    let mut has_lost_owner = false;
+    // The references that are not classified here may name deleted owners.
+    let mut has_lost_owner = node.named_owners().nth(CLASSIFIED_OWNERS_MAX).is_some();
     for reference in node.owner_references().take(CLASSIFIED_OWNERS_MAX) {
         match state.classify(&reference, node.namespace(), false) {
             Known::Class(Class::Orphaned) => {}

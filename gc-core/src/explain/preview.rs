@@ -261,8 +261,11 @@ impl<'a> Cascade<'a> {
         let is_waiting = |it: Node<'_>| self.stages.get(&it.uid()) == Some(&Stage::Waiting);
         verdict(&Facts {
             classes: &classes,
-            has_dependents: item.has_dependents(),
-            has_dependent_in_foreground_deletion: item.local_dependents().any(is_waiting),
+            has_dependents: item.local_dependents().next().is_some(),
+            has_dependent_in_foreground_deletion: item
+                .dependents()
+                .filter(|it| it.namespace() == item.namespace())
+                .any(is_waiting),
             finalizer_policy: self.policy_of(&item.uid()),
         })
     }

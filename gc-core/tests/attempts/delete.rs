@@ -280,7 +280,7 @@ fn d9_dependent_in_another_namespace_unblocks_nothing() {
         both cm/middle @ns uid=m owners=[cm/top#t!]
         both cm/bait @tenant uid=b owners=[cm/middle#m!] finalizers=[foregroundDeletion] deleting
         attempt m
-        > read ns/middle -> m v1; read ns/top -> t v1; delete ns/middle m v1 Foreground -> ok; = deleted (Foreground)
+        > read ns/middle -> m v1; read ns/top -> t v1; delete ns/middle m v1 Background -> ok; = deleted (Background)
     "#]]);
 }
 

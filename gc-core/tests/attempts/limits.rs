@@ -446,3 +446,28 @@ fn o1_dependent_without_a_numeric_version_is_read() {
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
     assert!(world.transcript().contains("2 owner references removed"));
 }
+
+/// `lost` is gone, but still in the graph. Its reference comes after the thousand that are classified.
+#[test]
+fn o1_lost_owner_behind_many_references_is_noticed() {
+    let references = ["cm/o#o"; 1_000].join(" ");
+    let mut world = World::new(&format!(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         graph cm/lost @ns uid=l
+         both cm/d @ns uid=d owners=[{references} cm/lost#l]"
+    ));
+    let end = world.orphan("o");
+    assert_eq!(patches(world, &end), 0);
+}
+
+#[test]
+fn f2_d9_namespaced_dependent_unblocks_no_cluster_scoped_owner() {
+    check(expect![[r#"
+        both node/top uid=t finalizers=[foregroundDeletion] deleting
+        both node/mid uid=m owners=[node/top#t!]
+        both cm/hostile @tenant uid=h owners=[node/mid#m] finalizers=[foregroundDeletion] deleting
+        attempt m
+        > read nodes mid -> m v1; read nodes top -> t v1; delete nodes mid m v1 Foreground -> ok
+        > = deleted (Foreground)
+    "#]]);
+}
