@@ -35,8 +35,9 @@ struct Plan {
     metadata: Value,
 }
 
-/// Prints the plan, validates it with a dry run, asks for confirmation, and applies it. `input` is the terminal;
-/// without a terminal, the change needs `--yes`.
+/// Prints the plan, validates it with a dry run on the server, asks for confirmation, and applies the change. `--yes`
+/// skips the question, and `--dry-run` stops before the question. `input` is the terminal; without a terminal or text
+/// output, the change needs `--yes`.
 pub(crate) fn change(
     cluster: &mut Cluster,
     (object, edit, confirmation): (&[String], &Edit<'_>, &Confirmation),
@@ -63,8 +64,8 @@ pub(crate) fn change(
         if !confirmation.yes && !ask(input.filter(|_| format == Format::Text), out)? {
             return Err(Failure::Refused("nothing was changed".into()));
         }
-        // Plan again: an owner may have been deleted while the prompt was open, and the preconditions do not cover
-        // owners.
+        // Plan again, because an owner may have been deleted while the prompt was open. The patch's preconditions would
+        // not detect that: they cover only the patched object.
         if self::plan(cluster, &target, edit)?.metadata != plan.metadata {
             return Err(changed(&target));
         }

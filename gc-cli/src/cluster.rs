@@ -26,7 +26,8 @@ use crate::text;
 pub(crate) const NOT_FOUND: &str = "their list was not found (404)";
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
-/// The maximum number of missing owners to read per namespace. It bounds the requests that a hostile tenant can cause.
+/// The maximum number of missing owners to read per namespace. Each read is one request, so without a limit a hostile
+/// tenant could cause any number of requests with made-up owner references.
 const OWNER_READS_MAX: usize = 1_000;
 
 /// An API server, and everything that was read from it.
@@ -36,9 +37,9 @@ pub(crate) struct Cluster {
     pub(crate) kinds: Kinds,
     /// The namespace of `--namespace` or of the context.
     pub(crate) namespace: String,
-    /// Whether `--namespace` was given, so that only this namespace is searched.
+    /// Whether `--namespace` was given. If so, searches cover only that namespace instead of the whole cluster.
     is_namespace_given: bool,
-    /// Whether `-o wide` was given, so that no names are left out.
+    /// Whether `-o wide` was given. If so, the output names all objects instead of only the first few.
     pub(crate) is_wide: bool,
     pub(crate) has_color: bool,
     /// A client for the gc-daemon at the URL in `--daemon`.
@@ -47,15 +48,16 @@ pub(crate) struct Cluster {
     pub(crate) remaining: Remaining,
     /// The progress indicator for lists.
     pub(crate) progress: Option<Progress>,
-    /// When the command began.
+    /// When the command started. The progress indicator's delay is measured from this time.
     started: Instant,
     pub(crate) inventory: Inventory,
     pub(crate) listed: BTreeSet<Scope>,
-    /// Resources that the user may not list.
+    /// Resources for which a list or a read failed with 401 or 403.
     pub(crate) forbidden: BTreeSet<String>,
-    /// Resources whose lists have failed for another reason, and APIs that are not available.
+    /// The error message for each resource whose list or read failed for a reason other than permissions, and for each
+    /// API version that discovery reported as unavailable.
     pub(crate) broken: BTreeMap<String, String>,
-    /// Namespaces in which some missing owners were not read.
+    /// Namespaces with more than `OWNER_READS_MAX` missing owners. The owners beyond the limit were not read.
     unread: BTreeSet<String>,
     /// Clock skew: how many seconds the API server's clock is ahead of the local clock.
     clock_difference_s: i64,
@@ -130,8 +132,8 @@ impl Cluster {
         }
     }
 
-    /// Finds the object with `uid`. Asks gc-daemon first, and falls back to listing all objects, because the API server
-    /// has no lookup by UID.
+    /// Finds the object with `uid`. The API server has no lookup by UID, so this asks gc-daemon if `--daemon` was
+    /// given, and falls back to listing all objects.
     fn target_with_uid(&mut self, uid: &str) -> Result<Target, Failure> {
         if let Some(daemon) = &self.daemon {
             let records: Vec<Record> = daemon.get(&format!("/debug/journal?uid={uid}"))?;
@@ -231,7 +233,7 @@ impl Cluster {
         resource.and_then(|it| self.client.read_object(it, namespace, name).ok()).unwrap_or_default()
     }
 
-    /// Lists full objects without pagination, so the list must be short.
+    /// Lists the full objects at `path` in one request, without pagination. Use this only for short lists.
     pub(crate) fn list_objects(&self, path: &str) -> Result<Vec<Value>, Error> {
         let response = self.client.send_ok(&Request::get(path, "application/json"))?;
         let list: Value = serde_json::from_slice(&response.body)
@@ -244,7 +246,7 @@ impl Cluster {
         local_time_s() + self.clock_difference_s
     }
 
-    /// Formats the names as "a, b, c and 5 more". With `-o wide`, no name is omitted.
+    /// Formats the names of `objects` as "a, b, c and 5 more". With `-o wide`, no name is omitted.
     pub(crate) fn names(&self, objects: &[Uid], shown_namespace: &str) -> String {
         self.names_among(objects, 0, shown_namespace)
     }
@@ -328,7 +330,7 @@ impl Cluster {
         ))
     }
 
-    /// Returns `namespace/NAME` if the namespace is terminating.
+    /// Returns `namespace/NAME` if the namespace is terminating, and `None` if it is not or cannot be read.
     pub(crate) fn terminating_namespace(&mut self, namespace: &str) -> Option<String> {
         let namespaces = self.built_in("", "namespaces").filter(|_| !namespace.is_empty())?.clone();
         let read = self.client.read(&namespaces, "", namespace);
@@ -341,7 +343,7 @@ impl Cluster {
         if self.is_namespace_given { &self.namespace } else { "" }
     }
 
-    /// Clears the inventory and the list failures, so that the cluster is read again.
+    /// Discards the listed objects and the recorded failures, so that the next search lists everything again.
     pub(crate) fn forget(&mut self) {
         self.inventory = Inventory::default();
         self.listed.clear();
@@ -496,8 +498,8 @@ pub(crate) fn uid_in(words: &[String]) -> Option<&str> {
     (word.len() == 36 && word.chars().enumerate().all(is_valid)).then_some(word)
 }
 
-/// Whether objects of `resource` can affect a deletion. Events are excluded: they are numerous, have no finalizers, and
-/// own nothing.
+/// Whether a search has to list `resource`: it is the preferred version, and supports list and delete. Events are
+/// excluded: they are numerous, have no finalizers, and own nothing.
 fn is_relevant(resource: &ApiResource) -> bool {
     resource.preferred && resource.can_list && resource.can_delete && resource.resource != "events"
 }
@@ -512,7 +514,8 @@ fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
         }
     };
     thread::scope(|scope| {
-        // The calling thread also handles items, in case no thread can be spawned.
+        // Spawn errors can be ignored: the calling thread handles items too, so all items are handled even if no thread
+        // starts.
         for number in 1..THREADS {
             let builder = thread::Builder::new().name(format!("request-{number}"));
             if builder.spawn_scoped(scope, work).is_err() {

@@ -1,4 +1,5 @@
-//! Completion in a shell. kubectl runs `kubectl_complete-gc` (deploy/kubectl_complete-gc), which runs `__complete`.
+//! Shell completion. kubectl runs the script deploy/kubectl_complete-gc, which calls the hidden subcommand
+//! `__complete`.
 
 use std::io::Write;
 
@@ -55,7 +56,7 @@ pub(crate) fn complete(
         let visible = command.get_subcommands().filter(|it| !it.is_hide_set());
         visible.map(|it| it.get_name().to_owned()).collect()
     } else if command.get_positionals().next().is_some() {
-        // Without a cluster, there is nothing to suggest.
+        // Ignore errors: if the cluster cannot be reached, there are simply no suggestions.
         Cluster::connect(&connection)
             .ok()
             .and_then(|it| types_or_names(&it, &objects, word))

@@ -13,7 +13,7 @@ use crate::args::Connection;
 use crate::cluster::Cluster;
 use crate::failure::Failure;
 
-/// The default port of `--metrics-bind-address`.
+/// The default port of gc-daemon's `--metrics-bind-address`, where it also serves the web UI and the journal.
 const PORT: u16 = 10_262;
 
 /// A client for the HTTP endpoints of gc-daemon.
@@ -37,7 +37,7 @@ impl Daemon {
             .map_err(|error| failed(format!("the answer is not from gc-daemon: {error}")))
     }
 
-    /// Finds objects as [`gc_core::explain::search`] does.
+    /// Asks gc-daemon for the objects that match `text`. [`gc_core::explain::search`] describes the matching.
     pub(crate) fn search(&self, text: &str) -> Result<Vec<Coordinate>, Failure> {
         let mut path = "/ui/search?text=".to_owned();
         escape_into(&mut path, text);
@@ -89,8 +89,8 @@ impl PortForward {
         Ok(forward)
     }
 
-    /// Drains kubectl's output until it exits. kubectl prints a line for each connection, and would block on a full
-    /// pipe.
+    /// Blocks until kubectl exits, and discards its output. kubectl prints a line for each connection, so it would
+    /// block on a full pipe if nothing read the output.
     pub(crate) fn wait(&mut self) {
         let _ = io::copy(&mut self.output, &mut io::sink());
     }
@@ -98,7 +98,7 @@ impl PortForward {
 
 impl Drop for PortForward {
     fn drop(&mut self) {
-        // Both calls fail only if the process has ended already.
+        // Errors can be ignored: `kill` and `wait` fail only if kubectl has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -72,8 +72,8 @@ fn to_lease(name: String, holder: Option<&str>, renewed: Option<&str>) -> Lease 
     Lease { name, holder: holder.unwrap_or_default().into(), renewed_s }
 }
 
-/// Asks gc-daemon for the pods whose names contain any of `words`. Returns `None` if there is no gc-daemon, or if its
-/// answer may be incomplete.
+/// Asks gc-daemon for the pods whose names contain any of `words`. Returns `None` if the caller has to list the pods
+/// instead: `--daemon` was not given, the request failed, or the result may be incomplete.
 fn search_pods(cluster: &Cluster, words: &BTreeSet<&str>) -> Option<Vec<String>> {
     let daemon = cluster.daemon.as_ref().filter(|_| cluster.remaining.watched.contains("pods"))?;
     let mut pods = Vec::new();
@@ -126,7 +126,8 @@ pub(crate) fn kubelet(cluster: &Cluster, pod: &Value) -> Health {
     }
 }
 
-/// The newest warning event about an object, as text. API servers keep events for an hour by default.
+/// Describes the newest warning event about `object`, if the API server still has one. By default, events expire after
+/// an hour.
 pub(crate) fn last_warning(cluster: &Cluster, object: &Value) -> Option<String> {
     let text = |value: &Value, key: &str| value.pointer(key).and_then(Value::as_str).map(str::to_owned);
     let uid = text(object, "/metadata/uid")?;

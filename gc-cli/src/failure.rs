@@ -6,13 +6,15 @@ use gc_client::Error;
 
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// The arguments or the configuration are wrong.
+    /// Any error that has only a message, such as an invalid argument or configuration, a timeout, or a failed request
+    /// to gc-daemon.
     Usage(String),
     /// No object has this UID.
     UnknownUid(String),
     /// A request failed.
     Request(Error),
-    /// A change is not safe or not confirmed, or the plan that the user has seen does not apply any more.
+    /// The command refused to continue: a change is unsafe or was not confirmed, or the plan is no longer the one that
+    /// the user saw. The exit status is 3.
     Refused(String),
     /// The output cannot be written.
     Output(io::Error),

@@ -7,11 +7,11 @@ use crate::args::Format;
 use crate::text::printable;
 use crate::tree::Row;
 
-/// Draws an arrow from each owner to its dependents.
+/// Writes the rows of a tree as a graph, with an arrow from each owner to each of its dependents.
 pub(crate) fn write(rows: &[Row], format: Format, out: &mut dyn Write) -> io::Result<()> {
     let is_dot = format == Format::Dot;
     writeln!(out, "{}", if is_dot { "digraph {\n  node [shape=box]" } else { "flowchart TD" })?;
-    // UIDs in owner references can be any text, so node IDs are sequence numbers instead.
+    // Use sequence numbers as node IDs. A UID in an owner reference can be any text, so it may not be a valid ID.
     let mut numbers = BTreeMap::new();
     for row in rows {
         let new = numbers.len();

@@ -11,11 +11,12 @@ use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::users::find_users;
 
-/// How many objects are read again, to see whether a deletion makes progress.
+/// The maximum number of blocking objects to read again after listing them. If one of them is gone by then, the
+/// deletion is making progress.
 const SAMPLE_MAX: usize = 10;
 
-/// Adds the objects that block the deletion of `target` to the inventory. Unless `needs_all` is set, gc-daemon may
-/// report some of them only as a number; see [`count`].
+/// Adds the objects that block the deletion of `target` to the inventory. For blockers that are not terminating yet,
+/// gc-daemon reports only some examples and a total; see [`count`]. Set `needs_all` to get all of these objects.
 pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
     let mut from_daemon = BTreeSet::from([target.clone()]);
     if let Some(daemon) = &cluster.daemon
@@ -34,7 +35,8 @@ pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Resu
     }
     list(cluster, target);
     // The inventory can contain terminating objects that gc-daemon did not report, such as objects of unwatched
-    // resources, or pods that use a claim. Their blockers are not in the report either, so fall back to lists.
+    // resources, or pods that use a claim. gc-daemon's report does not say what blocks such an object, so list all
+    // resources instead of relying on the report.
     let is_unsearched = |node: Node<'_>| {
         node.is_being_deleted()
             && !from_daemon.contains(&node.uid())
@@ -79,7 +81,8 @@ pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Opt
         })
     };
     if cluster.listed.is_empty() {
-        // Nothing was listed, so the target waits only for its own finalizers, and there is no progress to measure.
+        // No other objects had to be searched, so the deletion waits only for the finalizers of the terminating object
+        // itself. There is no progress to measure.
         return None;
     }
     let sample = causes.iter().flat_map(|found| &found.objects).take(SAMPLE_MAX);

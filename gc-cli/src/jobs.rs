@@ -25,7 +25,7 @@ struct Job {
     /// The terminal condition or phase, such as `Complete`.
     end: String,
     finished_s: Option<i64>,
-    /// When the TTL expires, or why no TTL deletes the job.
+    /// The Unix time at which the TTL expires, or the reason why the job will not be deleted by a TTL.
     due_s: Result<i64, String>,
 }
 

@@ -81,11 +81,11 @@ fn query(target: &Target) -> String {
     query
 }
 
-/// Whether this entry records the deletion of the object.
+/// Whether the journal record shows that its object was deleted.
 fn is_deletion(record: &Record) -> bool {
     match record.action {
         ActionName::ObservedDeletion => true,
-        // Entries from the journal file have no `gone` time, only the API server's answer.
+        // Records from the journal file have no `gone` time, so an accepted delete request also counts as a deletion.
         ActionName::Delete => !record.gone.is_empty() || record.answer == "accepted",
         ActionName::WouldDelete => !record.gone.is_empty(),
         ActionName::PatchOwnerReferences | ActionName::PatchFinalizers => false,

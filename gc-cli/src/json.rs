@@ -1,4 +1,5 @@
-//! The output for scripts: `-o json`, `yaml` and `name`. docs/kubectl-gc.md documents the fields, and scripts rely on them.
+//! The output for scripts: `-o json`, `-o yaml` and `-o name`. docs/kubectl-gc.md documents the fields, and scripts
+//! rely on them.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -12,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::text;
 
-/// An object, with the fields of an ObjectReference.
+/// Converts `node` to a Kubernetes ObjectReference in JSON. Empty fields are omitted.
 pub(crate) fn object(node: Node<'_>) -> Value {
     let uid = node.uid().to_string();
     let fields = [
@@ -62,8 +63,8 @@ fn write_names(cluster: &Cluster, fields: &Value, out: &mut dyn Write) -> io::Re
     /// The output fields that can contain objects. Only the first field that is present is used.
     const FOUND: [&str; 7] = ["causes", "owners", "deleted", "objects", "problems", "jobs", "object"];
     let mut names = BTreeSet::new();
-    // With `--namespace`, always print `-n`. Otherwise kubectl would look up the names in the context's namespace,
-    // which can have other objects with the same names.
+    // If the user gave `--namespace`, append `-n` to every namespaced name. A kubectl command without `-n` would look
+    // up the name in the context's namespace, which can have another object with the same name.
     let is_given = !cluster.searched_namespace().is_empty();
     let shown_namespace = if is_given { "" } else { cluster.namespace.as_str() };
     if let Some(found) = FOUND.iter().find_map(|field| fields.get(field)) {

@@ -54,8 +54,8 @@ pub struct Terminal<'a> {
     pub has_color: bool,
 }
 
-/// Runs one command and returns the exit status: 0 if there is nothing to do, 1 after an error, 2 if something was found,
-/// 3 if a change was refused or a plan has changed. The first argument is the program's name.
+/// Runs one command and returns the exit status: 0 if there is nothing to do, 1 after an error, 2 if something needs
+/// attention, 3 if a change was refused or a plan has changed. The first item of `args` is the program's name.
 pub fn run(
     args: impl IntoIterator<Item = OsString>,
     terminal: Terminal<'_>,
@@ -70,7 +70,7 @@ pub fn run(
         Ok(args) => args,
         Err(error) => {
             let error = advice::with_advice(error, &program);
-            // A write error cannot be reported anywhere.
+            // Ignore write errors, because there is nowhere left to report them.
             let _ = if error.use_stderr() { write!(err, "{error}") } else { write!(out, "{error}") };
             return u8::from(error.use_stderr());
         }

@@ -97,8 +97,8 @@ fn objects_in(file: &Path) -> Result<Vec<Value>, Failure> {
     Ok(items.collect())
 }
 
-/// Adds a manifest to the inventory as if it had been applied, or returns `None` if it has no owner references.
-/// `number` identifies the manifest, because names can be missing or duplicated.
+/// Adds a manifest to the inventory as if it had been applied, and returns a placeholder UID for it. Returns `None` if
+/// the manifest has no owner references. `number` makes the UID unique, because names can be missing or duplicated.
 fn observe(cluster: &mut Cluster, object: &Value, number: usize) -> Option<Uid> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let metadata = &object["metadata"];
@@ -170,7 +170,8 @@ pub(crate) fn reference_problem(
     let problem = |code, text: &str| Some(Problem { code, text: text.to_owned() });
     let coordinate = reference.coordinate_in(dependent.namespace());
     if cluster.kinds.resolve(&reference.api_version, &reference.kind).is_none() {
-        // The kinds of an unavailable API are unknown, so report no problem for them.
+        // If the owner's API is unavailable, discovery does not know its kinds. The reference may be valid, so report
+        // no problem.
         let is_down = cluster.discovery.failed.iter().any(|(version, _)| *version == reference.api_version);
         return problem("GC103", "its kind is not served").filter(|_| !is_down);
     }

@@ -1,4 +1,4 @@
-//! `kubectl gc`. The crate's README describes it.
+//! The `kubectl-gc` executable, which kubectl runs as `kubectl gc`. See the crate's README for the commands.
 #![forbid(unsafe_code)]
 
 use std::io::{self, BufRead, BufReader, IsTerminal};
@@ -18,8 +18,9 @@ fn main() -> ExitCode {
     ExitCode::from(gc_cli::run(std::env::args_os(), terminal, &mut io::stdout().lock(), &mut io::stderr()))
 }
 
-/// Honors `NO_COLOR` and `TERM=dumb`. The legacy Windows console, which sets neither `TERM` nor `WT_SESSION`, gets no
-/// color either, because it prints escape sequences literally.
+/// Whether the environment allows colored output. Returns false if `NO_COLOR` is set or `TERM` is `dumb`. Also returns
+/// false if neither `TERM` nor `WT_SESSION` is set, as in the legacy Windows console, which prints escape sequences
+/// literally.
 fn allows_color() -> bool {
     let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
     variable("NO_COLOR").is_none()

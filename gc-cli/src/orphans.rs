@@ -1,4 +1,4 @@
-//! `kubectl gc orphans`: objects whose owners are gone, or will be gone soon.
+//! `kubectl gc orphans`: finds objects with an owner that is missing, invalid or in foreground deletion.
 
 use std::collections::BTreeMap;
 use std::io::Write;

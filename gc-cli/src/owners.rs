@@ -86,8 +86,8 @@ pub(crate) fn has_living_owner(owners: &[Owner<'_>]) -> bool {
     owners.iter().any(|(_, (class, _))| *class == Some(Class::Solid))
 }
 
-/// The state of each owner, and what the garbage collector does with the object. The verdict is `None` if any owner
-/// cannot be looked up.
+/// Reads the owners of an object. Returns the state of each owner, and the verdict that the garbage collector would
+/// reach for the object. The verdict is `None` if any owner cannot be looked up.
 pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'a>>, Option<Verdict>) {
     let owners = meta.owner_references.iter().map(|it| (it, state_of(cluster, it, meta)));
     let owners: Vec<Owner<'a>> = owners.collect();
@@ -136,7 +136,8 @@ pub(crate) fn state_of(
     }
 }
 
-/// Describes an absent owner: it is either gone or in another namespace. The garbage collector treats both cases alike.
+/// Describes an owner that a GET did not find: it is either gone or in another namespace. The garbage collector treats
+/// both cases as a deleted owner.
 fn state_in_other_namespace(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
     let mut state = "gone".to_owned();
     // Ignore errors, such as a forbidden cluster-wide list. The owner is then reported as gone, which is how the

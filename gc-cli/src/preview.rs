@@ -21,9 +21,10 @@ use crate::json;
 use crate::text::{printable, write_table};
 use crate::why::words_for_health;
 
-/// Kinds whose deletion destroys more than the object itself. They are printed first.
+/// Kinds whose deletion can destroy more than the object itself, such as a volume's data. The preview prints them
+/// first, in this order.
 const DANGEROUS: [&str; 3] = ["PersistentVolumeClaim", "Namespace", "CustomResourceDefinition"];
-/// Finalizers that Kubernetes itself removes, and that a preview therefore omits.
+/// Finalizers that Kubernetes itself removes. The preview omits them from its table of finalizers.
 const USUAL: [&str; 5] =
     [FOREGROUND_FINALIZER, ORPHAN_FINALIZER, DEFINITION_FINALIZER, CLAIM_FINALIZER, VOLUME_FINALIZER];
 
@@ -106,7 +107,8 @@ pub(crate) fn preview(
     Ok(is_stuck)
 }
 
-/// Identifies a preview: FNV-1a of the sorted UIDs. UIDs are random, so collisions are very unlikely.
+/// The digest for `--expect`: a hash of the sorted UIDs of the objects that would be deleted, would lose an owner, or
+/// have an unknown outcome. UIDs are random, so collisions are very unlikely.
 fn digest(preview: &Preview) -> String {
     let sorted = |uids: &[Uid]| uids.iter().map(Uid::to_string).collect::<BTreeSet<_>>();
     let [deleted, released, unknown] =
@@ -130,13 +132,13 @@ fn write_deleted(cluster: &Cluster, preview: &Preview, out: &mut dyn Write) -> R
     Ok(())
 }
 
-/// What happens to the volumes of deleted claims.
+/// What would happen to the volumes of the claims that the deletion removes.
 enum Volumes {
     Listed { destroyed: Vec<String>, kept: Vec<String> },
     Unknown(String),
 }
 
-/// Finds the volumes of deleted claims. `None` if no claim is deleted.
+/// Finds the volumes of the claims that the deletion would remove. Returns `None` if it would remove no claim.
 fn volumes(cluster: &Cluster, preview: &Preview) -> Option<Volumes> {
     let nodes = preview.deleted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
     let claims: Vec<Uid> =

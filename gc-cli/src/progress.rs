@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 /// The minimum interval between redraws.
 const INTERVAL: Duration = Duration::from_millis(200);
-/// The line is padded to this width, so that it overwrites the previous text.
+/// The progress line is padded with spaces to this width, so that it overwrites all of the previous text. The same
+/// number of spaces clears the line.
 const WIDTH: usize = 70;
 
 /// Shows the progress of long scans.
@@ -18,7 +19,7 @@ pub struct Progress {
     pub write: fn(&str),
 }
 
-/// The progress of a batch of lists. Dropping it clears the line.
+/// Tracks the progress of a batch of list requests. Dropping a `Scan` clears the progress line.
 pub(crate) struct Scan {
     progress: Option<Progress>,
     lists: usize,
@@ -34,7 +35,8 @@ struct Line {
 }
 
 impl Scan {
-    /// `started` is the start time of the command.
+    /// Starts tracking `lists` list requests. `started` is the start time of the command, from which the delay
+    /// [`Progress::after`] is measured.
     pub(crate) fn new(progress: Option<Progress>, started: Instant, lists: usize) -> Scan {
         let after = progress.map_or(Duration::ZERO, |it| it.after);
         let line = Mutex::new(Line { next: started + after, is_shown: false });

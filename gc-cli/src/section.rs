@@ -38,7 +38,8 @@ impl Label {
     pub(crate) const EVENT: Label = Label("Event", "event");
 }
 
-/// Prints the rows as an indented table. The finalizer row is omitted, because the title already has the finalizer.
+/// Prints the rows as an indented table. The finalizer row is omitted, because the title that the caller prints above
+/// the table already names the finalizer.
 pub(crate) fn write_rows(rows: &[(Label, String)], out: &mut dyn Write) -> Result<(), Failure> {
     let shown = rows.iter().filter(|(label, _)| *label != Label::FINALIZER);
     let rows: Vec<Vec<String>> = shown.map(|(label, text)| vec![label.0.to_owned(), text.clone()]).collect();

@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Infers the health of a finalizer's controller from the endpoints of a Service for the finalizer's domain. Without a
-/// ready endpoint, the result is only `Missing`, not `Stopped`, because the Service may belong to a webhook that runs
-/// separately from the controller.
+/// Infers the health of a finalizer's controller from the endpoints of a related Service, or returns `None` if no such
+/// Service can be read. Without a ready endpoint, the result is `Missing` rather than `Stopped`: the Service may belong
+/// to a webhook that runs separately, so the controller may still be running.
 pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Option<Health> {
     let (source, service) = find(cluster, finalizer.split('/').next()?, object)?;
     let (namespace, name) = (service["namespace"].as_str()?, service["name"].as_str()?);

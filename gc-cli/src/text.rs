@@ -1,4 +1,4 @@
-//! Names, lists and tables for terminals.
+//! Formats object names, lists of names and tables for text output, and computes the digests for `--expect`.
 
 use std::io::{self, Write};
 
@@ -59,7 +59,8 @@ pub(crate) fn write_table(out: &mut dyn Write, indent: &str, rows: &[Vec<String>
     Ok(())
 }
 
-/// Formats `line` in bold and in the color for `outlook`, if colors are enabled. The text must be clear without color.
+/// Formats `line` in bold and in the color for `outlook`, if `has_color` is set. Colors can be disabled, so `line` must
+/// not rely on them to convey the outlook.
 pub(crate) fn highlight(line: &str, outlook: Outlook, has_color: bool) -> String {
     let color = match outlook {
         Outlook::InProgress | Outlook::Waiting => 32,
@@ -69,7 +70,8 @@ pub(crate) fn highlight(line: &str, outlook: Outlook, has_color: bool) -> String
     if has_color { format!("\x1b[1;{color}m{}\x1b[0m", printable(line)) } else { printable(line) }
 }
 
-/// The FNV-1a hash of a plan, which is the same on all machines.
+/// Hashes the description of a plan for `--expect`. FNV-1a gives the same result on all machines, so a digest from one
+/// run can be checked in another.
 pub(crate) fn digest(plan: &str) -> String {
     let hash = plan.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)

@@ -13,7 +13,8 @@ use crate::failure::Failure;
 use crate::text::{node_name, write_table};
 use crate::{graph, json};
 
-/// A group of similar siblings is collapsed into one line if it has more members than this.
+/// If an owner has more than this many dependents of one kind that own nothing themselves, the tree collapses them into
+/// one line. `-o wide` disables this limit.
 const SIBLINGS_MAX: usize = 5;
 
 /// Prints the object with all its ancestors and descendants. Other dependents of the ancestors are omitted.
@@ -39,7 +40,8 @@ pub(crate) fn tree(
     let is_top = |it: &Node<'_>| it.owners().all(|owner| owner == *it);
     let mut tops: Vec<Node<'_>> =
         above.iter().filter_map(|uid| inventory.graph().get(uid)).filter(is_top).collect();
-    // An ownership cycle has no root, so start at the target.
+    // If every ancestor has another owner, the ancestors form a cycle. There is no root, so start the tree at the
+    // target.
     if tops.is_empty() {
         tops.push(node);
     }
@@ -61,7 +63,7 @@ pub(crate) fn tree(
     Ok(())
 }
 
-/// Prints the lines with the status and the age of their objects.
+/// Prints the tree as a table, with the status and the age of each object.
 fn write_rows(cluster: &Cluster, rows: Vec<Row>, out: &mut dyn Write) -> Result<(), Failure> {
     /// The maximum number of objects whose status is read. More reads would dominate the command's run time.
     const READS_MAX: usize = 200;
@@ -129,7 +131,7 @@ fn ancestors(node: Node<'_>) -> BTreeSet<Uid> {
 pub(crate) struct Row {
     /// The box-drawing characters before the name.
     prefix: String,
-    /// The name of the object, and remarks.
+    /// The name of the object, followed by remarks such as "(does not exist)".
     pub(crate) text: String,
     pub(crate) uid: Uid,
     /// The parent in the tree.
@@ -154,9 +156,10 @@ struct Line<'a> {
     below: String,
     node: Node<'a>,
     owner: Option<Uid>,
-    /// The number of siblings collapsed into this line.
+    /// The number of siblings that are collapsed into this line, not counting `node`.
     others: usize,
-    /// Whether the object is the target or a descendant of it. If so, all of its dependents are printed.
+    /// Whether `node` is a descendant of the target. All dependents of the target and its descendants are printed; for
+    /// an ancestor, only the dependents that lead to the target are printed.
     is_below: bool,
 }
 
@@ -195,7 +198,8 @@ impl<'a> Printer<'a> {
         text
     }
 
-    /// The lines of the dependents, in reverse order for the caller's stack.
+    /// Returns the lines for the dependents of `line.node`. They are in reverse order, because the caller pops them
+    /// from a stack.
     fn dependents(&self, line: &Line<'a>) -> Vec<Line<'a>> {
         let is_below = line.is_below || line.node == self.target;
         let is_shown = |it: &Node<'_>| is_below || self.above.contains(&it.uid());
@@ -213,7 +217,9 @@ impl<'a> Printer<'a> {
     }
 }
 
-/// Collapses each run of more than `siblings_max` similar leaves into its first node and the number of omitted nodes.
+/// Collapses each run of more than `siblings_max` similar nodes into its first node and the number of omitted nodes.
+/// Nodes are similar if they have the same type, have no dependents, and are either all terminating or all not
+/// terminating.
 fn group_equal<'g>(nodes: &[Node<'g>], siblings_max: usize) -> Vec<(Node<'g>, usize)> {
     let is_equal = |a: &Node<'_>, b: &Node<'_>| {
         a.kind() == b.kind()

@@ -16,7 +16,8 @@ use crate::daemon::PortForward;
 use crate::failure::Failure;
 use crate::text::printable;
 
-/// Runs until the user interrupts the program, or until the port forwarding or the dry run fails.
+/// Opens the web UI. Blocks until the user interrupts the program, or until `kubectl port-forward` or the in-process
+/// gc-daemon fails.
 pub(crate) fn ui(
     cluster: &Cluster,
     connection: &Connection,
@@ -54,7 +55,7 @@ fn serve(connection: &Connection, args: &Ui, out: &mut dyn Write) -> Result<(), 
     let flags = Flags::from_args(flags).map_err(|exit| Failure::Usage(exit.text))?;
     #[cfg(unix)]
     gc_daemon::open_files::raise_limit();
-    // The dry run stops when this function returns and drops the sender.
+    // The in-process gc-daemon stops when this function returns and drops `_stop`.
     let (_stop, stopped) = crossbeam_channel::bounded(0);
     let run = move || gc_daemon::daemon::daemon(&flags, &stopped);
     let dry_run = thread::Builder::new().name("event-loop".into()).spawn(run);
@@ -79,7 +80,7 @@ fn open(url: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
         _ => "xdg-open",
     };
     if !args.no_browser {
-        // Errors are ignored, because the URL has already been printed.
+        // Ignore errors: the URL has been printed, so the user can open it by hand.
         let _ = Command::new(program)
             .arg(url)
             .stdin(Stdio::null())

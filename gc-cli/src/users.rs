@@ -1,4 +1,5 @@
-//! Finds the users of PersistentVolumeClaims and PersistentVolumes, whose deletion is blocked while they are in use.
+//! Finds the pods that use a PersistentVolumeClaim, and the claim that is bound to a PersistentVolume. A claim or
+//! volume cannot finish terminating while it is in use.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -10,8 +11,9 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// For claims and volumes that wait for their protection finalizer, records the pods and claims that use them. Returns
-/// whether any user was found.
+/// Finds the claims and volumes among `targets` and their blockers that wait for a protection finalizer. Records in the
+/// inventory which pods use each claim, and which claim uses each volume. Returns whether any such pod or claim was
+/// found.
 pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     let mut claims: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
     let mut volumes = Vec::new();
@@ -32,7 +34,7 @@ pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     0 < pods + claims
 }
 
-/// Finds the pods in `namespace` that use any of `claims`.
+/// Adds the pods in `namespace` that use any of `claims` to the inventory. Returns `None` if it finds no such pod.
 fn find_pods(cluster: &mut Cluster, namespace: &str, claims: &[(String, Uid)]) -> Option<()> {
     let pods = cluster.built_in("", "pods")?.clone();
     let fields = Fields::new([["spec", "volumes"]]).ok()?;

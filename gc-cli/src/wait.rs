@@ -16,10 +16,11 @@ use crate::json;
 use crate::text::printable;
 use crate::why::title;
 
-/// The initial polling interval. It doubles up to `PAUSE_MAX`, because each check of a namespace lists all its objects.
+/// The initial polling interval. It doubles after each poll, up to `PAUSE_MAX`, because polls can be expensive: waiting
+/// for a namespace lists all of its objects each time.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-/// After this long without a change, the command prints a hint to run `why`.
+/// If the object's state does not change for this long, `wait` prints a hint to run `kubectl gc why`.
 const SILENCE: Duration = Duration::from_secs(120);
 
 /// Polls until the object is gone, and prints what blocks its deletion whenever that changes.

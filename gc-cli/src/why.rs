@@ -74,7 +74,8 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
     find_users(cluster, &targets);
     let causes = cluster.inventory.causes(&targets);
     let sections = explain(cluster, &causes, "");
-    // Sections about webhooks come after the sections of the causes, and have no timestamp.
+    // `explain` returns one section per cause, followed by sections about rejected updates. These extra sections have
+    // no deletion time, so pad the dates with `None`.
     let dates = causes.iter().map(|found| Some(first_deletion_s(cluster, found)));
     let dates = dates.chain(std::iter::repeat(None));
     let mut dated: Vec<(Option<i64>, Section)> = dates.zip(sections).collect();
@@ -102,7 +103,8 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
 /// The earliest deletion time among a sample of the cause's objects.
 fn first_deletion_s(cluster: &Cluster, found: &FoundCause) -> i64 {
     const READS_MAX: usize = 20;
-    // Include the blocked object, because its blockers may have no deletionTimestamp yet.
+    // Include the object that the cause ultimately blocks (the end of `path`), because the blocking objects may have no
+    // deletionTimestamp yet.
     let objects = found.path.last().into_iter().chain(found.objects.iter().take(READS_MAX));
     let objects = objects.filter_map(|uid| read(cluster, uid));
     objects
@@ -111,7 +113,8 @@ fn first_deletion_s(cluster: &Cluster, found: &FoundCause) -> i64 {
         .unwrap_or_else(|| cluster.now_s())
 }
 
-/// A section for each cause, followed by sections about webhooks that refuse the removal of finalizers.
+/// Returns a section for each cause, followed by a section for each resource whose finalizers cannot be removed because
+/// the API server rejects updates.
 fn explain(cluster: &mut Cluster, causes: &[FoundCause], namespace: &str) -> Vec<Section> {
     let evidence = read_evidence(cluster, causes.iter().filter_map(|found| finalizer_of(&found.cause)));
     let sections: Vec<Section> =
@@ -146,7 +149,8 @@ fn section(cluster: &Cluster, evidence: &ControllerEvidence, found: &FoundCause,
     }
     let (cause, mut outlook) = add_rows(cluster, evidence, &found.cause, (&object, &history), &mut rows);
     let event = last_warning(cluster, &object);
-    // The API server refuses new objects in a terminating namespace.
+    // Detect the API server's error for creating an object in a terminating namespace. A controller that needs a new
+    // object for its cleanup can never finish there.
     let is_refused = |message: &String| message.contains("because it is being terminated");
     if matches!(found.cause, Cause::Finalizer(_)) && history.messages.iter().chain(&event).any(is_refused) {
         outlook = Outlook::Stuck;
@@ -284,8 +288,9 @@ fn finalizer_of(cause: &Cause) -> Option<&str> {
     }
 }
 
-/// Finds admission webhooks that reject updates, and thereby prevent controllers from removing finalizers. Webhooks are
-/// configured per resource, so one dry run per resource is enough.
+/// Returns a section for each resource whose updates are rejected by an admission webhook or by validation, so that
+/// controllers cannot remove their finalizers. Webhooks are configured per resource, so this sends a dry-run update for
+/// only one object of each resource.
 fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) -> Vec<Section> {
     /// The maximum number of dry runs. Each can take ten seconds or more if a webhook does not respond.
     const CHECKS_MAX: usize = 5;

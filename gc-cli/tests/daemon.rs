@@ -14,7 +14,7 @@ use gc_tests::sim::{Method, Timestamp};
 
 use crate::world::{apply, kubeconfig, run, start};
 
-/// The program `kubectl-gc`, whose `PATH` has only the scripts in `tests/bin`.
+/// Runs the `kubectl-gc` executable with `PATH` set to `tests/bin`, whose scripts replace kubectl and the browser.
 struct Plugin {
     kubeconfig: PathBuf,
     ui: Option<Child>,

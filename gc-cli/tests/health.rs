@@ -17,7 +17,8 @@ fn evidence() -> ControllerEvidence {
     ControllerEvidence { now_s: seconds(NOW), ..ControllerEvidence::default() }
 }
 
-/// An object whose finalizer was added by `writer`, whose last write was at the time of day `written`.
+/// The history of a terminating object. `writer` added `finalizer`, and last updated the object at `written`, a time on
+/// the same day as `NOW`.
 fn object(finalizer: &str, writer: &str, written: &str) -> ObjectHistory {
     let finalizers = json!({format!("v:{finalizer:?}"): {}});
     ObjectHistory::new(&json!({
@@ -117,8 +118,8 @@ fn x1_contradictory_evidence_does_not_count_as_running() {
     "#]].assert_eq(&health.concat());
 }
 
-/// A released Lease must not hide a held Lease with the same name, because any tenant can create a Lease that is named
-/// after a controller.
+/// A Lease without a holder must not hide a held Lease of the same name in another namespace. Otherwise any tenant
+/// could make a controller look stopped by creating a Lease that is named after it.
 #[test]
 fn x1_released_lease_does_not_hide_one_that_is_held() {
     let lease = |(name, holder, age_s): (&str, &str, i64)| Lease {

@@ -109,7 +109,8 @@ fn x2_wait_shows_each_change() {
     let (front, _) = start("cm/a @shop finalizers=[example.com/hold] deleting");
     let output = thread::scope(|scope| {
         let waits = thread::Builder::new().spawn_scoped(scope, || run(&front, "wait cm/a")).unwrap();
-        // Wait for the command's initial read and its first poll.
+        // Remove the finalizer only after the command has read the object twice (its initial read and its first poll),
+        // so that it first reports the object as terminating.
         while front.with(|server| server.requests().filter(|it| it.target.ends_with("/configmaps/a")).count())
             < 2
         {

@@ -14,7 +14,8 @@ use crate::world::run;
 /// The default number of random clusters. `$PREVIEWS` overrides it (`cargo xtask simulate --previews` uses 10,000), and
 /// `$PREVIEWS_FROM` sets the first seed.
 const FEW: u64 = 20;
-/// How many orderings of requests to try. Races can change the result, so the preview needs to match only one ordering.
+/// The number of request orderings to simulate for each deletion. Races can change which objects are deleted, so the
+/// preview has to match the result of only one ordering.
 const ORDERS: u64 = 30;
 
 #[test]

@@ -8,7 +8,7 @@
 //! delete ns/shop                                     somebody deletes an object
 //! uses pod/db-0 @shop data                           a pod with the claim `data` as a volume
 //! runs pod/db-0 @shop node-1                         a pod on this node
-//! finished backup @shop 1h 100                        a job that finished 1h ago, with this TTL in seconds or `none`
+//! finished backup @shop 1h 100                       a job that finished 1h ago, with this TTL in seconds or `none`
 //! owns cm/b cm/a @shop                               the second object gets the first one as its owner
 //! volume pv/disk-1 rook-ceph/data Retain             a volume that is bound to a claim; `Delete` is the default
 //! status node/a {"conditions": []}                   the status of an object
@@ -25,8 +25,8 @@
 //! forbidden secrets                                  the user may not list a resource
 //! ```
 //!
-//! Everything except Leases happened three days ago. A line that begins with `$` runs `kubectl gc` with these arguments,
-//! and `---` begins a new cluster.
+//! Unless the list above gives another time, everything happened three days ago. A line that begins with `$` runs
+//! `kubectl gc` with the rest of the line as its arguments, and `---` begins a new cluster.
 
 use std::io::BufRead;
 use std::path::PathBuf;
@@ -89,7 +89,8 @@ fn folded(value: &Value, indent: &str) -> String {
     format!("{}\n{}\n{indent}{}", brackets[0], parts.join(",\n"), brackets[1])
 }
 
-/// Runs `kubectl gc` with `args`, and checks that it changes nothing. Returns its output and its exit status.
+/// Runs `kubectl gc` with `args`, and checks that it changes nothing. Returns its output and its exit status, with the
+/// cluster's creation time replaced by `THEN`.
 pub fn run_reading((front, then): &(Front, Timestamp), args: &str) -> String {
     let then_s = Timestamp::from_second(then.as_second()).unwrap().to_string();
     let output = run(front, args).0.replace(&then_s, "THEN");
@@ -123,7 +124,7 @@ pub fn run_with(front: &Front, args: &str, input: Option<&mut dyn BufRead>) -> (
     run_on(front, args, Terminal { input, ..Terminal::default() })
 }
 
-/// Writes a kubeconfig, which the caller deletes.
+/// Writes a temporary kubeconfig for `front` and returns its path. The caller must delete the file.
 pub fn kubeconfig(front: &Front) -> PathBuf {
     static NUMBER: AtomicU32 = AtomicU32::new(0);
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -138,7 +139,7 @@ pub fn kubeconfig(front: &Front) -> PathBuf {
     file
 }
 
-/// Runs a command on a terminal.
+/// Like [`run`], but with the input, progress indicator and color setting of `terminal`.
 pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, String) {
     let file = kubeconfig(front);
     let args = format!("kubectl-gc --kubeconfig {} {args}", file.display());
@@ -315,7 +316,7 @@ fn break_part(server: &mut ApiServer, verb: &str, what: &str) {
     }
 }
 
-/// The path of `ns/NAME`, `node/NAME` or another object in the core group, or of `PLURAL.GROUP/NAME`.
+/// The URL path of an object. `words` is `TYPE/NAME` or `PLURAL.GROUP/NAME`, optionally followed by `@NAMESPACE`.
 fn path(words: &[&str]) -> String {
     let (kind, name) = words[0].split_once('/').unwrap();
     if let Some((plural, group)) = kind.split_once('.') {

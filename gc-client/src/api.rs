@@ -19,7 +19,8 @@ pub(crate) const ACCEPT_JSON: &str = "application/json";
 pub const MERGE_PATCH: &str = "application/merge-patch+json";
 
 impl Client {
-    /// Reads one object's metadata. A 429 is returned at once, with its `Retry-After`.
+    /// Reads one object's metadata. A 429 or 503 is not retried: it is returned at once as an error that has the
+    /// `Retry-After` delay.
     ///
     /// # Errors
     ///
@@ -83,8 +84,8 @@ pub(crate) fn object_path(
 
 /// Fails if `segment` is not a valid object or namespace name, according to apimachinery's `IsValidPathSegmentName`.
 ///
-/// An empty name would stand for the whole collection, and a DELETE would delete all its objects. A name with a slash,
-/// even an escaped one, would stand for another object, because servers unescape a path before they split it.
+/// A path with an empty name addresses the whole collection, so a DELETE would delete all its objects. A name with a
+/// slash, even an escaped one, would address another object, because servers unescape a path before they split it.
 pub(crate) fn check_segment(method: &Method, collection: &str, segment: &str) -> Result<(), Error> {
     if matches!(segment, "" | "." | "..") || segment.contains(['/', '%']) {
         let cause = format!("{segment:?} cannot be the name of an object or a namespace");

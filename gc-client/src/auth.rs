@@ -20,14 +20,15 @@ const PLUGIN_WITHIN: Duration = Duration::from_secs(60);
 /// How often to check whether a plugin has exited.
 const PLUGIN_POLL: Duration = Duration::from_millis(20);
 
-/// The timeout for the remaining output after a plugin has exited. A child process of the plugin may keep the pipe
-/// open.
+/// How long to wait for the end of a plugin's output after the plugin has exited. The wait needs a limit, because a
+/// child process of the plugin may keep the pipe open.
 const OUTPUT_AFTER_END: Duration = Duration::from_secs(2);
 
 /// The size limit for the output of a plugin. Tokens and certificates have a few kilobytes.
 const PLUGIN_OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
-/// A token is renewed this long before it expires, since a request may take a while to arrive.
+/// A credential from a plugin is renewed this long before it expires, so that it is still valid when a request reaches
+/// the server.
 const EXPIRY_MARGIN_S: i64 = 10;
 
 /// How the client authenticates, apart from a client certificate.
@@ -55,12 +56,12 @@ pub(crate) struct Credential {
     pub(crate) authorization: Option<Secret>,
     /// A client certificate and its key, from a plugin.
     pub(crate) identity: Option<(PemText, PemText)>,
-    /// When the plugin must run again.
+    /// When the credential expires. Only credentials from an exec plugin can have an expiry time.
     expires: Option<jiff::Timestamp>,
 }
 
 impl Credential {
-    /// Whether the plugin must run again.
+    /// Whether the credential has expired or is about to expire, so that the exec plugin must run again.
     pub(crate) fn is_stale(&self, now: jiff::Timestamp) -> bool {
         let renew_at = now.as_second().saturating_add(EXPIRY_MARGIN_S);
         self.expires.is_some_and(|expires| renew_at >= expires.as_second())
@@ -81,7 +82,8 @@ impl Auth {
         Auth::Header { authorization: Secret::new(format!("Basic {pair}")), location }
     }
 
-    /// Returns the credential. For a plugin, it is empty and already expired, so that the caller runs the plugin.
+    /// Returns the current credential, and reads the token file if there is one. For an exec plugin, returns an empty
+    /// credential that has already expired, so that the caller runs the plugin.
     pub(crate) fn read(&self) -> Result<Credential, ConfigError> {
         let authorization = match self {
             Auth::None | Auth::Exec(_) => None,
@@ -162,7 +164,7 @@ impl ExecPlugin {
 
     /// Runs the command and parses its output. The process is killed after 60 s, or when the client shuts down.
     ///
-    /// It inherits standard error, as with kubectl, so that the operator sees its messages.
+    /// As with kubectl, the plugin inherits standard error, so that the user sees its messages.
     pub(crate) fn run(&self, gate: &Gate) -> Result<Credential, Error> {
         let mut child = Command::new(&self.command)
             .args(&self.args)
@@ -201,8 +203,8 @@ impl ExecPlugin {
 
     fn collect(&self, child: &mut Child, gate: &Gate) -> Result<Vec<u8>, Error> {
         let stdout = child.stdout.take().ok_or_else(|| self.error("its output cannot be read"))?;
-        // Another thread reads the output, since a process that the plugin has started may never close the pipe. In
-        // that case the thread is leaked.
+        // Read the output on another thread, because the read can block forever: a child process of the plugin may
+        // never close the pipe. In that case the thread is leaked.
         let (sender, receiver) = crossbeam_channel::bounded(1);
         std::thread::Builder::new()
             .name("exec-plugin".to_owned())

@@ -97,7 +97,8 @@ pub(crate) struct TlsSettings {
     pub(crate) identity: Option<(Pem, Pem)>,
     pub(crate) server_name: Option<ServerName<'static>>,
     pub(crate) insecure: bool,
-    /// The location of the cluster's configuration. Errors about the system's trust store refer to it.
+    /// The configuration field that errors about the system's trust store refer to, such as the cluster's
+    /// `certificate-authority`.
     pub(crate) cluster_location: Location,
 }
 
@@ -142,13 +143,13 @@ impl Config {
     ///
     /// # Errors
     ///
-    /// If there is no configuration or it is invalid. This also checks the keys and certificates.
+    /// If no configuration is found, or if the configuration or any of its keys and certificates is invalid.
     pub fn load(kubeconfig: Option<&Path>, context: Option<&str>) -> Result<Config, ConfigError> {
         Config::load_from(&Environment::of_this_process(), kubeconfig, context)
     }
 
-    /// Reads a kubeconfig from memory. Relative paths in it are relative to the working directory, and
-    /// [`Client::new`](crate::Client::new) checks its certificates and keys.
+    /// Reads a kubeconfig from memory. Relative paths in it are resolved against the working directory. Its
+    /// certificates and keys are not checked until [`Client::new`](crate::Client::new) is called.
     ///
     /// # Errors
     ///
@@ -159,7 +160,7 @@ impl Config {
         })
     }
 
-    /// Uses a server without credentials, for example `http://127.0.0.1:8001`.
+    /// Creates a configuration without credentials for the URL `server`, for example `http://127.0.0.1:8001`.
     pub fn plain(server: &str) -> Config {
         let uri = server.parse::<Uri>().unwrap_or_default();
         let location = Location::new(server, "server");
@@ -219,7 +220,7 @@ impl Config {
             )
         };
         let text = url.reveal_str();
-        // ureq and curl use HTTP if there is no scheme.
+        // A proxy URL without a scheme means HTTP, as in ureq and curl. Add the scheme to check the port.
         let with_scheme = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
         let uri: Uri = with_scheme.parse().map_err(|_| error())?;
         if !has_valid_port(&uri) {
@@ -315,7 +316,7 @@ impl Environment<'_> {
         Environment { get: &|name| std::env::var(name).ok(), service_account: SERVICE_ACCOUNT.into() }
     }
 
-    /// Returns the variable unless it is empty.
+    /// Returns the value of an environment variable, or `None` if it is unset or empty.
     pub(crate) fn get(&self, name: &str) -> Option<String> {
         (self.get)(name).filter(|value| !value.is_empty())
     }
@@ -346,8 +347,8 @@ fn checked_server(server: &str, location: &Location) -> Result<Uri, ConfigError>
     Ok(uri)
 }
 
-/// Whether the port is missing or valid. For an invalid port, ureq would use the default port of the scheme, and send
-/// our credentials to another server.
+/// Whether `uri` has either no port or a valid one. For an invalid port, ureq would fall back to the scheme's default
+/// port, and so could send the credentials to another server.
 fn has_valid_port(uri: &Uri) -> bool {
     let authority = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();
     let host_and_port = authority.rsplit('@').next().unwrap_or_default();

@@ -21,18 +21,18 @@ const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
 /// the limit are reported in [`Discovery::failed`].
 const GROUP_VERSIONS_MAX: usize = 2_000;
 
-/// Reads which resources the server serves. This takes two requests, or one for each version of each group if the
-/// server has no aggregated discovery. The first request is a [`probe`](Client::probe), so that regular discovery also
-/// finds dead connections.
+/// Discovers which resources the server serves. This takes two requests; a server without aggregated discovery needs
+/// one more for each version of each group. The first request is a [`probe`](Client::probe), so that periodic discovery
+/// also detects dead connections.
 ///
-/// A resource is [`preferred`](ApiResource::preferred) as in client-go's `ServerPreferredResources`: in the preferred
-/// version of its group, or in the first version that has it. With aggregated discovery, the preferred version is the
-/// first one that is not stale.
+/// One version of each resource is marked as [`preferred`](ApiResource::preferred), as in client-go's
+/// `ServerPreferredResources`: the group's preferred version if it has the resource, otherwise the first version that
+/// does. With aggregated discovery, a group's preferred version is its first version that is not stale.
 ///
 /// # Errors
 ///
-/// If `/api` or `/apis` cannot be read. An unreadable group version is only reported in [`Discovery::failed`]. A 404
-/// for `/api` is treated the same way, since the server may just be starting.
+/// If `/api` or `/apis` cannot be read. An unreadable group version is not an error, and is reported in
+/// [`Discovery::failed`]. So is a 404 for `/api`, since the server may still be starting.
 ///
 /// # Example
 ///
@@ -53,7 +53,7 @@ pub fn discover(client: &Client) -> Result<Discovery, Error> {
     })
 }
 
-/// Sends a GET for a path with an `Accept` header.
+/// A function that sends a GET. Its arguments are the path and the value of the `Accept` header.
 pub type Get<'g> = &'g dyn Fn(&str, &str) -> Result<Response, Error>;
 
 /// Like [`discover`], but the caller sends the requests, for example to a simulated server.
@@ -99,7 +99,7 @@ fn negotiate(get: Get<'_>, path: &str) -> Result<Response, Error> {
     if response.code == 406 { get(path, ACCEPT_JSON) } else { Ok(response) }
 }
 
-/// Whether this is aggregated discovery. The parameters of the content type may be in any order.
+/// Whether `response` is an aggregated discovery document. The parameters of its content type may be in any order.
 fn is_aggregated(response: &Response) -> bool {
     let has = |wanted: &str| response.content_type.split(';').any(|p| p.trim().eq_ignore_ascii_case(wanted));
     has("as=APIGroupDiscoveryList") && has("g=apidiscovery.k8s.io") && (has("v=v2") || has("v=v2beta1"))
@@ -118,7 +118,7 @@ fn read(path: &str, response: &Response, expected: &str) -> Result<Document, Err
     let document: Document = serde_json::from_slice(&response.body).map_err(|e| decode(e.to_string()))?;
     match document.kind.as_deref().unwrap_or("document without a kind") {
         found if found == expected => Ok(document),
-        // Discovery begins with /api, so another kind of server fails here.
+        // `/api` is requested first, so a wrong document here suggests that the URL is not that of an API server.
         found if path == "/api" => Err(decode(format!(
             "expected {expected}, found a {found:.100}; check that the server's URL in the kubeconfig is that of a \
              Kubernetes API server"
@@ -206,11 +206,13 @@ fn group_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
 
-/// Any discovery document. `kind` determines which field is set. Go encodes an empty list as `null`.
+/// A discovery document of any kind. `kind` determines which of the other fields is set. The lists are optional also
+/// because Go encodes an empty list as `null`.
 #[derive(Deserialize)]
 struct Document {
     kind: Option<String>,
-    /// Aggregated discovery: `apidiscovery.k8s.io/v2` and `v2beta1`, which are equal in these fields.
+    /// The groups in aggregated discovery. `apidiscovery.k8s.io/v2` and `v2beta1` do not differ in the fields that are
+    /// read here.
     items: Option<Vec<AggregatedGroup>>,
     /// Plain discovery at `/api`.
     versions: Option<Vec<String>>,
@@ -256,7 +258,7 @@ struct Named {
     name: String,
 }
 
-/// A version of a group. Plain discovery has only its name.
+/// A version of an API group. With plain discovery, only `name` is set.
 #[derive(Deserialize)]
 struct Version {
     #[serde(rename = "version")]
@@ -276,7 +278,7 @@ impl Version {
     }
 }
 
-/// A resource in either form of discovery.
+/// A resource in aggregated or plain discovery.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ResourceEntry {
@@ -287,11 +289,11 @@ struct ResourceEntry {
     singular_resource: String,
     short_names: Option<Vec<String>>,
     verbs: Option<Vec<String>>,
-    /// Only in aggregated discovery.
+    /// `response_kind` and `scope` are set only by aggregated discovery.
     response_kind: Option<ResponseKind>,
     #[serde(default)]
     scope: String,
-    /// Only in plain discovery.
+    /// `kind` and `namespaced` are set only by plain discovery.
     #[serde(default)]
     kind: String,
     #[serde(default)]

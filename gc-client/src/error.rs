@@ -7,16 +7,17 @@ use gc_core::api::{NAME_BYTES_MAX, Status};
 use serde::Deserialize;
 use serde_json::Value;
 
-/// Longer messages are truncated, since they go to logs and events, and a proxy's error page may have megabytes.
+/// The size limit for an error message, and for the reason, kind, group and UID in a Status. They end up in logs and
+/// events, and a proxy's error page can be megabytes long.
 const MESSAGE_BYTES_MAX: usize = 1024;
 
-/// A longer body is not parsed as a Status, since parsing can use a hundred times the body's size in memory.
+/// The size limit for a body that is parsed as a Status. Parsing can use a hundred times the body's size in memory.
 const STATUS_BYTES_MAX: usize = 256 << 10;
 
 /// Reads the body of an error response, or the object of an ERROR event of a watch.
 ///
-/// A watch event has no HTTP status code; with a `code` of 0 the code of the body is used. If the body is not a `v1`
-/// Status in JSON, it becomes the message, shortened, and `is_status` is false.
+/// For a watch event, which has no HTTP status code, pass 0 as `code`; the code in the body is then used. If the body
+/// is not a `v1` Status in JSON, the result has the shortened body as its message, and `is_status` is false.
 ///
 /// ```
 /// use gc_client::parse_status;
@@ -53,8 +54,8 @@ pub fn parse_status(code: u16, retry_after: Option<Duration>, body: &[u8]) -> St
 /// characters are cleared, since a truncated identifier could match something else.
 pub(crate) fn fit_to_show(mut status: Status) -> Status {
     status.message = shorten(&status.message);
-    // The name may keep control characters: it is only compared with the requested name (D16), and names in owner
-    // references can contain them.
+    // Keep control characters in `status.name`. It is only compared with the requested name (D16), which may come from
+    // an owner reference and contain such characters.
     if NAME_BYTES_MAX < status.name.len() {
         status.name.clear();
     }
@@ -148,7 +149,7 @@ mod tests {
             "reason":"TooManyRequests","details":{"retryAfterSeconds":7,"causes":[]},"code":429}"#;
         let status = parse_status(0, None, body);
         assert_eq!((status.code, status.retry_after), (429, Some(Duration::from_secs(7))));
-        // The header wins over the body.
+        // The `Retry-After` header takes precedence over `retryAfterSeconds` in the body.
         let header = Some(Duration::from_secs(1));
         assert_eq!(parse_status(429, header, body).retry_after, header);
     }

@@ -35,7 +35,8 @@ impl Fields {
     ///
     /// # Errors
     ///
-    /// If there are no paths or too many, if a path has an invalid length, or if its field is always read.
+    /// If there are no paths or more than [`FIELDS_MAX`], if a path has no keys, an empty key or more than
+    /// [`FIELD_KEYS_MAX`] keys, or if it refers to a field that is always decoded, such as `metadata.name`.
     pub fn new<P, K>(paths: impl IntoIterator<Item = P>) -> Result<Fields, String>
     where
         P: IntoIterator<Item = K>,

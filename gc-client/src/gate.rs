@@ -21,7 +21,8 @@ pub(crate) struct Gate {
     requests: Limiter,
     /// Limits concurrent lists. A reflector holds its permit until its watch is open.
     lists: Limiter,
-    /// Serializes waiting lists, so that only one list per `LIST_WAIT_MAX` can exceed the limit.
+    /// Lets only one list wait for a slot at a time. Otherwise all waiting lists would time out together; this way, at
+    /// most one list per `LIST_WAIT_MAX` starts without a free slot.
     next_list: Mutex<()>,
     bucket: Option<Mutex<TokenBucket>>,
     /// Dropped to close the gate.
@@ -74,7 +75,7 @@ impl Gate {
         self.wait(&self.lists, &after(LIST_WAIT_MAX))
     }
 
-    /// Blocks until a slot is free. After the timeout, the permit is granted anyway.
+    /// Blocks until `limiter` has a free slot. If `timeout` fires first, the permit is granted anyway.
     fn wait<'g>(&self, limiter: &'g Limiter, timeout: &Receiver<Instant>) -> Result<Permit<'g>, Error> {
         self.pause(Duration::ZERO)?;
         select! {
@@ -106,7 +107,7 @@ impl Gate {
 struct TokenBucket {
     qps: f64,
     burst: f64,
-    /// Negative while requests wait.
+    /// The available tokens. The number is negative while requests wait for tokens that they have reserved.
     tokens: f64,
     updated: Instant,
 }

@@ -20,7 +20,8 @@ use crate::{Error, Status, parse_status};
 /// of a thousand custom resources about ten. Lists are read as streams.
 const BODY_BYTES_MAX: u64 = 16 << 20;
 
-/// Slightly longer than the API server's default request timeout of 60 s.
+/// The default of [`Options::response_timeout`]. It is slightly longer than the API server's default request timeout of
+/// 60 s, so that the server times out first.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(65);
 
 /// The timeout for reading a whole non-streamed body. Otherwise a server that sends a byte now and then could occupy a
@@ -36,18 +37,19 @@ const RETRY_TOTAL_MAX: Duration = Duration::from_secs(30);
 /// The stack size of a thread that opens a stream, twenty times what a TLS handshake needs.
 const OPENER_STACK_BYTES: usize = 1 << 20;
 
-/// See [`Request::audit_id`].
+/// The header that carries [`Request::audit_id`].
 const AUDIT_ID: http::HeaderName = http::HeaderName::from_static("audit-id");
 
 /// The options of a [`Client`]. The server and the credentials are in [`Config`].
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The maximum number of requests in flight; at least 1. Lists and watches do not count, since there is one for
-    /// each resource.
+    /// The maximum number of requests in flight; at least 1. Lists and watches do not count against this limit, since
+    /// there is only one for each resource.
     pub max_in_flight: usize,
     /// The maximum number of requests per second, like `--kube-api-qps` of kube-controller-manager; 0 for no limit.
     pub qps: f32,
-    /// The number of requests that may exceed `qps` for a moment, like `--kube-api-burst`.
+    /// The number of requests that may be sent at once before `qps` limits the rate, like `--kube-api-burst` of
+    /// kube-controller-manager.
     pub burst: u32,
     /// The timeout for the response headers, and for each read of the body. Lists and watches have separate timeouts.
     pub response_timeout: Duration,
@@ -80,7 +82,7 @@ pub struct Request<'a> {
     pub accept: &'a str,
     /// The `Content-Type` header; empty for none.
     pub content_type: &'a str,
-    /// Empty for no body.
+    /// The request body; empty for none.
     pub body: &'a [u8],
     /// The ID of the request in the API server's audit log; if it is empty, the server chooses one.
     pub audit_id: &'a str,
@@ -177,7 +179,7 @@ impl Client {
     /// A GET is retried in these cases:
     ///
     /// - after a 429 or 503 with a `Retry-After`, at most five times and within 30 s;
-    /// - once after a 401 or an untrusted certificate, if the files or the plugin provide new credentials;
+    /// - once after a 401 or an untrusted certificate, if reloading yields new credentials or certificates;
     /// - once if the server has just closed the connection.
     ///
     /// All other methods are refused with [`Error::Invalid`]: only a [`Writer`](crate::Writer) may change objects.
@@ -303,15 +305,15 @@ impl Client {
     /// Sends a GET and checks whether the open connections still work. They can die silently if a load balancer or a
     /// firewall drops them.
     ///
-    /// The request uses the connection of the previous probe. If this connection times out after `within`, but a new
-    /// connection gets a response, all connections count as dead and are closed. Requests and streams on them fail with
-    /// [`Error::Transport`], and their callers try again. If the new connection gets no response either, the server is
-    /// slow or down, and the connections stay open. (HTTP/2 has pings for this, but an HTTP/1.1 stream occupies its
-    /// connection.)
+    /// The request reuses the connection of the previous probe. If the request times out after `within`, but succeeds
+    /// on a new connection, the client considers all older connections dead and closes them. Requests and streams on
+    /// them fail with [`Error::Transport`], and their callers try again. If the new connection gets no response either,
+    /// the server is slow or down, and the connections stay open. (HTTP/2 detects dead connections with pings, but
+    /// HTTP/1.1 cannot send anything on a connection that a stream occupies.)
     ///
     /// # Errors
     ///
-    /// As [`Client::send`], which also says when a request is sent again.
+    /// As [`Client::send`].
     pub fn probe(&self, request: &Request<'_>, within: Duration) -> Result<Response, Error> {
         if request.method != Method::GET {
             reads_only().map_err(|cause| invalid(request, &cause))?;
@@ -385,7 +387,7 @@ struct Retry {
     waited: Duration,
 }
 
-/// Why there is no response.
+/// A request that failed without a complete response. `kind` determines whether it can be retried.
 struct Failure {
     kind: FailureKind,
     error: Error,
@@ -428,7 +430,7 @@ impl Inner {
         agent: &ureq::Agent,
         within: Duration,
     ) -> Result<Head, Failure> {
-        // Without the slash, the path could change the host.
+        // The path is appended to the server's URL, so without a leading slash it could change the host.
         if !request.path.starts_with('/') {
             return Err(invalid(request, "the path does not start with '/'").into());
         }
@@ -465,7 +467,8 @@ impl Inner {
         head
     }
 
-    /// Whether a GET can be sent again after this failure: once over a new connection, and once with new certificates.
+    /// Whether a GET can be retried after `failure`. A request is retried at most once after a closed connection, and
+    /// once after a certificate error if reloading yields new certificates or credentials.
     fn can_retry(&self, retry: &mut Retry, current: &Snapshot, failure: &Failure) -> Result<bool, Error> {
         match failure.kind {
             FailureKind::Stale => Ok(!std::mem::replace(&mut retry.reconnected, true)),
@@ -615,7 +618,7 @@ pub(crate) fn format_of(content_type: &str, request: impl FnOnce() -> String) ->
     })
 }
 
-/// The body of a list or watch.
+/// The streamed response body of a list or a watch.
 ///
 /// A read that waits longer than the `within` of [`Client::open`] fails with [`io::ErrorKind::TimedOut`]. No byte is
 /// lost, and the caller can continue to read. A truncated body fails with [`io::ErrorKind::UnexpectedEof`], and after

@@ -163,7 +163,8 @@ struct Merged {
     users: Vec<Entry<User>>,
 }
 
-/// Reads the files with `read`, and resolves a context. As with kubectl, some of the files may be missing.
+/// Reads and merges `files` with `read`, and resolves `context`, or else the `current-context`. As with kubectl,
+/// missing files are skipped as long as at least one file exists.
 pub(crate) fn load(
     environment: &Environment<'_>,
     files: &[PathBuf],
@@ -408,7 +409,8 @@ fn refuse_redacted(value: &str, location: &Location) -> Result<(), ConfigError> 
 /// Fails if `path` holds the contents of a file instead of a path. Otherwise the "file not found" error would print
 /// these contents, which may be credentials.
 pub(crate) fn refuse_contents(path: &str, location: &Location, fix: &str) -> Result<(), ConfigError> {
-    // How YAML, JSON and PEM begin, as text and in base64. The prefix of base64 JSON also matches a JSON Web Token.
+    // The first characters of a YAML kubeconfig, of JSON and of PEM, as plain text and in base64. `eyJ` (JSON in
+    // base64) also matches a JSON Web Token.
     const BEGINNINGS: [&str; 6] = ["apiVersion:", "{\"", "-----BEGIN ", "YXBpVmVyc2lvb", "eyJ", "LS0t"];
     let text = path.trim();
     let looks_like_contents = text.contains('\n') || BEGINNINGS.iter().any(|it| text.starts_with(it));
@@ -431,7 +433,8 @@ fn identity(user: &Entry<User>) -> Result<Option<(Pem, Pem)>, ConfigError> {
     Err(user.error(missing, &cause, &format!("set {missing} or {missing}-data")))
 }
 
-/// Like client-go, prefers a token file to a token, a token to a password, and a password to a plugin.
+/// Chooses how the user authenticates. As in client-go, the order of precedence is: token file, token, password, exec
+/// plugin.
 fn auth_of(user: &Entry<User>, cluster: &Entry<Cluster>) -> Result<Auth, ConfigError> {
     let value = &user.value;
     let location = |field: &str| user.location(field);

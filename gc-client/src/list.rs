@@ -15,16 +15,17 @@ use crate::watch::timeout_reader::TimeoutReader;
 use crate::wire::{ItemSink, ListEnd, WireError, read_list};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 
-/// The number of objects in each page. The client decodes pages as a stream, so large pages cost memory only on the
-/// server.
+/// The number of objects in each page of a metadata-only list. The client decodes pages as a stream, so large pages
+/// cost memory only on the server.
 const PAGE_SIZE: u32 = 5_000;
-/// The page size if fields are requested. The server then sends full objects of several kilobytes each.
+/// The page size if the caller requests [`Fields`]. It is smaller, because the server then sends full objects of
+/// several kilobytes each.
 const FULL_PAGE_SIZE: u32 = 500;
 /// The length limit for a continue token. A longer token would not fit into the request buffer.
 const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
 /// A list with more pages is assumed to be endless. With 5,000 objects in each page this is fifty million objects.
 pub(crate) const PAGES_MAX: u32 = 10_000;
-/// The timeout for the response headers, and for each read of the body.
+/// The timeout for the response headers of a page, and for each read of its body.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// The timeout for reading a whole page.
 const PAGE_TIME_MAX: Duration = Duration::from_secs(60);
@@ -51,8 +52,8 @@ pub(crate) fn can_continue(token: &str) -> bool {
     token.len() <= CONTINUE_TOKEN_BYTES_MAX && !URL_SAFE_NO_PAD.decode(token).is_ok_and(has_replaced_bytes)
 }
 
-/// Whether a request failed because the server's watch cache is behind. The first page of a list then comes from etcd,
-/// but the next page waits for the cache. A list without pagination succeeds.
+/// Whether a request failed because the server's watch cache is behind etcd. The server reads the first page of a list
+/// from etcd, but for later pages it waits for the cache and times out. A list without pagination avoids this error.
 pub(crate) fn is_cache_behind(error: &Error) -> bool {
     let message = "Timeout: Too large resource version";
     matches!(error, Error::Status(status) if status.code == 504 && status.message.starts_with(message))
@@ -66,7 +67,7 @@ impl Client {
     /// # Errors
     ///
     /// As [`Client::open`], and [`Error::Decode`] if the response is not a list, or has objects of another namespace.
-    /// `sink` may have received some of the other objects by then.
+    /// `sink` may have received a part of the list before the error.
     pub fn list(
         &self,
         resource: &ApiResource,
@@ -161,7 +162,7 @@ impl Client {
         }
     }
 
-    /// Returns the error for a request whose response could not be read to its end.
+    /// Converts an error from reading or decoding the response to `request` into an [`Error`].
     pub(crate) fn stream_error(&self, request: String, error: WireError) -> Error {
         match error {
             WireError::Status(status) => Error::Status(status),

@@ -17,7 +17,8 @@ struct State {
 }
 
 impl Outages {
-    /// Records a response with any status.
+    /// Records that the server responded to a list or watch. Any response ends an outage, even one with an error
+    /// status.
     pub(crate) fn answered(&self) {
         let mut state = self.lock();
         state.ended += u64::from(std::mem::take(&mut state.is_down));

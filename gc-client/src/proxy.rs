@@ -9,8 +9,8 @@ use ureq::http::Uri;
 use crate::config::{Environment, Location};
 use crate::secret::Secret;
 
-/// Returns the value of `HTTPS_PROXY` or `HTTP_PROXY`, depending on the server's scheme. Loopback addresses and hosts
-/// in `NO_PROXY` are reached directly.
+/// Returns the proxy URL from `HTTPS_PROXY` or `HTTP_PROXY`, depending on the server's scheme, and the variable that it
+/// came from. Returns `None` if the variable is not set, or if the server is on loopback or matches `NO_PROXY`.
 pub(crate) fn from_environment(environment: &Environment<'_>, server: &Uri) -> Option<(Secret, Location)> {
     let names = match server.scheme_str() {
         Some("https") => ["HTTPS_PROXY", "https_proxy"],
@@ -37,9 +37,9 @@ pub(crate) fn without_brackets(host: &str) -> &str {
     host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host)
 }
 
-/// Whether an entry of `NO_PROXY` matches. It can be `*`, an address, a CIDR block (`10.0.0.0/8`), a domain with its
-/// subdomains (`example.com`), or only the subdomains (`.example.com`, `*.example.com`). Addresses and domains may end
-/// in `:port`.
+/// Whether an entry of `NO_PROXY` matches `host` and `port`. An entry can be `*`, an address, a CIDR block
+/// (`10.0.0.0/8`), a domain with its subdomains (`example.com`), or only the subdomains (`.example.com`,
+/// `*.example.com`). Addresses and domains may end in `:port`.
 fn matches(entry: &str, host: &str, port: u16) -> bool {
     if entry == "*" {
         return true;

@@ -16,7 +16,7 @@ impl Secret {
         &self.0
     }
 
-    /// The value as text. Callers have checked that it is valid UTF-8.
+    /// Returns the value as text, or an empty string if it is not valid UTF-8.
     pub(crate) fn reveal_str(&self) -> &str {
         std::str::from_utf8(&self.0).unwrap_or_default()
     }

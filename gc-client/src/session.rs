@@ -13,38 +13,40 @@ use crate::proxy::is_loopback;
 use crate::tls::{self, CachingResolver, Material, PLAINTEXT_BYTES, TlsConnector};
 use crate::{Error, auth};
 
-/// How often token and certificate files are read again. A projected token is rotated at least two minutes before it
-/// expires.
+/// How often token and certificate files are read again. Kubernetes rotates a projected service account token at least
+/// two minutes before it expires, so the client picks up the new token in time.
 const FILES_EVERY: Duration = Duration::from_secs(60);
 
-/// The minimum time between two attempts to renew refused credentials, so that twenty workers that receive a 401 do not
-/// run the plugin twenty times.
+/// The minimum time between two renewals of rejected credentials, and before a failed exec plugin runs again. Without
+/// it, twenty workers that receive a 401 would run the plugin twenty times.
 const REFRESH_PAUSE: Duration = Duration::from_secs(5);
 
 // Each phase of a request has its own timeout. An overall deadline would end watches early.
 
-/// The connect timeout.
+/// The timeout for opening a connection, unless `Options::response_timeout` is shorter.
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
-/// The timeout for sending a request.
+/// The timeout for sending the headers of a request, and separately for sending its body.
 const SEND_WITHIN: Duration = Duration::from_secs(30);
 
 /// How long an idle connection is kept. It is below the API server's idle timeout of 90 s, so that a request does not
 /// race with the server closing the connection.
 const IDLE_AT_MOST: Duration = Duration::from_secs(60);
 
-/// The sizes of the buffers for input and output of a socket.
+/// The default sizes of a socket's input buffer and output buffer.
 const SOCKET_BYTES: (usize, usize) = (PLAINTEXT_BYTES, PLAINTEXT_BYTES);
-/// Small buffers for watches with TLS and without a proxy, since there are hundreds of them.
+/// The socket buffer sizes (input, output) for watches that use TLS and no proxy. They are small, because a client has
+/// hundreds of watches.
 const WATCH_SOCKET_BYTES: (usize, usize) = (4 << 10, 1 << 10);
-/// Large buffers for lists with TLS and without a proxy, big enough for a whole TLS record. Few lists are read at once.
+/// The socket buffer sizes (input, output) for lists that use TLS and no proxy. The input buffer holds a whole TLS
+/// record, which is affordable because few lists are read at once.
 const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
 
 /// The maximum number of idle connections for lists and for watches. Few lists are read at once (see
 /// [`gate`](crate::gate)), and each connection uses 50 KB.
 const IDLE_STREAMS_MAX: usize = 4;
 
-/// The size limit for response headers. It is smaller than the buffer, since ureq mistakes a full buffer for a closed
-/// connection.
+/// The size limit for response headers. It must be smaller than a connection's input buffer, because ureq mistakes a
+/// full buffer for a closed connection.
 const RESPONSE_HEAD_BYTES_MAX: usize = PLAINTEXT_BYTES - 1;
 
 /// The connection pools.
@@ -74,7 +76,8 @@ pub(crate) struct Snapshot {
     pub(crate) agents: Arc<Agents>,
     /// The `Authorization` header and the impersonation headers.
     pub(crate) headers: Arc<[(HeaderName, HeaderValue)]>,
-    /// Incremented when credentials or certificates change, to tell whether a 401 was caused by stale credentials.
+    /// Incremented when credentials or certificates change. After a 401, it shows whether they have already been
+    /// renewed since the request was sent.
     pub(crate) generation: u64,
 }
 
@@ -89,14 +92,15 @@ pub(crate) struct Session {
 struct State {
     current: Snapshot,
     material: Material,
-    /// The latest credential of the plugin or the token file.
+    /// The credential in use, from the kubeconfig, the token file or the exec plugin.
     credential: Credential,
     files_read_at: Instant,
     /// When credentials were last renewed after a refused request.
     refreshed_at: Option<Instant>,
-    /// When and how the plugin last failed.
+    /// The time and the error of the exec plugin's last run, if that run failed.
     failure: Option<(Instant, Error)>,
-    /// Pools that were replaced by a certificate rotation. Their streams stay open, so `shut_down` must close them too.
+    /// Connection pools that were replaced when certificates changed. Their lists and watches stay open, so `shut_down`
+    /// and `reconnect` must close these pools too.
     retired: Vec<Weak<Agents>>,
 }
 
@@ -126,8 +130,8 @@ impl Session {
 
     /// Returns the connections and headers for the next request, after renewing them if necessary.
     ///
-    /// The plugin runs while the lock is held, since all requests need its result. It is killed after a timeout, or
-    /// when the client shuts down.
+    /// The exec plugin runs while the session is locked, since all requests need its result. The plugin is killed after
+    /// a timeout, or when the client shuts down.
     pub(crate) fn current(&self, gate: &Gate) -> Result<Snapshot, Error> {
         let mut state = self.lock();
         let now = Instant::now();
@@ -142,8 +146,8 @@ impl Session {
         if gate.is_closed() { Err(Error::ShutDown) } else { Ok(state.current.clone()) }
     }
 
-    /// Renews the credentials after the server rejected a request that used `generation`. Returns true if newer
-    /// credentials are available.
+    /// Renews the credentials and certificates after a request that used `generation` failed with a 401 or an untrusted
+    /// certificate. Returns true if a newer generation is available.
     pub(crate) fn refresh(&self, gate: &Gate, generation: u64) -> Result<bool, Error> {
         let mut state = self.lock();
         let now = Instant::now();
@@ -167,7 +171,8 @@ impl Session {
         }
     }
 
-    /// Returns the same credentials with empty connection pools.
+    /// Returns a snapshot with the current credentials and new, empty connection pools. A request that uses it has to
+    /// open a new connection.
     pub(crate) fn unconnected(&self) -> Result<Snapshot, Error> {
         let state = self.lock();
         let agents = build_agents(&self.config, &self.options, &self.resolver, &state.material)?;
@@ -217,7 +222,8 @@ impl Session {
         }
     }
 
-    /// Starts to use new credentials and the current certificate files.
+    /// Switches to `credential` and rereads the certificate files. If the certificates have changed, also replaces the
+    /// connection pools.
     fn adopt(&self, state: &mut State, credential: Credential) -> Result<(), Error> {
         let mut material = self.config.tls.read()?;
         if credential.identity.is_some() {
@@ -306,8 +312,8 @@ fn build_agents(
             .max_idle_connections_per_host(idle_max);
         tls::agent(config.build(), connector.clone(), resolver.clone())
     };
-    // Only direct TLS connections can use smaller socket buffers. Without TLS or with a proxy, HTTP headers must fit
-    // into these buffers.
+    // Only direct TLS connections can use the socket buffer sizes for lists and watches. Without TLS or with a proxy,
+    // the socket buffers must be large enough for the HTTP headers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // The next list or watch soon reuses an idle connection, so a small pool is enough.
     let streams = |bytes| agent(if is_direct_tls { bytes } else { SOCKET_BYTES }, IDLE_STREAMS_MAX);

@@ -4,7 +4,8 @@ use strsim::damerau_levenshtein;
 
 use crate::{ApiResource, Discovery};
 
-/// The maximum edit distance. A more distant name is probably not a typo.
+/// The maximum edit distance for a resource name, and separately for its group. A larger difference is probably not a
+/// typo.
 const TYPOS_MAX: usize = 2;
 
 /// Returns the served resource whose name is closest to `wanted`. Tolerates a wrong group, a singular or short name,

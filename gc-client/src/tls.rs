@@ -22,7 +22,8 @@ use ureq::unversioned::transport::{
 
 use crate::config::{ConfigError, Location, PemText, TlsSettings};
 
-/// The files with the system's trusted roots, in the order in which Go looks for them. The first that exists is used.
+/// The files with the system's trusted roots, in the order in which Go looks for them. The first readable file is used,
+/// but `SSL_CERT_FILE` takes precedence.
 const SYSTEM_BUNDLES: [&str; 6] = [
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -35,7 +36,7 @@ const SYSTEM_BUNDLES: [&str; 6] = [
 /// The contents of the certificate and key files. The TLS configuration needs rebuilding only if they change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Material {
-    /// `None` for the system's roots.
+    /// The CA certificates for verifying the server; `None` to use the system's trusted roots.
     pub(crate) roots: Option<PemText>,
     /// The client's certificate chain and its key.
     pub(crate) identity: Option<(PemText, PemText)>,
@@ -68,7 +69,7 @@ pub(crate) fn client_config(
     };
     let Some((chain, key)) = &material.identity else { return Ok(Arc::new(builder.with_no_client_auth())) };
     let certificates = certificates(chain)?;
-    // The parser's error may quote the text, so it is not shown.
+    // Discard the parser's error, because it may quote the private key.
     let private_key = PrivateKeyDer::from_pem_slice(key.text.reveal()).map_err(|_| {
         key.location.error(
             "it contains no private key",
@@ -134,8 +135,8 @@ fn certificates(pem: &PemText) -> Result<Vec<CertificateDer<'static>>, ConfigErr
     Err(pem.location.error(cause, fix))
 }
 
-/// Fails if the client certificate has expired or is not valid yet. The API server would only return a 401 without a
-/// reason.
+/// Fails if the client certificate has expired or is not valid yet. Without this check, the user would only see a 401
+/// from the API server, with no reason.
 pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
     let chain = certificates(pem)?;
     let Some(why) = chain.first().and_then(validity_error) else { return Ok(()) };
@@ -158,8 +159,8 @@ fn validity_error(certificate: &CertificateDer<'static>) -> Option<String> {
     }
 }
 
-/// Says when the certificate expired or becomes valid. The current time is left out, so that repeated messages are
-/// equal.
+/// Says when the certificate expired or becomes valid; `None` for other errors. The message leaves out the current
+/// time, so that the log can deduplicate it.
 fn explain_validity(error: &CertificateError) -> Option<String> {
     let date = |time: UnixTime| {
         let time = i64::try_from(time.as_secs()).ok().and_then(|s| jiff::Timestamp::from_second(s).ok());
@@ -219,7 +220,7 @@ impl Resolver for CachingResolver {
     ) -> Result<ResolvedSocketAddrs, ureq::Error> {
         let authority = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();
         let key = format!("{}://{authority}", uri.scheme_str().unwrap_or_default());
-        // The lock is not held while the name is resolved.
+        // Release this lock before any DNS lookup, so that a slow lookup does not block other requests.
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(cached) = last.as_mut().filter(|cached| cached.authority == key) else {
             drop(last);
@@ -306,8 +307,8 @@ impl<In: Transport> Connector<In> for TlsConnector {
     }
 }
 
-/// The size of a connection's plaintext buffer. It must hold all response headers, and the longest request header,
-/// which is the token.
+/// The buffer size that unencrypted HTTP data needs. A buffer must hold all headers of a response together, and the
+/// longest header of a request, which is the token.
 pub(crate) const PLAINTEXT_BYTES: usize = 8 << 10;
 
 /// Buffers for the decrypted content of a connection. They take no memory before they are used.
@@ -319,8 +320,8 @@ fn plaintext_buffers() -> LazyBuffers {
 /// A TLS connection.
 pub(crate) struct TlsTransport {
     buffers: LazyBuffers,
-    /// Buffered output. ureq writes the headers and the body of a request separately; they are sent together when it
-    /// waits for the response.
+    /// Output that has not been sent yet. ureq writes the headers and the body of a request separately. They are
+    /// collected here, so that a small request is sent as one TLS record when ureq starts to wait for the response.
     unsent: Vec<u8>,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
 }
@@ -373,8 +374,8 @@ impl TlsTransport {
         Ok(())
     }
 
-    /// Blocks until rustls has plaintext, and feeds it all buffered input at once. On its own, rustls looks for a
-    /// complete record after every 4 KB, and copies the partial record each time.
+    /// Blocks until rustls has plaintext, and passes all buffered input to rustls at once. This is faster than letting
+    /// rustls read: it would look for a complete record after every 4 KB, and copy the partial record each time.
     fn decrypt(&mut self) -> io::Result<()> {
         let StreamOwned { conn, sock } = &mut self.stream;
         // Stop if rustls needs to write first, for example during a handshake. The caller's next read of the stream
@@ -387,7 +388,7 @@ impl TlsTransport {
             // Ignore errors: input is already buffered, so `read_tls` can fail only because rustls' own buffer is full.
             while sock.get_mut().buffers().can_use_input() && conn.read_tls(sock).is_ok() {}
             if let Err(error) = conn.process_new_packets() {
-                // Sends the alert, so that the server learns the reason.
+                // Send the TLS alert that rustls has queued, so that the server learns why the connection failed.
                 let _ = conn.write_tls(sock);
                 return Err(io::Error::new(io::ErrorKind::InvalidData, error));
             }

@@ -11,21 +11,21 @@ use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, check_segment, decode, decode_obj
 use crate::http::{Client, Method, Request, Response, require_success};
 use crate::{ApiResource, Error, ObjectMeta, PatchType, Propagation};
 
-/// How an object is deleted. Both preconditions are always sent (D11), so the server answers 409 if the object was
-/// recreated or has changed since the decision.
+/// The options of a delete request. The UID and the resourceVersion are always sent as preconditions (D11), so the
+/// server answers 409 if the object was recreated or changed after the caller decided to delete it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeleteOptions<'a> {
-    /// The UID of the object that the decision was about.
+    /// The UID of the object that the caller decided to delete.
     pub uid: &'a str,
-    /// The resourceVersion that the decision was based on.
+    /// The resourceVersion that the object had when the caller decided to delete it.
     pub resource_version: &'a str,
-    /// What happens to its dependents.
+    /// What happens to the object's dependents.
     pub propagation_policy: Propagation,
 }
 
 /// Sends requests that change objects. A [`Client`] alone refuses them, so a program without a `Writer` cannot write.
 ///
-/// Clones are cheap. Each request is sent once and never repeated, because the decision behind it may be stale.
+/// Clones are cheap. A write is never retried, because the caller's decision to write may be stale by then.
 #[derive(Clone)]
 pub struct Writer {
     client: Client,
@@ -42,8 +42,9 @@ impl Writer {
         Writer::with_permission(client, || Ok(()))
     }
 
-    /// A writer that calls `permission` right before each request, after any delays in the client. For example, an
-    /// instance may write only while it is the leader.
+    /// A writer that calls `permission` right before each write, after any wait for rate limits or credentials. If
+    /// `permission` returns an error, the request is not sent. For example, an instance can use this to write only
+    /// while it is the leader.
     pub fn with_permission(
         client: Client,
         permission: impl Fn() -> Result<(), String> + Send + Sync + 'static,
@@ -123,8 +124,8 @@ impl Writer {
     ///
     /// # Errors
     ///
-    /// As [`Client::read`] and [`Writer::send_ok`]. A failed precondition is [`Error::Status`] with code 409. Without a
-    /// UID or a version, the request is not sent: [`Error::Invalid`].
+    /// As [`Client::read`] and [`Writer::send_ok`]. A failed precondition is [`Error::Status`] with code 409. If the
+    /// UID or the resourceVersion in `options` is empty, returns [`Error::Invalid`] without sending a request.
     pub fn delete(
         &self,
         resource: &ApiResource,

@@ -42,7 +42,7 @@ fn r1_permanent_401_is_returned_without_retries() {
     for _ in 0..3 {
         assert_eq!(code(&client), 401);
     }
-    // After a failed rotation, the old token stays in use.
+    // An empty token file, as after a failed rotation, must not replace the old token.
     scratch.write("token", "");
     assert_eq!(code(&client), 401);
     assert_eq!(server.lines().len(), 4);
@@ -75,8 +75,8 @@ fn r1_basic_authentication_and_impersonation() {
     ]));
 }
 
-/// A plugin that counts its runs in the file `runs`, and prints a credential with the given `status`, in which `$N`
-/// expands to the run number.
+/// Creates an exec plugin, and returns the kubeconfig user that calls it. The plugin appends a line to the file `runs`,
+/// and prints a credential with the given `status`, in which `$N` expands to the run number.
 fn plugin(scratch: &Scratch, status: &str) -> String {
     scratch.plugin(&format!(
         "cd \"$(dirname \"$0\")\"\necho \"$KUBERNETES_EXEC_INFO $FLAVOUR $*\" >> runs\nN=$(wc -l < runs | tr -d ' ')\n\

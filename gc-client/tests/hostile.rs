@@ -27,8 +27,8 @@ fn raw(head: &str, body: &[u8]) -> Reply {
 
 const JSON: &str = "HTTP/1.1 200 OK\nContent-Type: application/json";
 
-/// Serves `answer` first to a list request, then to a watch request that follows a valid list. Both requests must fail
-/// without yielding an object.
+/// Serves `answer` first to a list request, then to a watch request that follows a valid list. Returns a line for each
+/// request, with its error or the unexpected event that it produced.
 fn read(answer: impl Fn() -> Reply + Send + Sync + Clone + 'static) -> String {
     let mut results = String::new();
     for is_watch in [false, true] {
@@ -111,7 +111,7 @@ fn r7_redirects_are_not_followed() {
     assert_eq!(elsewhere.seen().len(), 0);
 }
 
-/// A server that sends the text, and then one more byte every 20 ms.
+/// Starts a server that sends `text`, and then repeats `letter` every 20 ms without end. Returns the server's URL.
 fn drip(text: &'static str, letter: &'static [u8]) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -141,7 +141,8 @@ fn r7_dripping_response_head_times_out() {
     assert!(start.elapsed() < Duration::from_secs(10), "{:?}", start.elapsed());
 }
 
-/// A slow list is tolerated, because it delays only its own resource. But a shutdown must cancel it.
+/// The reflector keeps reading a list that arrives very slowly, because that delays only its own resource. But shutting
+/// down the client must cancel the list.
 #[test]
 fn r6_shutdown_ends_slow_list() {
     let client = client(&drip("HTTP/1.1 200 OK\nContent-Type: application/json\n\n", b" "));

@@ -205,7 +205,7 @@ fn f1_reads_of_objects_return_429_at_once() {
     assert_eq!((error.to_string().as_str(), server.lines().len()), ("the server answered 429: {}", 1));
 }
 
-/// The client must never retry a write, because the decision behind it expires after five seconds.
+/// The client must never retry a write, because the caller's decision to write may be stale by then.
 #[test]
 fn d11_s7_writes_are_sent_once() {
     let server = Server::plain(|seen| match seen.line.rsplit('/').next() {
@@ -268,7 +268,8 @@ fn retries_are_bounded() {
 
 #[test]
 fn dropped_connection_fails_deletes_but_not_gets() {
-    // The server closes the connection after reading the request. This simulates a race with its idle timeout.
+    // The server closes the connection instead of answering the first GET and the DELETE, as if its idle timeout had
+    // just expired. The client may retry only the GET.
     let calls = AtomicUsize::new(0);
     let server = Server::plain(move |_| match calls.fetch_add(1, Ordering::SeqCst) {
         0 | 2 => Reply::Close(Vec::new()),
@@ -429,7 +430,8 @@ fn stalling_server(is_stalled: &Arc<AtomicBool>, accepts_new: bool) -> Server {
     Server::plain(move |seen| {
         let stalled = is_stalled.load(Ordering::SeqCst);
         if stalled {
-            // The first request after the stall arrives on an old connection.
+            // The first request after the stall arrives on an old connection. Connections with a higher index count as
+            // new.
             after.fetch_min(seen.connection, Ordering::SeqCst);
         }
         let is_new =
@@ -476,7 +478,7 @@ fn kubernetes_48638_slow_server_keeps_its_connections() {
     assert_eq!(stream.read(&mut [0; 2]).unwrap(), 2);
     is_stalled.store(true, Ordering::SeqCst);
     assert!(matches!(client.probe(&probe, within).unwrap_err(), Error::Transport { .. }));
-    // The stream is still open.
+    // A new connection got no response either, so the client must leave the stream open: the read only times out.
     assert_eq!(stream.read(&mut [0; 2]).unwrap_err().kind(), io::ErrorKind::TimedOut);
 }
 

@@ -7,7 +7,8 @@ use base64::prelude::BASE64_STANDARD;
 use expect_test::expect;
 use gc_client::Config;
 
-/// Loads a kubeconfig for each pair of cluster and user. Returns the errors, one per line, without the directory.
+/// Loads a kubeconfig for each pair of cluster and user. Returns the errors, one per line, with the temporary directory
+/// removed from their paths.
 fn errors(name: &str, cases: &[(&str, &str)]) -> String {
     let mut errors = String::new();
     for (n, (cluster, user)) in cases.iter().enumerate() {

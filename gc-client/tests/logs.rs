@@ -1,5 +1,5 @@
-//! Log lines of the client and its dependencies at level `trace`. A process has only one logger, so this is a
-//! separate test binary.
+//! Checks that the client and its dependencies log no secrets, even at level `trace`. A process has only one logger, so
+//! this is a separate test binary.
 
 // A test fails by panicking.
 #![allow(clippy::unwrap_used)]

@@ -26,12 +26,12 @@ fn client(scratch: &Scratch, cluster: &str, user: &str) -> Client {
     Client::new(&config, &Options::default()).unwrap()
 }
 
-/// The error of a request, without the port.
+/// Sends a request that must fail, and returns its error with the server's address replaced.
 fn error(client: &Client) -> String {
     without_ports(&server_version(client).unwrap_err().to_string())
 }
 
-/// Removes the server's address, whose port is random.
+/// Replaces the server's address with `SERVER`, because the port is random.
 fn without_ports(text: &str) -> String {
     let words = text.split(' ').map(|word| match word.rsplit_once(':') {
         Some((_, "")) if word.matches(':').count() > 1 => "SERVER:",
@@ -77,7 +77,7 @@ fn r1_untrusted_server_gets_no_token() {
     assert!(server.seen().is_empty());
 }
 
-/// The message does not contain the current time, so that the log can deduplicate it.
+/// The error message must not contain the current time, so that the log can deduplicate it.
 #[test]
 fn r7_an_expired_server_certificate_says_since_when() {
     let authority = Authority::new("right");
@@ -273,7 +273,7 @@ fn s5_long_tls_list_arrives_complete() {
         let authority = Authority::new("right");
         let mut config = authority.server_config(&["127.0.0.1"], None);
         config.max_fragment_size = Some(record_bytes);
-        // The last byte of the second response is missing.
+        // The server sends the whole body for `/whole`. For `/cut`, it closes the connection before the last byte.
         let sent = body.clone();
         let server = Server::tls(config, move |seen| {
             let head = format!("HTTP/1.1 200 X\r\nContent-Length: {}\r\n\r\n", sent.len());
@@ -311,7 +311,7 @@ fn a_request_and_its_body_are_one_record() {
         let mut stream = StreamOwned::new(ServerConnection::new(config).unwrap(), socket);
         let mut records = Vec::new();
         for _ in 0..3 {
-            // The buffer has the content of one record.
+            // `fill_buf` returns the plaintext of one TLS record.
             let record = String::from_utf8(stream.fill_buf().unwrap().to_vec()).unwrap();
             stream.consume(record.len());
             let (first, last) = (record.lines().next().unwrap(), record.lines().last().unwrap());
@@ -336,7 +336,8 @@ fn a_request_and_its_body_are_one_record() {
     .assert_eq(&server.join().unwrap());
 }
 
-/// If the unsolicited response were matched with the next request, all later responses would be off by one.
+/// The server answers the first request twice. The client must not take the extra response as the answer to its next
+/// request, or all later responses would be off by one.
 #[test]
 fn d16_unsolicited_response_answers_no_request() {
     let authority = Authority::new("right");

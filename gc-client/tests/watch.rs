@@ -189,10 +189,10 @@ fn s5_truncated_event_is_received_after_a_relist() {
     "#]]
     .assert_eq(&reflect(vec![
         list(&["a"], "5", ""),
-        // The connection is cut.
+        // The server closes the connection in the middle of an event.
         cut(PROTOBUF_WATCH, half),
         list(&["a"], "5", ""),
-        // The body ends as if it were complete.
+        // The HTTP body ends normally, but in the middle of an event.
         whole(PROTOBUF_WATCH, &[event("ADDED", "x", "5"), half.to_vec()].concat()),
         list(&["a"], "5", ""),
         whole(PROTOBUF_WATCH, &frame),
@@ -273,7 +273,8 @@ fn s5_unknown_content_type_is_an_error() {
         whole("text/html", b"<html>please log in</html>"),
         whole(PROTOBUF, b"<html>please log in</html>"),
         whole("application/json", b"{}"),
-        // From the third failure on, the reflector tries a list in kube-system (S11).
+        // After three failures, the reflector checks whether it can list in kube-system, to decide whether to list by
+        // namespace (S11). Each 500 in this script answers such a check.
         status(500, "InternalError"),
         whole("application/json", br#"{"kind":"Status","apiVersion":"v1","code":501,"message":"odd"}"#),
         list(&[], "5", ""),
@@ -300,7 +301,8 @@ fn s5_stop_ends_idle_watch() {
     let server = idle_server();
     let (stop, stopped) = crossbeam_channel::bounded(0);
     let mut stop = Some(stop);
-    // The callback requests a stop by dropping the sender. The idle reflector must notice this at its next timeout.
+    // The callback requests a stop by dropping the sender. The reflector must stop although the server sends nothing
+    // more.
     Reflector::new(client(&server), pods(), quick()).run(&stopped, &mut |event| {
         if matches!(event, WatchEvent::Bookmark { .. }) {
             stop.take();
@@ -410,8 +412,8 @@ fn phase() -> Fields {
     Fields::new([["status", "phase"]]).unwrap()
 }
 
-/// All requests ask for full objects. If the server refuses (406) or sends metadata only, the list
-/// fails and is retried.
+/// A reflector with `fields` must request full objects in JSON. If the server refuses (406) or sends metadata only, the
+/// list fails and is retried.
 #[test]
 fn t1_reflector_requests_fields_in_json() {
     let json = "application/json";
@@ -473,8 +475,8 @@ fn t2_read_returns_fields_of_requested_object() {
     assert_eq!(Field::default().value(), None);
 }
 
-/// Concurrent lists are limited, because a server would reject most of a thousand at once. But lists that hang, for
-/// example because a conversion webhook is down, must not block the lists of other kinds.
+/// The client limits concurrent lists: if it sent a thousand at once, the server would reject most of them. But lists
+/// that hang, for example because a conversion webhook is down, must not block the lists of other kinds.
 #[test]
 fn s3_hanging_lists_delay_others_only_briefly() {
     const AT_ONCE: usize = 16;
@@ -552,8 +554,8 @@ fn o3_list_is_complete_after_last_page() {
     .assert_eq(&scripts.map(list_once).concat());
 }
 
-/// A list of `ns` must fail if it contains an object from another namespace. Otherwise the namespace controller would
-/// delete the wrong objects, and a search would miss the dependents in `ns`.
+/// A list of the namespace `ns` must fail if it contains an object from another namespace. Otherwise the namespace
+/// controller would delete the wrong objects, and a search for dependents would miss those in `ns`.
 #[test]
 fn n3_o3_list_of_another_namespace_is_an_error() {
     let list = r#"{"kind":"PodList","metadata":{"resourceVersion":"7"},"items":[
@@ -593,8 +595,8 @@ fn s5_reflectors_retry_when_an_outage_ends() {
 
 /// The responses that make a reflector fall back to listing `namespaces` one by one.
 fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
-    // The fallback must not depend on the error message, which a tenant controls. With a very long message, the body is
-    // not even parsed as a Status.
+    // The fallback must not depend on the error message, which a tenant controls. The body here is plain text, because
+    // the client does not parse a Status with a very long message either.
     let body = "cannot decode rpc error: x";
     let failures = (0..failed_lists).map(|_| json(500, "", body));
     failures.chain([list(&[], "1", ""), list(namespaces, "1", "")]).collect()

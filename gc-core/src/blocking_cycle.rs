@@ -1,15 +1,16 @@
 //! Objects in foreground deletion that block each other in a cycle (D3).
 //!
-//! Such a cycle is a deadlock. Usually D9 prevents it by making an object's references non-blocking before deleting the
-//! object. But a user can delete the objects of a cycle in the foreground, an object can own itself, and two workers
-//! can race to close a cycle. The attempt for the last object then finds the cycle in the graph, and makes its
-//! references into the cycle non-blocking.
+//! Such a cycle is a deadlock. Usually the garbage collector prevents it by making an object's references non-blocking
+//! before deleting the object (D9). But a user can delete the objects of a cycle in the foreground, an object can own
+//! itself, and two workers can race to close a cycle. The attempt for the last object then finds the cycle in the
+//! graph, and makes that object's references to owners in the cycle non-blocking.
 
 use gc_graph::{Graph, Node, Uid};
 use hashbrown::HashSet;
 
-/// The maximum number of references that one search visits, which takes less than a millisecond. The search holds the
-/// state lock, and tenants can create thousands of objects that own each other.
+/// The maximum number of owner references that a search for a cycle visits, which takes less than a millisecond. The
+/// limit is needed because the search holds the state lock, and tenants can create thousands of objects that own each
+/// other.
 const REFERENCES_MAX: usize = 10_000;
 
 /// The owners that a node in foreground deletion blocks, and that directly or indirectly wait for this node.
@@ -22,8 +23,9 @@ pub(crate) fn owners_in_a_cycle(graph: &Graph, node: Node<'_>) -> Vec<Uid> {
     owners
 }
 
-/// Whether `node` is reachable from `owner` through blocked owners. The search goes upwards, because most objects have
-/// fewer owners than dependents.
+/// Whether `node` is reachable from `owner` through blocked owners. The search follows references from dependents to
+/// owners, because most objects have fewer owners than dependents. Returns false once `looked_at` exceeds
+/// [`REFERENCES_MAX`].
 fn waits_for(owner: Node<'_>, node: Node<'_>, looked_at: &mut usize) -> bool {
     let mut seen: HashSet<Uid> = HashSet::from([owner.uid()]);
     let mut to_do = vec![owner];

@@ -11,22 +11,25 @@ use crate::{ApiResource, Target};
 /// respond delays each request by ten seconds or more.
 pub const LATE_AFTER: Duration = Duration::from_millis(500);
 /// The request timeout for a resource that has not been slow recently. It is short, because each request blocks a
-/// worker, and many resources can stop answering at once.
+/// worker, and many resources can stop answering at once. It also caps each sample in a namespace's average response
+/// time.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// The request timeout is the duration of the slowest recent request times this factor, so that requests to a slow
 /// resource can still succeed.
 const TIMEOUT_FACTOR: u32 = 4;
-/// How long a slow request increases the timeout.
+/// How long a late request increases the timeout of its resource, and how long a namespace counts as slow after its
+/// last request.
 const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
 /// After each answer, a resource counts as healthy for this long, and its requests may occupy all workers.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 /// The interval between probe requests to a broken resource.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// After a failed request, a namespace may send its own probe to a broken resource after this time. Namespaces need
-/// their own probes, because one tenant with many failing objects could use up the shared probes.
+/// How long a namespace must wait after a failed request or an unanswered probe before it may send its own probe to a
+/// broken resource. Namespaces need their own probes, because one tenant with many failing objects could use up the
+/// shared probes.
 const NAMESPACE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
-/// After this many errors in a row, a resource counts as broken. Otherwise all objects of a large cascade would be
-/// tried again and again.
+/// A resource counts as broken if more than this many requests in a row fail quickly. Without this limit, all objects
+/// of a large cascade would be retried again and again.
 const FAILURES_MAX: u32 = 50;
 /// The minimum delay of a postponed item.
 const DELAY_MIN: Duration = Duration::from_millis(200);
@@ -45,7 +48,7 @@ const NAMESPACES_MAX: usize = 10_000;
 /// A namespace counts as slow if its average response time exceeds this.
 const SLOW_AFTER: Duration = Duration::from_millis(750);
 
-/// Decides whether a request may be sent. This depends on how its resource has answered lately.
+/// Decides whether a request may be sent, based on how its resource has responded recently.
 ///
 /// | The resource | Requests in flight |
 /// |---|---|
@@ -60,8 +63,8 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// the other namespaces share half of the free workers instead.
 ///
 /// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces
-/// together may use half of the workers (F2). They share this half, because an overloaded API server is slow
-/// for everybody.
+/// together may use half of the workers (F2). The limit is shared and not per namespace, because all namespaces are
+/// slow when the API server is overloaded.
 ///
 /// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
 /// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
@@ -83,7 +86,7 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 #[derive(Clone, Debug)]
 pub struct CircuitBreaker {
     circuits: HashMap<Arc<ApiResource>, Circuit>,
-    /// The namespaces that had a slow request.
+    /// The average response time by namespace. Namespaces whose average is far below [`SLOW_AFTER`] have no entry.
     response_times: HashMap<String, ResponseTime>,
     workers: usize,
 }
@@ -91,16 +94,17 @@ pub struct CircuitBreaker {
 /// Whether a request may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Admission {
-    /// Send it, and report its end with [`CircuitBreaker::finish`].
+    /// Send the request, and report its result with [`CircuitBreaker::finish`].
     Send,
     /// The resource answers, but has the maximum number of requests in flight. Call [`CircuitBreaker::admit`] again
     /// when one of them has ended, or after [`LATE_AFTER`].
     Wait,
-    /// The resource does not answer. Return the item to the queue.
+    /// Return the item to the queue. The resource does not answer, or too many workers are already waiting for slow
+    /// namespaces or for other resources.
     Postpone {
         /// When to try the item again.
         delay: Duration,
-        /// Whether to log a warning. It is set once per minute for each resource.
+        /// Whether to log a warning that the resource is broken. True at most once per minute for each resource.
         should_warn: bool,
     },
 }
@@ -126,7 +130,8 @@ struct Circuit {
     answered_at: Option<Duration>,
     /// The number of consecutive failures, not counting late requests.
     failures: u32,
-    /// When the resource was found broken. Only answers to later requests show that it works again.
+    /// When a failure or a 429 last marked the resource as broken. Only an answer to a request that was sent since then
+    /// shows that the resource works again.
     broken_since: Option<Duration>,
     /// Whether the resource is broken because of a late request or a 429, and not only because of quick failures.
     is_unresponsive: bool,
@@ -160,8 +165,8 @@ struct ResponseTime {
     postponed: Postponed,
 }
 
-/// Spreads the times at which postponed items are tried again. If a hundred thousand items returned at the same time,
-/// they would keep a processor busy only to be postponed again.
+/// Spreads out the times at which postponed items are retried. If a hundred thousand items were retried at the same
+/// time, they would keep a CPU busy only to be postponed again.
 #[derive(Clone, Debug, Default)]
 pub struct Postponed {
     /// The retry time of the most recently postponed item.
@@ -209,7 +214,8 @@ impl CircuitBreaker {
             }
             let places = if circuit.is_trusted(now) { workers } else { (free / 2).max(1) };
             if places <= in_flight && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
-                // The requests in flight will probably fail, so no worker may wait for them.
+                // The resource is broken, so its requests in flight will probably fail. Postpone the item instead of
+                // blocking a worker until they end.
                 return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
             }
             return circuit.send_if(in_flight < places, namespace, now);
@@ -238,7 +244,8 @@ impl CircuitBreaker {
         slowest.saturating_mul(TIMEOUT_FACTOR).max(TIMEOUT_MIN)
     }
 
-    /// Postpones an item because a request that it waits for is late. Returns the delay, and whether to log a warning.
+    /// Postpones an item that was waiting for another worker's request to `resource`, because that request is late.
+    /// Returns the delay, and whether to log a warning.
     pub fn postpone(&mut self, resource: &Arc<ApiResource>, now: Duration) -> (Duration, bool) {
         self.circuit(resource).postpone(now)
     }
@@ -271,7 +278,8 @@ impl CircuitBreaker {
             RequestEnd::NotSent => {}
             RequestEnd::Answered => circuit.answered(sent_at, now),
             RequestEnd::Failed if !is_late && circuit.failures < FAILURES_MAX => circuit.failures += 1,
-            // The resource has answered other requests in the meantime, so the problem is this object.
+            // The resource has answered other requests since this one was sent, so the failure is specific to this
+            // object.
             RequestEnd::Failed if circuit.answered_at.is_some_and(|at| sent_at < at) => {}
             RequestEnd::Failed => circuit.break_until(now, now + PROBE_INTERVAL, is_late),
             RequestEnd::Busy(delay) => {
@@ -284,7 +292,8 @@ impl CircuitBreaker {
         }
     }
 
-    /// Clears all state except the requests in flight. Call this when the API server was replaced.
+    /// Clears all state except the requests in flight. Call this when a different API server may be responding, for
+    /// example after a lost connection.
     pub fn reset(&mut self) {
         self.response_times.clear();
         for circuit in self.circuits.values_mut() {
@@ -339,7 +348,7 @@ impl CircuitBreaker {
 
     fn circuit(&mut self, resource: &Arc<ApiResource>) -> &mut Circuit {
         if CIRCUITS_MAX <= self.circuits.len() && !self.circuits.contains_key(resource) {
-            // Evicting idle circuits is harmless: a few requests detect a broken resource again.
+            // Evicting idle circuits is harmless: if a resource is broken, its next few requests show that again.
             self.circuits.retain(|_, circuit| !circuit.in_flight.is_empty());
         }
         self.circuits.entry(Arc::clone(resource)).or_default()
@@ -360,12 +369,14 @@ impl Circuit {
         (now.saturating_sub(ended_at) < SLOWNESS_LASTS).then_some(took)
     }
 
-    /// A late request in flight already marks the resource as broken, because its timeout may be a minute away.
+    /// Whether the resource is broken. A request that is late but still in flight is enough, because its timeout may be
+    /// a minute away.
     fn is_broken(&self, now: Duration) -> bool {
         self.broken_since.is_some() || self.has_late_request(now)
     }
 
-    /// Requests that fail quickly occupy no workers, so they only restrict the namespaces that sent them (F2).
+    /// Whether the resource counts as broken for requests in `namespace`. Requests that fail quickly occupy no workers,
+    /// so they only restrict the namespaces that sent them (F2).
     fn is_broken_for(&self, namespace: &str, now: Duration) -> bool {
         let has_failed = || self.unanswered.get(namespace).is_some_and(|it| it.has_failed);
         self.is_unresponsive || self.has_late_request(now) || self.broken_since.is_some() && has_failed()

@@ -1,5 +1,5 @@
 //! The limit on mass deletion (R5). A cascade is everything that is deleted because of one owner. If it has more
-//! objects than a limit allows, it is held: nothing of it is deleted until somebody releases it.
+//! objects than a limit allows, it is held: none of its objects is deleted until a user releases it.
 //!
 //! A cascade is counted in the graph before its first object is deleted. A held cascade stays held even if it shrinks
 //! below the limit, so the list of held cascades must survive a restart (R5g).
@@ -22,14 +22,15 @@ use crate::{Outcome, OwnerReference, State};
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
 
-/// The highest configurable cascade limit. Counting holds the state lock, so it stops after this many owner references,
-/// which take a few milliseconds to read.
+/// The highest configurable cascade limit. Counting a cascade holds the state lock, so it stops after this many owner
+/// references, which take a few milliseconds to read.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
-/// Only this many owners of an object are checked. Only a hostile object has more.
+/// The maximum number of owners per object whose cascades are checked against the limits. Only a hostile object has
+/// more owners.
 const OWNERS_MAX: usize = 16;
-/// How long the count of a cascade that is within the limits stays valid. During this time, the counted number of
-/// objects may be deleted without a recount.
+/// How long the count of an allowed cascade stays valid. During this time, the counted number of objects may be deleted
+/// without a recount. Restored objects use [`RESTORE_LASTS`] instead.
 const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
 /// Owners with a longer UID are exempt from cascade limits. Real UIDs have 36 bytes, so such an owner never existed and
 /// cannot have been deleted by mistake.
@@ -42,17 +43,18 @@ const SAVED_MAX: usize = 32;
 /// The maximum number of stored releases (approvals of held cascades). Each owner inside a released cascade gets an
 /// entry too. If an entry is evicted, its cascade may be held again.
 const RELEASED_MAX: usize = 10_000;
-/// The interval at which a held cascade is counted again.
+/// The interval at which a held cascade is recounted, and at which obsolete entries are pruned from [`Cascades`].
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 /// An object of a held cascade is checked again after this time, even if nobody has released the cascade.
 const HELD_DELAY: Duration = Duration::from_secs(300);
-/// How long restored objects wait before the first is deleted, because a backup tool creates them gradually.
+/// How long restored objects wait before the first is deleted, because a backup tool creates them gradually. If their
+/// cascade is then allowed, its count stays valid for the same time.
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
 /// The maximum number of namespaces in [`Cascades::restored`]. If the map is full, restored objects in other namespaces
 /// are retried after [`RESTORE_LASTS`].
 const RESTORED_MAX: usize = 1_000;
-/// The minimum time between two counts of restored objects, because each reads all nodes of the graph: 15 ms for a
-/// million.
+/// The minimum time between two counts of restored objects. Each count reads all nodes of the graph, which takes 15 ms
+/// for a million nodes.
 const RESTORED_COUNT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The pseudo-resource that selects restored objects in [`CascadeLimit::resource`]. No resource in the core group has
@@ -87,8 +89,9 @@ pub enum CascadeCause {
 pub struct HeldCascade {
     /// Why its objects would be deleted.
     pub cause: CascadeCause,
-    /// Identifies the cascade in a release: `NAMESPACE/UID` of the owner. With several owners, the key contains the UID
-    /// of the first dependent that was checked, so that an old release never applies to a new cascade.
+    /// Identifies the cascade in a release. For a single owner, the key is the owner's `NAMESPACE/UID`. For the other
+    /// causes, it contains the UID of the first dependent that was checked, so that an old release never applies to a
+    /// new cascade.
     pub key: String,
     /// The namespace of the dependent that was checked first. Empty if the cascade concerns the whole cluster.
     pub namespace: String,
@@ -108,8 +111,9 @@ impl HeldCascade {
         HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
     }
 
-    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters:
-    /// it comes from an untrusted owner reference, and could inject shell commands.
+    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters,
+    /// because the key comes from an untrusted owner reference and could inject commands when it is pasted into a
+    /// shell.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
         // The suggested release must differ from the refused one, which stays invalid. If the counts are equal, add
@@ -163,7 +167,8 @@ pub(crate) struct Cascades {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 enum Root {
     /// The owner's UID and namespace. The namespace is empty if the owner is cluster-scoped or its kind is not served.
-    /// With the UID alone, anybody could add objects to the cascade of an owner in another namespace.
+    /// If the UID alone identified the cascade, anybody could add objects to the cascade of an owner in another
+    /// namespace.
     Owner(Uid, String),
     /// The objects' owners have this kind, and were deleted together.
     Kind(GroupKind),
@@ -186,7 +191,8 @@ impl Root {
 struct Restored {
     /// When the first restored object of the namespace was checked.
     since: Duration,
-    /// How many restored objects were checked since the last count. At most this many of them are new.
+    /// How many checks of restored objects there were since the last count. This is an upper bound for the number of
+    /// new objects, because an object can be checked more than once.
     checks: usize,
 }
 
@@ -263,7 +269,8 @@ impl State {
                 checked.push(root);
             }
         }
-        // The release also covers the item's dependents.
+        // The item is part of a released cascade. Release the item's own cascade too, so that its dependents are not
+        // held.
         if let Some(objects) = released
             && self.graph.get(item).is_some_and(Node::has_dependents)
         {
@@ -351,8 +358,8 @@ impl State {
         namespace: &str,
         size: CascadeSize,
     ) -> HeldCascade {
-        // A cluster-wide cascade gets no namespace, because no tenant can cause one. Held cascades are evicted by
-        // namespace, so a tenant's cascades cannot evict it.
+        // Record a cluster-wide cascade without a namespace, because no tenant can cause one. Held cascades are evicted
+        // by namespace, so a tenant cannot get it evicted by creating many held cascades.
         let is_cluster_wide = match root {
             Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
             Root::Kind(_) => true,
@@ -361,8 +368,8 @@ impl State {
         let namespace = if is_cluster_wide { "" } else { namespace };
         let (key, cause) = match root {
             Root::Restored(_) => (item.to_string(), CascadeCause::Restored),
-            // Without the prefix, this key would equal the key for `Root::Restored`. `Kind` cannot be mistaken for a
-            // namespace, because namespaces are lowercase.
+            // Without the prefix `Kind/`, this key would equal the key for `Root::Restored`. The prefix cannot be
+            // mistaken for an owner's namespace, because namespaces are lowercase.
             Root::Kind(kind) => (format!("Kind/{item}"), CascadeCause::Kind(kind.clone())),
             Root::Owner(uid, _) => {
                 let [api_version, kind, name] =
@@ -373,13 +380,13 @@ impl State {
                 )
             }
         };
-        // An earlier release with this key is used up, but may still be in the Lease. Mark it as refused, so that it
-        // does not apply again.
+        // If there is an earlier release with this key, its budget does not cover the cascade, but it may still be in
+        // the Lease. Mark that release as refused, so that it does not apply again.
         let refused = self.cascades.released.get(&key).map(|release| release.objects);
         HeldCascade { refused, ..HeldCascade::new(cause, key, namespace.into(), size) }
     }
 
-    /// Calls `visit` for each object of a cascade. Returns false if there are too many.
+    /// Calls `visit` for each object of a cascade. Returns false if it stopped early at [`CASCADE_LIMIT_MAX`].
     fn visit_cascade<'g>(&'g self, root: &Root, visit: impl FnMut(Node<'g>)) -> bool {
         match root {
             Root::Owner(owner, namespace) => self.graph.cascade(owner, namespace, CASCADE_LIMIT_MAX, visit),
@@ -476,7 +483,8 @@ impl State {
     fn recount(&mut self, root: &Root, release: Option<usize>, effects: &mut Vec<Effect>) {
         let size = self.cascade_size(root);
         let Some(held) = self.cascades.held.get_mut(root) else { return };
-        // An inherited cascade may have objects of kinds that have not been listed yet.
+        // An inherited cascade only counts as empty once all resources are listed, because its objects may not be in
+        // the graph yet.
         let is_empty = size.objects == 0 && (!held.cascade.is_inherited || self.watches.has_listed_all());
         if !is_empty && release.is_none_or(|objects| objects < size.objects) {
             held.is_reported &= held.cascade.size == size && release.is_none();
@@ -510,8 +518,8 @@ impl State {
         ranked.into_iter().take(SAVED_MAX).map(without_resources).collect()
     }
 
-    /// Holds the cascades that the previous leader has held, whatever their size is now (R5g). Call this after the
-    /// first lists, and before the first attempt.
+    /// Holds the cascades that the previous leader held, whatever their size is now (R5g). Call this after the initial
+    /// lists, and before the first attempt.
     pub fn inherit_cascades(&mut self, cascades: &[HeldCascade]) {
         for cascade in cascades.iter().take(SAVED_MAX) {
             let root = cascade.root();
@@ -531,7 +539,8 @@ impl State {
         }
     }
 
-    /// Returns up to `max` held cascades that are new, or whose size has changed.
+    /// Returns up to `max` held cascades that must be reported, and marks them as reported. A cascade must be reported
+    /// if it is new, its size has changed, or a release was refused.
     pub fn take_held_cascades(&mut self, max: usize) -> Vec<HeldCascade> {
         let new = self.cascades.held.values_mut().filter(|held| !held.is_reported).take(max);
         new.map(|held| {
@@ -610,8 +619,9 @@ impl Cascades {
         self.held.insert(cascade.root(), Held { cascade, counted_at: now, is_reported: false });
     }
 
-    /// Chooses the held cascade to evict. An evicted cascade is recounted, and is deleted if it has shrunk below the
-    /// limits. So a tenant must not be able to evict the cascades of other namespaces.
+    /// Chooses the held cascade to evict: the least recently counted one in the namespace with the most held cascades.
+    /// An evicted cascade is deleted if it has shrunk below the limits, so a tenant must not be able to evict the
+    /// cascades of other namespaces.
     fn oldest_held_of_largest_namespace(&self) -> Option<Root> {
         let mut counts: HashMap<&str, usize> = HashMap::new();
         for held in self.held.values() {
@@ -623,7 +633,7 @@ impl Cascades {
 
     fn release(&mut self, key: String, objects: usize, is_in_lease: bool) {
         if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&key) {
-            // Keep the releases from the Lease if others can be evicted. An evicted release would be read from the
+            // Evict the derived releases first. If a release from the Lease were evicted, it would be read from the
             // Lease again, which would reset its budget.
             let has_others = self.released.values().any(|it| !it.is_in_lease);
             self.released.retain(|_, it| has_others && it.is_in_lease);
@@ -643,7 +653,8 @@ impl Cascades {
     }
 }
 
-/// The key includes the namespace. Otherwise, releasing one tenant's cascade could also release another tenant's.
+/// The [`HeldCascade::key`] of an owner's cascade. It includes the namespace, because otherwise releasing one tenant's
+/// cascade could also release another tenant's.
 fn owner_key(owner: &Uid, namespace: &str) -> String {
     format!("{namespace}/{owner}")
 }

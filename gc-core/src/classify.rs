@@ -28,8 +28,8 @@ pub(crate) enum Known {
 }
 
 impl State {
-    /// Classifies an owner reference as far as possible without a request (D5). With `trusts_waiting`, an owner in
-    /// foreground deletion is not read again if it was read a moment ago.
+    /// Classifies an owner reference as far as possible without a request (D5). An owner in foreground deletion must be
+    /// read, unless `trusts_waiting` is set and it was read within [`WAITING_AGE_MAX`].
     pub(crate) fn classify(
         &self,
         reference: &OwnerReference,
@@ -62,7 +62,8 @@ impl State {
                     return Known::Class(Class::Waiting);
                 }
             }
-            // The cache evicts entries, but the graph keeps its proof for as long as the owner is referenced (D15).
+            // Look for a proof of absence in the graph too. The cache evicts entries, but the graph keeps its proof for
+            // as long as the owner is referenced (D15).
             None => {
                 let in_graph = self.graph.absent_since(&owner).map(from_proof_time);
                 let proved_at = in_graph.max(self.owners.absent_since(&owner));
@@ -74,7 +75,8 @@ impl State {
         Known::NeedsRead(target)
     }
 
-    /// Classifies an observed owner from reads only, because the graph may be stale.
+    /// Classifies an owner that exists according to the graph, for callers that cannot accept a stale graph. The owner
+    /// must be read, unless the cache has a recent proof that it is absent.
     pub(crate) fn classify_without_graph(&self, reference: &OwnerReference, item_namespace: &str) -> Known {
         let Some(owner) = self.owner_coordinate(reference, item_namespace) else {
             return Known::KindNotServed;
@@ -104,7 +106,7 @@ impl State {
             Some(_) if self.kinds.is_unserved(api_version, kind) => Known::KindNotServed,
             // Another version of the kind is served, but its scope differs from the scope in the proof.
             Some(_) if self.kinds.resolve_any_version(api_version, kind).is_some() => Known::KindNotServed,
-            // Since the kind does not exist, the owner cannot exist either.
+            // No CRD or APIService defines the kind, so the owner cannot exist.
             Some(_) if self.watches.is_undefined(group_of(api_version), self.clock.now()) => {
                 Known::Absent(self.clock.now())
             }
@@ -182,7 +184,7 @@ impl State {
             && owner.is_found_by(reference, item_namespace)
     }
 
-    /// Whether the graph has an object at this coordinate. A reference may name another version of the kind.
+    /// Whether the graph has an observed object at this coordinate, in any API version of its kind.
     pub(crate) fn graph_holds_in_any_version(&self, coordinate: &Coordinate) -> bool {
         self.graph.get(&coordinate.uid).is_some_and(|node| is_observed_at(&node, coordinate))
     }

@@ -96,7 +96,7 @@ impl<V> CoordinateCache<V> {
             self.remove_oldest();
         }
         self.len += 1;
-        // Nearly every UID has one coordinate. By default, a vector allocates memory for four.
+        // Allocate room for one entry instead of the default four, because nearly every UID has only one coordinate.
         let uid = entry.coordinate.uid.clone();
         self.by_uid.entry(uid).or_insert_with(|| Vec::with_capacity(1)).push(entry);
         shrink(&mut self.by_uid);
@@ -117,8 +117,8 @@ impl<V> CoordinateCache<V> {
         }
     }
 
-    /// Evicts up to an eighth of the entries, least recently used first, which amortizes the cost of the scan.
-    /// Namespaces with few entries are exempt, so that no tenant can evict the entries of others.
+    /// Evicts up to about an eighth of the entries, least recently used first. Evicting many at once amortizes the cost
+    /// of the scan. Namespaces with few entries are exempt, so that no tenant can evict the entries of others.
     fn remove_oldest(&mut self) {
         let mut used = self.uses_in_large_namespaces();
         // Never evict the more recently used half of the candidates.

@@ -27,16 +27,17 @@ const COPIED_REFERENCES_MAX: usize = 1_000;
 /// the queue with back-off.
 const DECISIONS_MAX: u32 = 10;
 
-/// The retry delay while it is unknown whether an owner's kind still exists. Usually the CRD watch is only
-/// interrupted, or another kind of the API group is missing. There is no back-off, because thousands of
-/// dependents can wait for the same kind.
+/// The retry delay while it is unknown whether an owner's kind still exists. Usually the reason is that the CRD watch
+/// is interrupted, or that another kind of the same API group is missing from discovery. The delay is fixed, without
+/// back-off, because thousands of dependents can wait for the same kind.
 const KIND_RECHECK_DELAY: Duration = Duration::from_secs(10);
 
 /// One attempt to delete a node. Step it with `None` first, then with the reply to each request, until it is done.
 ///
 /// Several workers often need the same owner, because its dependents are processed together. If another attempt is
 /// already reading the owner ([`DeleteAttempt::reads_owner`]), the caller may wait for that read instead of sending a
-/// second request. It then steps this attempt with `None`, which uses what the other attempt has recorded in the state.
+/// second request. The caller then steps this attempt with `None`, and this attempt uses the result that the other one
+/// has recorded in the state.
 ///
 /// ```
 /// use gc_core::{DeleteAttempt, Options, Outcome, State, Step, Why};
@@ -52,15 +53,15 @@ pub struct DeleteAttempt {
     uid: Uid,
     stage: Stage,
     decisions: u32,
-    /// The resourceVersion of the last DELETE request. If the server refused it, a retry with this
-    /// version is pointless.
+    /// The resourceVersion in the last DELETE request. If the server refused that request, this attempt does not send
+    /// another one with the same version.
     deleted_version: String,
     /// Whether the references were already made non-blocking (D9). This is done only once, because a webhook may keep
     /// reverting the patch.
     has_unblocked: bool,
-    /// See [`DeleteAttempt::before_release`].
+    /// Whether this attempt only checks a dependent before it is orphaned; see [`DeleteAttempt::before_release`].
     is_before_release: bool,
-    /// The UID of an owner that existed in the last decision.
+    /// The UID of an owner that existed in the last decision. Only set if `is_before_release` is true.
     solid_owner: Option<String>,
     /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
@@ -101,18 +102,19 @@ struct Decision {
     facts: Vec<OwnerFact>,
     /// [`Verdict::Keep`] until all references are classified.
     verdict: Verdict,
-    /// Whether an owner was read and exists, but the graph has it as a virtual node with wrong coordinates, taken from
-    /// another dependent. The graph could miss this owner's deletion, so the item must be retried.
+    /// True if a read has found an owner that the graph has only as a virtual node, with wrong coordinates from another
+    /// dependent's reference. The graph could miss this owner's deletion, so the item must be retried.
     has_untracked_owner: bool,
-    /// Whether owners that exist in the graph must be read, until a read has found one of them.
+    /// If true, owners are read even if the graph says that they exist. Cleared when a read finds an existing owner;
+    /// see [`Decision::unconfirmed_owner`].
     must_confirm_owner: bool,
 }
 
 /// Where an object's metadata comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Source {
-    /// A watch. This is sufficient for a delete, which the server refuses if the object has changed (D15), but not for
-    /// other writes.
+    /// The graph, which may be stale. This is sufficient for a delete, which the server refuses if the object has
+    /// changed (D15), but not for other writes.
     Graph,
     /// A read by this attempt.
     Read,
@@ -134,8 +136,9 @@ impl DeleteAttempt {
         }
     }
 
-    /// Checks the owners of a dependent that is about to be orphaned (O1). The graph need not have the dependent. The
-    /// caller sends reads and patches, but never a deletion, so cascade limits do not apply (R5).
+    /// Creates an attempt that checks the owners of a dependent before it is orphaned (O1). The dependent need not be
+    /// in the graph. The caller sends the attempt's reads and patches, but never its deletion, so cascade limits do not
+    /// apply (R5).
     pub(crate) fn before_release(state: &State, coordinate: Coordinate) -> Option<DeleteAttempt> {
         let (attempt, target) = (DeleteAttempt::new(coordinate.uid.clone()), state.target(&coordinate)?);
         let (stage, evidence) =
@@ -211,7 +214,7 @@ impl DeleteAttempt {
             (Stage::Start, _) => self.start(state),
             (Stage::Release(patch), reply) => self.release(state, patch, reply),
             (Stage::ReadItem(item), None) if self.is_before_release => self.read_item(item),
-            // Another attempt has read the owner.
+            // There is no reply, because the caller waited for another attempt's read of the same owner.
             (Stage::ReadOwner(item, decision), None) => self.classify(state, item, decision),
             (Stage::ReadItem(item), Some(reply)) => self.item_read(state, item, reply),
             (Stage::ReadOwner(item, decision), Some(reply)) => self.owner_read(state, item, decision, reply),
@@ -243,9 +246,9 @@ impl DeleteAttempt {
     }
 }
 
-/// Decisions without a request.
+/// The first step, and items in foreground deletion.
 impl DeleteAttempt {
-    /// Skips items that need no decision (D1, D4, D17).
+    /// Begins the attempt from the item's node in the graph. Items that need no decision end here (D1, D4, D17).
     fn start(&mut self, state: &mut State) -> Step {
         let Some(node) = state.graph().get(&self.uid) else {
             state.watches.forget(&self.uid);
@@ -345,8 +348,8 @@ impl DeleteAttempt {
             Reply::Object(live) if Uid::new(&live.uid) == self.uid => {
                 state.owners.forget_absent(&self.uid);
                 if item.is_virtual {
-                    // Retry until the object is observed. If it is created and deleted while its watch is down, only
-                    // another read can detect the deletion (kubernetes/kubernetes#56121).
+                    // Retry until a watch reports the object. If the object is created and deleted while its watch is
+                    // down, only another read can detect the deletion (kubernetes/kubernetes#56121).
                     return retry("it exists, but no watch has shown it yet".into());
                 }
                 self.decide(state, item, live)
@@ -396,8 +399,8 @@ impl DeleteAttempt {
             if self.is_before_release
                 && (references.iter().all(is_orphaned) || references.iter().any(is_solid))
             {
-                // The object keeps changing, but orphaning it cannot get it deleted: either an owner exists, or all
-                // owners are orphaning it. So let the caller patch it without a resourceVersion precondition.
+                // The object keeps changing, but orphaning it cannot cause its deletion: either another owner exists,
+                // or all owners are orphaning it. So let the caller patch it without a resourceVersion precondition.
                 return forget(Why::OwnerAlive);
             }
             return retry(format!("{} not deleted: another client keeps changing it", item.target));
@@ -406,7 +409,8 @@ impl DeleteAttempt {
         self.classify(state, item, Decision::new(live, Source::Read))
     }
 
-    /// D5: classifies the remaining references. The server is asked if the state does not know the owner.
+    /// Classifies the remaining owner references (D5), and then executes the verdict. Returns a read request if the
+    /// state does not know enough about an owner.
     fn classify(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         while let Some(reference) = decision.live.owner_references.get(decision.classes.len()) {
             match Self::classify_reference(state, &item, &decision, reference) {
@@ -465,7 +469,8 @@ impl DeleteAttempt {
         };
         let class = match reply {
             Reply::Object(live) | Reply::Malformed(live) if live.uid == reference.uid => {
-                // An owner with the finalizer `orphan` still exists. The owner's `OrphanAttempt` removes the reference.
+                // An owner with the finalizer `orphan` counts as existing here. The owner's `OrphanAttempt` removes the
+                // reference later.
                 let is_waiting = live.is_in_foreground_deletion();
                 let virtual_node = state.graph().get(&owner.uid).filter(|node| node.is_virtual());
                 decision.has_untracked_owner |=
@@ -513,8 +518,9 @@ impl DeleteAttempt {
         }
         let node = state.graph().get(&self.uid);
         let finalizer_policy = policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer));
-        // A resource that is listed by namespace (S11) may have dependents that the graph lacks until the next list.
-        // Assume that the item has some, so that it is deleted with Foreground and waits for that list.
+        // If a resource is only listed by namespace and not watched (S11), the graph lacks its new objects until the
+        // next list. Assume that the item has such dependents, so that it is deleted with Foreground and waits for that
+        // list.
         let may_have_unseen_dependents = finalizer_policy != Propagation::Orphan
             && decision.classes.contains(&Class::Waiting)
             && state.watches.is_any_listed_by_namespace();
@@ -566,7 +572,8 @@ impl DeleteAttempt {
             (Reply::Object(_), Verdict::RemoveReferences(indexes)) => {
                 forget(Why::ReferencesRemoved(indexes.len()))
             }
-            // The references are non-blocking now. Decide again, because the owners may have changed.
+            // The references are non-blocking now. Decide again, because the owners may have changed since they were
+            // classified.
             (Reply::Object(live), _) => {
                 self.has_unblocked = true;
                 self.decide(state, item, live)
@@ -639,8 +646,9 @@ impl Decision {
         }
     }
 
-    /// If the object is being orphaned, and only the graph says that another owner exists: the index of this owner.
-    /// The graph may be stale. If the owner is gone and its reference stays, the orphan becomes garbage (O1).
+    /// If one owner is orphaning the object, and only the graph says that another owner exists, returns the index of
+    /// that other owner. It must be read, because the graph may be stale. If it is gone and its reference stays, the
+    /// orphaned object becomes garbage (O1).
     fn unconfirmed_owner(&self) -> Option<usize> {
         let is_confirmed =
             |(class, fact): (&Class, &OwnerFact)| *class == Class::Solid && fact.source == FactSource::Read;
@@ -683,8 +691,8 @@ fn check_foreground(state: &mut State, owner: &Uid) -> Option<Wait> {
     state.watches.check_foreground(owner, namespace, state.clock.now())
 }
 
-/// Whether an owner was read in foreground deletion, but has another policy according to the graph. Reading the other
-/// owners can take minutes, and a second DELETE can change the policy meanwhile.
+/// Whether an owner was in foreground deletion when it was read, but has another policy now according to the graph.
+/// Reading the remaining owners can take minutes, and a second DELETE can change the policy during that time.
 fn has_stopped_waiting(state: &State, decision: &Decision) -> bool {
     let mut owners = decision.classes.iter().zip(&decision.facts).zip(&decision.live.owner_references);
     owners.any(|((class, fact), reference)| {
@@ -708,9 +716,9 @@ fn keep_orphaned_dependents(state: &mut State, item: &Item, decision: &mut Decis
     }
 }
 
-/// D15: the object's metadata from the graph. `None` if the object must be read: it has no resourceVersion, has the
-/// finalizer `orphan` or `foregroundDeletion`, is served under two kinds, or has too many owner references to copy
-/// under the state lock.
+/// The object's metadata from the graph (D15). `None` if `decides_from_graph` is off, or if the object must be read: it
+/// is virtual, has no resourceVersion, has the finalizer `orphan` or `foregroundDeletion`, is served under two kinds,
+/// or has too many owner references to copy under the state lock.
 fn object_from_graph(state: &State, node: &Node<'_>) -> Option<ObjectMeta> {
     if !state.options.decides_from_graph
         || node.is_virtual()

@@ -4,20 +4,20 @@
 //! be wrong. Two rules prevent decisions on such facts:
 //!
 //! - When a watch notices the restore, a new *epoch* begins, and evidence from earlier epochs is void.
-//! - A restore takes longer than [`PROOF_AGE_MAX`]. Two answers that are closer
-//!   together therefore describe the same data. Evidence in which two facts are further apart has *expired*.
+//! - A restore takes longer than [`PROOF_AGE_MAX`], so it cannot happen between two responses that are less than
+//!   that time apart. If two consecutive facts are further apart, the evidence has *expired*.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// How long a proof of absence is valid. After that, the owner is read again before a dependent is deleted. Restoring a
-/// server from a backup takes longer than this, so no proof from before the restore deletes the dependents of an owner
-/// that exists again (S7).
+/// How long a proof that an owner is absent, or any other fact in [`Evidence`], stays valid. After that, the owner is
+/// read again before a dependent is deleted. Restoring a server from a backup takes longer than this, so a proof from
+/// before a restore cannot cause the deletion of a restored owner's dependents (S7).
 pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
-/// How long a read that found an owner in foreground deletion may be reused for other dependents. It is short, because
-/// a second DELETE can change the policy to Orphan, after which no dependent should be deleted. It covers about one
-/// read and one delete, which is enough for many dependents to share the read.
+/// How long a read that found an owner in foreground deletion is trusted, and may be reused for other dependents. The
+/// time is short, because a second DELETE can change the policy to Orphan, after which no dependent should be deleted.
+/// It covers about one read and one delete, which is enough for many dependents to share the read.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
 /// The age of one or several facts about the objects on the API server, and the epoch to which they belong.
@@ -34,8 +34,9 @@ impl Evidence {
         self.since = self.since.min(since);
     }
 
-    /// Adds a response that has just arrived. `answer` is the evidence from when its request was sent, and the result
-    /// has that time. The result is marked as expired if the earlier facts are too old by now.
+    /// Adds a response that has just arrived. `answer` is the evidence that was created when the request was sent, and
+    /// the result takes its time and epoch. The result is marked as expired if the earlier facts are now older than
+    /// [`PROOF_AGE_MAX`].
     #[must_use]
     pub(crate) fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {
         let has_expired = self.has_expired || !clock.is_recent(self.since);
@@ -47,7 +48,8 @@ impl Evidence {
         self.has_expired
     }
 
-    /// The time of the oldest fact.
+    /// The time from which the age of the evidence is measured: when its latest request was sent, or the time of an
+    /// older fact that was added later.
     pub fn since(self) -> Duration {
         self.since
     }
@@ -63,7 +65,7 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    /// Keeps the clock monotonic, because calls from different threads can arrive out of order.
+    /// Advances the clock. An earlier time is ignored, because calls from different threads can arrive out of order.
     pub(crate) fn set_now(&mut self, now: Duration) {
         self.now = self.now.max(now);
         self.received_at = self.now;

@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::journal::shorten;
 
-/// The minimum queue length at which items that have left the graph are pruned.
+/// [`KindQueue::add`] prunes items that have left the graph only if the queue has at least this many items. The queue
+/// also keeps this much capacity when it shrinks.
 const ITEMS_KEPT: usize = 1_000;
 
 /// An apiVersion and a kind.
@@ -67,7 +68,8 @@ impl KindQueue {
         let key = (api_version.to_owned(), kind.to_owned());
         let kind = Arc::clone(self.kinds.get_or_insert_with(&key, |key| Arc::new(key.clone())));
         let before = self.items.insert(uid.clone(), kind);
-        // Drop the previous kind if only `kinds` and `before` still refer to it.
+        // If the item was waiting for another kind, drop that kind when no item needs it any more. The two remaining
+        // references are then `self.kinds` and `before`.
         if let Some(before) = before.filter(|before| Arc::strong_count(before) == 2) {
             self.kinds.remove(&before);
         }

@@ -12,7 +12,7 @@ use crate::classify::is_possible_name;
 /// The kinds in the latest discovery response.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Kinds {
-    /// By apiVersion, then by kind. This allows lookups with borrowed strings.
+    /// The resources by apiVersion, then by kind. Nested maps allow lookups with borrowed strings.
     by_api_version: HashMap<String, HashMap<String, Arc<ApiResource>>>,
     /// By group, then by kind: the resource in its preferred version, if there is one.
     by_group: HashMap<String, HashMap<String, Arc<ApiResource>>>,
@@ -46,7 +46,8 @@ impl Kinds {
         self
     }
 
-    /// Whether a kind is defined but currently not served. Earlier proofs about its objects may be outdated.
+    /// Whether a kind is defined but currently not served. If so, earlier proofs that its objects are absent may be
+    /// outdated.
     pub fn is_unserved(&self, api_version: &str, kind: &str) -> bool {
         !self.unserved.is_empty()
             && self.unserved.contains(&(group_of(api_version).to_owned(), kind.to_owned()))

@@ -71,11 +71,11 @@ pub struct Lease {
 /// A request for the Lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaseRequest {
-    /// Read it with a quorum read.
+    /// Read the Lease with a quorum read.
     Read,
-    /// Create it. The server refuses if it exists.
+    /// Create the Lease. The server refuses if it already exists.
     Create(Lease),
-    /// Replace it if it still has this UID and this resourceVersion.
+    /// Replace the Lease if it still has this UID and this resourceVersion.
     Update(Lease),
 }
 
@@ -88,7 +88,7 @@ pub enum LeaseReply {
     NotFound,
     /// Somebody else has changed, created or deleted the Lease.
     Conflict,
-    /// Any other error. It says nothing about the Lease.
+    /// Any other error. The state of the Lease is unknown.
     Failed,
 }
 
@@ -101,7 +101,8 @@ pub enum Next {
     Wait(Duration),
 }
 
-/// One candidate. The caller passes in monotonic time, from a clock that keeps running while the process is suspended.
+/// One candidate in the election. The caller passes in monotonic time, from a clock that keeps running while the
+/// process is suspended.
 #[derive(Clone, Debug)]
 pub struct LeaderElector {
     identity: String,
@@ -188,8 +189,8 @@ impl LeaderElector {
         }
     }
 
-    /// The request that releases the Lease, so that another instance takes over at once. Send it when the last write
-    /// has ended. `None` if this instance does not hold the Lease.
+    /// Returns the request that releases the Lease, so that another instance takes over at once. Send it only after all
+    /// other writes of this instance have finished. `None` if this instance does not hold the Lease.
     pub fn release(&mut self) -> Option<LeaseRequest> {
         self.leader_until.take()?;
         let (lease, _) = self.observed.take()?;
@@ -214,7 +215,8 @@ impl LeaderElector {
         self.observed = Some((lease, changed_at));
     }
 
-    /// Handles a missing Lease. If it was deleted, its holder may still write until the next renewal fails.
+    /// Schedules the creation of a missing Lease. If another instance held the Lease before it was deleted, waits until
+    /// it would have expired, because that instance may write until its next renewal fails.
     fn missing(&mut self, now: Duration) {
         let free_at = match &self.observed {
             Some((lease, changed_at)) if self.leader_until.is_none() => {

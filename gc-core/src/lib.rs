@@ -60,7 +60,7 @@ pub const ORPHAN_FINALIZER: &str = "orphan";
 /// The next step of an attempt. Each controller has its own type of outcomes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step<T = Outcome> {
-    /// Send this request once and step again with its reply.
+    /// Send this request once, without retries, and pass its reply to the attempt's next step.
     Call(Request),
     /// The attempt has ended. Further steps return the same outcome.
     Done(T),
@@ -73,7 +73,7 @@ pub enum Outcome {
     Forget(Why),
     /// Add these nodes to the attempt-to-delete queue, and forget the item (D3).
     Enqueue(Vec<Uid>),
-    /// Pass this to [`State::apply`], in order with other changes of the graph (G2, G9), and forget the item.
+    /// Pass this finding to [`State::apply`], in order with other changes of the graph (G2, G9), and forget the item.
     Found(Finding),
     /// Add the item again with exponential back-off (D14).
     Retry(String),
@@ -95,8 +95,8 @@ pub enum Outcome {
 pub enum Finding {
     /// No object has this coordinate, according to a read.
     Absent(Coordinate, Evidence),
-    /// The item is virtual and cannot be read. Either its coordinate is invalid, or its kind is not served and other
-    /// dependents refer to its UID by a readable coordinate.
+    /// The item is a virtual node (known only from owner references) and cannot be read. Either its coordinate is
+    /// invalid, or its kind is not served and other dependents refer to its UID by a readable coordinate.
     Impossible(Coordinate),
 }
 

@@ -1,11 +1,11 @@
 //! Orphans the dependents of an owner: first *releases* each dependent by removing its owner reference, then removes
 //! the owner's finalizer (O1, O2).
 //!
-//! Once the owner is gone, nothing on the server says that its dependents were meant to stay. A stale watch may have
-//! missed some of them. So before the finalizer is removed, all kinds are listed, and the lists must contain no
-//! dependents, unless somebody keeps adding new ones (O3). The lists run after the owner is read, because until then
-//! the user may have changed the policy and created dependents. The patch has the resourceVersion of that read as a
-//! precondition.
+//! Once the owner is gone, nothing on the server says that its dependents were meant to stay, and a stale watch may
+//! have missed some of them. So before the finalizer is removed, a *search* lists all kinds on the server. It must find
+//! no dependents, unless somebody keeps adding new ones (O3). The search runs after the owner is read, because until
+//! that read the user may have changed the policy and created dependents. The patch that removes the finalizer has the
+//! resourceVersion of that read as a precondition.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,25 +23,28 @@ use crate::{
     Step, Target, Why,
 };
 
-/// The maximum number of dependents that are released at the same time. An owner may have a hundred thousand, and each
-/// release takes a few hundred bytes.
+/// The maximum number of dependents in one batch of releases, and in one search result. The limit bounds memory: an
+/// owner may have 100,000 dependents, and each release takes a few hundred bytes.
 const RELEASES_MAX: usize = 1_000;
-/// The maximum total length of these dependents' names. The name of a Role can take thousands of bytes (F3).
+/// A batch of releases is also full when the dependents' names reach this total length. The name of a single Role can
+/// take thousands of bytes (F3).
 const RELEASED_NAME_BYTES_MAX: usize = 256 << 10;
 /// The maximum number of rounds in which one attempt releases new dependents. After that, the owner returns to the
 /// queue with back-off.
 const ROUNDS_MAX: u32 = 10;
-/// After this many rounds, the search on the server starts even if the graph has new dependents.
+/// After this many rounds of releases, the attempt searches the server for dependents, even if the graph still has new
+/// ones.
 const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// The maximum number of rounds that release dependents after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// The maximum number of a dependent's owners that are read before it is orphaned. If it has more, they are looked up
-/// in the graph, and only one existing owner is read.
+/// If a dependent has at most this many owners, they are all checked before it is orphaned. If it has more, they are
+/// looked up in the graph, and only one existing owner is read.
 pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
 /// The maximum number of a dependent's owners that are looked up in the graph. The lookups hold the state lock.
 const CLASSIFIED_OWNERS_MAX: usize = 1_000;
-/// How often an owner with a malformed dependent is checked again. A check costs no request.
+/// How often an owner with a malformed dependent is checked again. If that dependent is in the graph, the check costs
+/// no request.
 const MALFORMED_RETRY: Duration = Duration::from_secs(10);
 
 /// The next step of an [`OrphanAttempt`].
@@ -89,7 +92,7 @@ pub struct FoundDependents {
     pub malformed: Option<Coordinate>,
     /// A resource that could not be listed, and the reason.
     pub failed: Option<(Arc<ApiResource>, String)>,
-    /// Whether there are more dependents, which the next search finds.
+    /// True if the owner has more dependents than fit in `dependents`. The next search finds them.
     #[serde(default)]
     pub has_more: bool,
 }
@@ -100,7 +103,8 @@ impl FoundDependents {
 
     /// Adds a dependent that the search has found.
     pub fn add(&mut self, dependent: Coordinate, is_malformed: bool) {
-        // Skip unaddressable names and duplicates, so that an object that cannot be released does not fill the result.
+        // Skip duplicates, and names that cannot be used in a request. Otherwise objects that can never be released
+        // could fill the result.
         let is_skipped = !is_possible_name(&dependent.name) || self.dependents.last() == Some(&dependent);
         if is_malformed && is_possible_name(&dependent.name) {
             self.malformed = Some(dependent);
@@ -117,13 +121,15 @@ impl FoundDependents {
 pub struct OrphanAttempt {
     uid: Uid,
     rounds: u32,
-    /// The round of the first complete search. If a dependent from that search cannot be orphaned, the attempt ends.
+    /// The value of `rounds` at the first search that listed all resources and returned all dependents, none of them
+    /// malformed.
     complete_round: Option<u32>,
     /// Dependents of this round that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
     /// Dependents that are being released or were released, with their resourceVersion in the graph before the release.
     released: HashMap<Uid, u64>,
-    /// The highest-ranking failure of a release. It determines when the owner is retried.
+    /// The outcome of a failed release, which determines when the owner is retried. If several releases fail,
+    /// [`OrphanAttempt::released`] chooses one outcome.
     failure: Option<Outcome>,
     /// Removes the finalizer, after the last release.
     removal: Option<PatchAttempt>,
@@ -267,7 +273,8 @@ impl OrphanAttempt {
         })
     }
 
-    /// O2, O3: removes the finalizer after a search that has found no dependent to wait for.
+    /// Advances the removal of the owner's finalizer (O2). Between the read and the patch, the server is searched for
+    /// remaining dependents (O3).
     fn remove_finalizer(
         &mut self,
         state: &mut State,
@@ -427,8 +434,9 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
     Some(dependent.owners().any(|it| it == owner))
 }
 
-/// Whether the dependent has owners that are not orphaning it and must be checked. If they are gone, their references
-/// must be removed too, or the dependent would be garbage collected after its release.
+/// Whether the dependent has owners that are not orphaning it, and that must be checked first. If they are gone, their
+/// references must be removed too, or the dependent would be garbage collected after its release. Always false for a
+/// terminating or malformed dependent.
 fn has_other_owners(dependent: Node<'_>) -> bool {
     let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if owner.is_orphaning());
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
@@ -438,9 +446,9 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
-/// Whether the dependent has too many owners to read here, and its other owners seem to be gone. Orphaning would then
-/// get it deleted. So its own [`DeleteAttempt`] removes the references instead, under the limits for objects with many
-/// owners (F2).
+/// Whether the dependent has more than `CHECKED_OWNERS_MAX` owners, and those that are not orphaning it seem to be
+/// gone. Removing only the orphaning owner's reference would then get the dependent garbage collected. So its own
+/// [`DeleteAttempt`] removes the references instead, under the limits for objects with many owners (F2).
 fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
     let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
     let Some(node) = node else { return false };
@@ -510,7 +518,7 @@ pub struct ReleaseAttempt {
     /// Replaces `other_owners` if the dependent has too many owners: the UID of the only owner that is read, and
     /// whether that read has found it.
     solid_owner: Option<(String, bool)>,
-    /// `None` if the dependent's kind is not served.
+    /// `None` if no request can be made for the dependent, for example because its kind is not served.
     patch: Option<PatchAttempt>,
 }
 
@@ -537,9 +545,9 @@ impl ReleaseAttempt {
                 PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()));
             (self.solid_owner, reply) = (None, None);
         }
-        // A tenant can refer to owners that can never be read, such as a TokenReview or a ComponentStatus. They must
-        // not block this owner's deletion. Transient errors (a failure, a 404 without proof, many conflicts) are
-        // retried, so that no dependent is lost.
+        // A tenant can add references to owners that can never be read, such as a TokenReview or a ComponentStatus.
+        // Such references must not block the deletion of the orphaning owner. For other owners, transient errors (a
+        // 5xx, a 404 without proof, many conflicts) are retried, so that the dependent is not garbage collected later.
         let reads = self.other_owners.as_ref().map(|it| it.next_owner_reads(state, 1)).unwrap_or_default();
         let is_unwatched = reads.iter().any(|owner| !owner.resource.can_watch);
         let may_succeed_later = !is_unwatched
@@ -554,8 +562,8 @@ impl ReleaseAttempt {
                 {
                     return Step::Done(Outcome::Retry("its owner is no longer being orphaned".into()));
                 }
-                // The nested attempt wants to delete the dependent, because its reference to this owner has a wrong
-                // name or kind. Discard the DELETE and continue with the patch.
+                // The nested attempt has decided to delete the dependent, because the reference to the orphaning owner
+                // has a wrong name or kind. Discard the DELETE and continue with the patch.
                 Step::Call(Request::Delete { .. }) => self.other_owners = None,
                 Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)))
                     if state.owners.is_uid_orphaned(&self.owner) =>
@@ -572,7 +580,8 @@ impl ReleaseAttempt {
 
     fn remove_reference(&mut self, state: &mut State, mut reply: Option<Reply>) -> Step {
         if let Some((uid, is_confirmed @ false)) = &mut self.solid_owner {
-            // If this owner has begun to orphan its dependents, the patch would remove its reference too.
+            // The other owner must still keep the dependent alive. If it has begun to orphan its dependents too, the
+            // patch would also remove its reference.
             let is_orphaning = state.graph().get(&Uid::new(uid)).is_some_and(Node::is_orphaning);
             match reply.take() {
                 Some(Reply::Object(live) | Reply::Malformed(live))

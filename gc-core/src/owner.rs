@@ -27,16 +27,16 @@ pub struct Owner<'a> {
     pub kind: &'a str,
     /// Empty for a cluster-scoped owner.
     pub namespace: &'a str,
-    /// Its name.
+    /// The owner's name.
     pub name: &'a str,
-    /// Its UID.
+    /// The owner's UID.
     pub uid: &'a str,
 }
 
 /// Why a reference cannot be set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OwnerError {
-    /// Another controller already manages the dependent. There can be only one.
+    /// Another controller already manages the dependent. An object can have only one controller.
     AlreadyControlled {
         /// The current controller, as `Kind name`.
         by: String,
@@ -80,7 +80,7 @@ pub fn new_controller_ref(owner: &Owner<'_>) -> OwnerReference {
     OwnerReference { controller: Some(true), block_owner_deletion: Some(true), ..new_owner_ref(owner) }
 }
 
-/// Creates a plain owner reference, in which neither flag is set.
+/// Creates a plain owner reference, in which neither `controller` nor `blockOwnerDeletion` is set.
 pub fn new_owner_ref(owner: &Owner<'_>) -> OwnerReference {
     OwnerReference {
         api_version: owner.api_version.into(),
@@ -113,7 +113,8 @@ pub fn set_controller_reference(
     Ok(())
 }
 
-/// Adds a plain owner reference. An existing reference to the same owner is updated and keeps its flags.
+/// Adds a plain owner reference. An existing reference to the same owner is updated, and keeps its values of
+/// `controller` and `blockOwnerDeletion`.
 ///
 /// # Errors
 /// [`OwnerError`] if a namespaced owner is not in `namespace`. The list is then unchanged.
@@ -197,13 +198,13 @@ pub fn validate(
 }
 
 /// A strategic merge patch with which a controller adopts an object. It applies only to the object with `uid`. Custom
-/// resources do not support this format.
+/// resources do not support strategic merge patches.
 pub fn adopt_patch(uid: &str, owner: &Owner<'_>) -> Value {
     json!({"metadata": {"uid": uid, "ownerReferences": [new_controller_ref(owner)]}})
 }
 
 /// A strategic merge patch with which an owner releases an object. It applies only to the object with `uid`. Custom
-/// resources do not support this format.
+/// resources do not support strategic merge patches.
 pub fn release_patch(uid: &str, owner_uid: &str) -> Value {
     json!({"metadata": {"uid": uid, "ownerReferences": [{"$patch": "delete", "uid": owner_uid}]}})
 }

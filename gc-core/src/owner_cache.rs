@@ -13,10 +13,12 @@ use crate::coordinate_cache::CoordinateCache;
 const WAITING_OWNERS_MAX: usize = 1_000;
 /// Size of the cache of owners that were deleted with the Orphan policy. It protects dependents that are observed late.
 const ORPHANED_OWNERS_MAX: usize = 5_000;
-/// Size of the cache of unconfirmed absences. Workers need far fewer entries at a time.
+/// Size of the cache of absences that wait for a second read to confirm them (D16). Workers need far fewer entries at a
+/// time.
 const UNCONFIRMED_MAX: usize = 10_000;
 
-/// The minimum time between two reads that confirm an absence (D16). Meanwhile, a watch that is behind may catch up.
+/// The minimum time between a read that finds no object and the second read that confirms the absence (D16). The delay
+/// gives a lagging watch time to report the deletion.
 pub(crate) const CONFIRM_DELAY: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -27,7 +29,7 @@ pub(crate) struct OwnerCache {
     waiting: CoordinateCache<Duration>,
     /// Owners that were deleted with the Orphan policy. Their dependents must survive even if they are observed late.
     orphaned: CoordinateCache<Orphaned>,
-    /// Objects that a read has found absent, without sufficient proof yet (D16), and when.
+    /// Objects whose absence a second read must still confirm (D16), with the time of the first read.
     unconfirmed: CoordinateCache<Duration>,
 }
 
@@ -66,8 +68,8 @@ impl OwnerCache {
         self.absent.get_in_any_version(owner).copied()
     }
 
-    /// Records that a read has found no object. Returns whether this confirms an earlier read, which must be older than
-    /// [`CONFIRM_DELAY`].
+    /// Records that a read has found no object. Returns true if this confirms the absence, because an earlier read
+    /// found no object either, at least [`CONFIRM_DELAY`] ago.
     pub(crate) fn confirms_absence(&mut self, coordinate: &Coordinate, now: Duration) -> bool {
         if let Some(first_read) = self.unconfirmed.get(coordinate) {
             return CONFIRM_DELAY <= now.saturating_sub(*first_read);
@@ -76,7 +78,8 @@ impl OwnerCache {
         false
     }
 
-    /// Clears an unconfirmed absence, because the object exists after all or its absence is now confirmed.
+    /// Clears an unconfirmed absence, because the object exists after all, or because a read or a watch has confirmed
+    /// that it is gone.
     pub(crate) fn forget_unconfirmed(&mut self, uid: &Uid) {
         self.unconfirmed.remove_uid(uid);
     }
@@ -149,7 +152,8 @@ impl OwnerCache {
             }
         }
         // An orphaning owner that loses its deletion timestamp was restored from a backup, so forget its Orphan policy.
-        // The exception is an owner that is served under two kinds, because one of its two watches may just be stale.
+        // The exception is an owner that is served under two kinds: the event may just be a stale one from its second
+        // watch.
         if !seen.being_deleted
             && self.orphaned.contains_uid(&uid)
             && self.orphaned.get_in_any_version(&seen.coordinate()).is_some()
@@ -163,8 +167,8 @@ impl OwnerCache {
     }
 
     /// Clears the caches after a restore from a backup (S7). `orphaned` is kept, because it can only prevent deletions.
-    /// If kube-apiserver was restored, `version` and `is_replaced` of its entries are reset, because the restore may
-    /// have rolled them back.
+    /// If kube-apiserver was restored, the entries of `orphaned` are reset, because the restore may have rolled back
+    /// resourceVersions and policy changes.
     pub(crate) fn begin_epoch(&mut self, is_aggregated: bool) {
         self.absent.clear();
         self.waiting.clear();

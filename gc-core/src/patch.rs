@@ -2,8 +2,8 @@
 //! recreated object with the same name.
 //!
 //! Dependents get strategic merge patches if possible, because these leave the rest of the object as it is stored. For
-//! a JSON patch, the API server converts the object to JSON and back. In a ConfigMap with binary data in a text field,
-//! this replaces all bytes that are not valid UTF-8.
+//! a JSON patch, the API server converts the object to JSON and back. If a ConfigMap has binary data in a text field,
+//! that conversion replaces all bytes that are not valid UTF-8.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +15,8 @@ use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State,
 /// An object with more owner references than this gets JSON patches. For a strategic merge patch, even of a single
 /// reference, the API server compares the references with each other, which takes it half a minute for 10,000 of them.
 const STRATEGIC_REFERENCES_MAX: usize = 500;
-/// To edit more owner references than this, a JSON patch replaces the whole list. API servers accept at most 10,000
-/// operations, and copy the list for each one.
+/// The maximum number of owner references that a JSON patch edits one by one. For more edits, the object is read and
+/// the whole list is replaced. API servers accept at most 10,000 operations, and copy the list for each one.
 const EDITS_MAX: usize = 1_000;
 
 /// A change of an owner reference.
@@ -26,7 +26,8 @@ pub(crate) enum Edit {
     Unblock,
 }
 
-/// Edits the owner references of an object at the version that was read (D12). `edit` gets the index of each reference.
+/// Creates a patch that edits the owner references of `live`, and applies only to the version that was read (D12).
+/// `edit` gets each reference with its index, and returns `None` to leave the reference unchanged.
 pub(crate) fn edit_references(
     state: &State,
     target: &Target,
@@ -63,7 +64,8 @@ pub(crate) fn edit_references(
     at_version(target, live, PatchedField::OwnerReferences, operations)
 }
 
-/// A strategic merge patch identifies each reference by its UID, so it needs unique UIDs.
+/// Whether the references of `live` allow a strategic merge patch. Such a patch is slow if there are many references,
+/// and needs unique UIDs, because it identifies each reference by its UID.
 fn has_few_unique_owners(live: &ObjectMeta) -> bool {
     if STRATEGIC_REFERENCES_MAX < live.owner_references.len() {
         return false;
@@ -80,7 +82,8 @@ fn merge_one(owner: &str, edit: Edit) -> Value {
     }
 }
 
-/// A strategic merge patch. Without a `resource_version`, it applies to any version.
+/// Creates a strategic merge patch of owner references. If `resource_version` is empty, the patch applies to any
+/// version of the object.
 fn strategic(
     target: &Target,
     uid: Uid,
@@ -105,9 +108,10 @@ fn edit_one(index: usize, edit: Edit) -> String {
     operation.to_string()
 }
 
-/// Removes the references to `owner` and to all other owners that are orphaning the dependent (F2). `version` is an
-/// optional resourceVersion precondition; a JSON patch also fails if the references' indexes have changed. `None` if
-/// the object must be read first, because the graph does not have the references, or has too many.
+/// Uses the graph to create a patch that removes the dependent's references to `owner` and to all other orphaning
+/// owners (F2). `version` is an optional resourceVersion precondition; a JSON patch also fails if the references'
+/// indexes have changed. Returns `None` if the dependent must be read first, because the graph lacks the reference to
+/// `owner`, or there are too many references to remove.
 pub(crate) fn remove_owners(
     state: &State,
     target: &Target,

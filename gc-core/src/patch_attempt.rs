@@ -9,7 +9,8 @@ use crate::{
     ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
 };
 
-/// After this many conflicts with other writers, the item returns to the queue.
+/// After this many rejected patches, the attempt ends and is retried later. Most rejections are conflicts with other
+/// writers, but a 404, a 415 or a 422 counts too.
 const CONFLICTS_MAX: u32 = 10;
 /// After this many conflicts, the search for dependents is no longer repeated before each patch. Otherwise an owner
 /// that changes during every search would keep its finalizer for ever.
@@ -46,15 +47,16 @@ enum Sent {
 }
 
 impl PatchAttempt {
-    /// `None` if the object cannot be read, because its kind is not served.
+    /// Returns `None` if no request can be made for the object: its kind is not served, its name is invalid, or it
+    /// lacks a required namespace.
     pub(crate) fn new(state: &State, object: Coordinate, change: Change) -> Option<PatchAttempt> {
         let target = state.target(&object)?;
         Some(PatchAttempt { object, graph_version: None, target, change, conflicts: 0, sent: Sent::Nothing })
     }
 
-    /// Processes `reply` (`None` at first) and returns the next step. `request_evidence` dates from the creation of the
-    /// request in flight. `keeps_finalizer` is called after the owner was read, and can veto the removal of the
-    /// finalizer by returning an outcome.
+    /// Processes `reply` (`None` at first) and returns the next step. `request_evidence` has the time and epoch at
+    /// which the answered request was created. `keeps_finalizer` is called just before a finalizer is removed, and can
+    /// prevent the removal by returning an outcome.
     pub(crate) fn step(
         &mut self,
         state: &mut State,
@@ -92,7 +94,7 @@ impl PatchAttempt {
         }
     }
 
-    /// Whether `reply` shows that the object no longer has the version `graph_version`.
+    /// Whether `reply` shows that the object's resourceVersion is no longer `graph_version`.
     pub(crate) fn shows_stale_graph(&self, reply: Option<&Reply>) -> bool {
         self.graph_version.is_some_and(|version| match (self.sent, reply) {
             (Sent::Patch, Some(Reply::Conflict | Reply::Invalid(_))) => true,

@@ -3,7 +3,7 @@
 //! The decisions are steps of state machines, and all of them happen under the lock of the [`State`]. So a recording
 //! has one [`Line`] for each call that changes the state, in the order in which the calls took the lock: events,
 //! discovery responses, and the steps of the attempts with the server's answers. [`Replay`] repeats these calls and
-//! compares each decision.
+//! compares each decision with the recorded one.
 //!
 //! ```
 //! use gc_core::recording::{Entry, Line, Replay, Start};
@@ -46,13 +46,14 @@ const NAMED_OWNERS_MAX: usize = 10;
 /// A line of a recording.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Line {
-    /// The time of the state's clock.
+    /// When the entry was recorded, according to [`State::now`].
     pub at: Duration,
     /// The recorded call, or a part of the initial snapshot.
     pub what: Entry,
 }
 
-/// See [`Line::what`]. Most entries are calls of [`State`] or [`GraphBuilder`] with the same parameters.
+/// The content of a [`Line`]. Most variants record a call of the [`State`] or [`GraphBuilder`] method that they link
+/// to, with its parameters.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[allow(missing_docs, reason = "the fields are the parameters of the named functions")]
@@ -95,7 +96,7 @@ pub enum Entry {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Start {
-    /// The version of the program.
+    /// The version of the program that wrote the recording.
     pub version: String,
     /// The wall-clock time at which the state's clock was zero.
     started: String,
@@ -111,7 +112,7 @@ pub struct Start {
 pub struct AttemptStep {
     /// Which attempt makes the step.
     pub attempt: AttemptId,
-    /// Whether this is its first step.
+    /// Whether this is the attempt's first step.
     pub is_new: bool,
     /// The parameter of [`DeleteAttempt::was_sent_at`], if that was called.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -125,7 +126,7 @@ pub struct AttemptStep {
     pub decision: String,
 }
 
-/// Identifies an attempt. There is never more than one for the same object at the same time.
+/// Identifies an attempt. Two attempts with the same ID never run at the same time.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum AttemptId {
@@ -192,7 +193,7 @@ impl Start {
         Start { version, started: started.into(), continues: false, state, builder }
     }
 
-    /// The time of the state's clock.
+    /// When the snapshot was taken, according to [`State::now`].
     pub fn now(&self) -> Duration {
         self.state.now()
     }
@@ -245,7 +246,7 @@ pub struct Subject {
     pub name: String,
 }
 
-/// Replays a recording and compares the decisions.
+/// Replays a recording, and compares each replayed decision with the recorded one.
 #[derive(Debug, Default)]
 pub struct Replay {
     /// The number of replayed decisions.
@@ -428,7 +429,8 @@ impl Replay {
         is_named || self.subjects.contains(uid)
     }
 
-    /// Whether the subject selects this object. If so, its UID is selected from now on.
+    /// Whether `meta` matches the subject by name or UID. If so, its UID is remembered, because attempts and effects
+    /// identify objects only by UID.
     fn select(&mut self, meta: &MetaRef<'_>) -> bool {
         let uid = Uid::new(meta.uid);
         let is_subject = self.is_subject(&uid, meta.namespace, meta.name);
@@ -501,7 +503,7 @@ impl Replay {
         }
     }
 
-    /// Reports what is known about each owner when an object is deleted or changed.
+    /// If a delete attempt deletes or changes its object, reports what the attempt knows about each owner.
     fn tell_reason(&mut self, state: &State, attempt: &AttemptId) {
         let AttemptId::Delete(uid) = attempt else { return };
         let Some(Reason::Owners(owners, classes, facts)) = self.deletes.get(uid).map(DeleteAttempt::reason)

@@ -62,7 +62,7 @@ pub enum Request {
         target: Target,
         /// The precondition on the UID.
         uid: Uid,
-        /// The precondition on the version that the decision was based on.
+        /// The precondition on the resourceVersion: the version that the decision was based on.
         resource_version: String,
         /// The propagation policy, which is always sent explicitly (kubernetes/kubernetes#44058).
         policy: Propagation,
@@ -71,7 +71,7 @@ pub enum Request {
     Patch {
         /// The object to patch.
         target: Target,
-        /// Its UID, which the body contains too.
+        /// The object's UID. The body also contains it, as a precondition.
         uid: Uid,
         /// The field that the patch changes.
         change: PatchedField,
@@ -100,7 +100,7 @@ pub enum Reply {
     /// The object was read, but some of its metadata could not be decoded (S9). It exists and has this UID. It must not
     /// be written to, because the missing metadata would be lost.
     Malformed(ObjectMeta),
-    /// The object as it was read, with the fields that the controller reads besides the metadata.
+    /// The object as it was read: its metadata, and the additional fields that the controller requested.
     Fields(ObjectFields),
     /// The server accepted the deletion. The object is gone or is being deleted.
     Deleted,
@@ -125,9 +125,11 @@ pub enum Reply {
     },
     /// The write was not sent, because this is a dry run (R4).
     DryRun,
-    /// 403 and other 4xx codes. A quick retry will not help. The reply says nothing about whether the object exists.
+    /// 403, and most other 4xx codes that have no variant of their own. A quick retry will not help. The reply says
+    /// nothing about whether the object exists.
     Refused(String),
-    /// Any other error: a 5xx, a timeout, a broken connection. The reply says nothing about whether the object exists.
+    /// Any other error, such as a 5xx, a 401, a timeout or a broken connection. The reply says nothing about whether
+    /// the object exists.
     Failed(String),
 }
 
@@ -182,8 +184,9 @@ impl Reply {
         self
     }
 
-    /// Turns an object without a UID into an error. Such an object comes from a proxy, or from an aggregated server
-    /// without UIDs. Otherwise the UID mismatch would count as proof that the requested object is absent (D16).
+    /// Turns a reply whose object has no UID into an error. Otherwise the UID mismatch would count as proof that the
+    /// requested object is absent (D16). Such replies come from a proxy, or from an aggregated API server that sets no
+    /// UIDs.
     pub(crate) fn require_uid(reply: Option<Reply>) -> Option<Reply> {
         match reply {
             Some(Reply::Object(live) | Reply::Malformed(live)) if live.uid.is_empty() => {
@@ -193,7 +196,8 @@ impl Reply {
         }
     }
 
-    /// The outcome of any attempt whose request was not processed: the server is overloaded, or this is a dry run.
+    /// Returns the attempt's outcome if its request was not processed, because the server is overloaded or this is a
+    /// dry run. `None` for all other replies.
     pub(crate) fn unprocessed(reply: Option<&Reply>) -> Option<Outcome> {
         match reply? {
             Reply::TooManyRequests { retry_after, message } => {

@@ -84,7 +84,8 @@ impl State {
         }
     }
 
-    /// Replaces the settings, except the size of the cache. Cascades that are held stay held.
+    /// Replaces the settings. A new `absent_owners_max` has no effect, and held cascades stay held even if the limits
+    /// change.
     pub fn set_options(&mut self, options: Options) {
         if options.cascade_limits != self.options.cascade_limits {
             self.cascades.forget_counts();
@@ -97,8 +98,9 @@ impl State {
         self.clock.set_now(now);
     }
 
-    /// Sets the time at which a reader received the following events. It can be earlier than now, because events wait
-    /// in a channel and the process can be suspended. Proofs of absence from these events get this timestamp.
+    /// Sets the time at which the watch's reader received the events that are applied next. It can be earlier than now,
+    /// because events wait in a channel and the process can be suspended. Proofs of absence from these events get this
+    /// timestamp.
     pub fn set_received_at(&mut self, received_at: Duration) {
         self.clock.set_received_at(received_at);
     }
@@ -143,7 +145,7 @@ impl State {
         self.kind_queue.counts(&self.graph, max)
     }
 
-    /// How many items wait for a kind to be served, and for how many kinds.
+    /// The number of objects that wait until a kind is served, and the number of distinct kinds that they wait for.
     pub fn waiting_for_kind_len(&self) -> (usize, usize) {
         self.kind_queue.len()
     }
@@ -154,8 +156,9 @@ impl State {
         owners.take(max).map(|owner| owner.coordinate()).collect()
     }
 
-    /// Returns up to `max` of the owners that have waited for a long time. Each owner is returned once. Call it
-    /// regularly, because it also forgets owners that have left the graph.
+    /// Returns up to `max` owners that were deleted with the Orphan policy and have waited for at least ten seconds.
+    /// Each owner is returned only once. Call this regularly, because it also forgets waiting owners that have left the
+    /// graph.
     pub fn take_long_waits(&mut self, max: usize) -> Vec<Coordinate> {
         self.watches.retain_owners(&self.graph);
         let long = self.watches.take_long_waits(max);
@@ -181,7 +184,7 @@ impl State {
         format!("{owners}{items}JSON patch only {json_only:?}\n{:?}\n", self.clock.epoch())
     }
 
-    /// Whether the cache has this owner as being in foreground deletion, however old the entry is. For tests.
+    /// For tests: whether this owner is cached as being in foreground deletion, regardless of the entry's age.
     #[doc(hidden)]
     pub fn has_found_waiting(&self, uid: &Uid) -> bool {
         self.owners.is_waiting(uid)
@@ -198,9 +201,9 @@ impl State {
         self.release_late_dependent(seen, effects);
     }
 
-    /// Queues the removal of a reference to an owner that was deleted with the Orphan policy (O3). A lagging watch can
-    /// deliver such a dependent after the owner has lost its finalizer. This is urgent, because a restart would forget
-    /// the owner's policy and delete the dependent.
+    /// If `seen` refers to an owner that was deleted with the Orphan policy, queues the removal of that reference (O3).
+    /// A lagging watch can deliver such a dependent after the owner has lost its finalizer. The removal is urgent:
+    /// after a restart, the owner's policy would be unknown and the dependent would be deleted.
     fn release_late_dependent(&self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         if !self.owners.has_orphaned() {
             return;
@@ -335,7 +338,7 @@ impl State {
         }
     }
 
-    /// Applies a new discovery result, and requeues the items whose kind is now served (D17).
+    /// Applies a new discovery result, and requeues the objects that waited for a kind that is now served (D17).
     pub fn set_kinds(&mut self, kinds: Kinds, effects: &mut Vec<Effect>) {
         self.json_patch_only.retain(|resource| {
             kinds.resolve(&resource.api_version(), &resource.kind).is_some_and(|now| now == resource)
@@ -344,8 +347,8 @@ impl State {
         self.requeue_served(Some(&before), effects);
     }
 
-    /// Requeues the items that no longer wait for a kind, because either the item or the kinds have changed. `before`
-    /// has the previous kinds, to detect that a temporarily unserved kind is now permanently gone.
+    /// Requeues the objects that no longer need to wait for a kind, because the object or the discovered kinds have
+    /// changed. `before` has the previous kinds, to detect that a temporarily unserved kind is now permanently gone.
     pub(crate) fn requeue_served(&mut self, before: Option<&Kinds>, effects: &mut Vec<Effect>) {
         let now = &self.kinds;
         let is_decided = |api_version: &str, kind: &str| {
@@ -375,11 +378,11 @@ impl State {
     }
 
     /// Begins a new epoch, because the server was restored from a backup and may hold deleted objects again (S7).
-    /// Earlier evidence is void, and attempts under way end with a retry. The caller must list everything again before
-    /// it steps another attempt.
+    /// Earlier evidence becomes invalid, and running attempts end with a retry. The caller must list everything again
+    /// before it steps another attempt.
     ///
-    /// If only an aggregated API was restored, `group` is its API group. The graph keeps the proofs about other owners:
-    /// if their kind is no longer served, nothing else could prove that they are gone.
+    /// If only an aggregated API was restored, `group` is its API group. The graph then keeps its proofs of absence for
+    /// owners in other groups: if their kind is no longer served, nothing else could prove that they are gone.
     pub fn begin_epoch(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
         self.clock.begin_epoch();
         self.owners.begin_epoch(group.is_some());
@@ -419,7 +422,8 @@ impl State {
         Outcome::Found(Finding::Absent(coordinate.clone(), evidence))
     }
 
-    /// Clears the unconfirmed absence of an object that a reply contains. Call this before handling the reply.
+    /// If `reply` contains an object, that object exists, so an earlier read that did not find it no longer counts
+    /// (D16). Call this before handling the reply.
     pub(crate) fn record_reply(&mut self, reply: Option<&Reply>) {
         if let Some(Reply::Object(live) | Reply::Malformed(live)) = reply {
             self.owners.forget_unconfirmed(&Uid::new(&live.uid));

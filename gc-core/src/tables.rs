@@ -4,8 +4,9 @@ use std::hash::Hash;
 
 use hashbrown::HashMap;
 
-/// Undoes growth that is caused by tombstones; call it after an insertion. With constant insertions and removals, a
-/// table that is more than half full eventually doubles. The 25% headroom keeps rehashing rare.
+/// Shrinks a table to its length plus 25%, which keeps rehashing rare. Call it after changing the table. Otherwise the
+/// tombstones of removed entries eventually double a table that is more than half full, even if its length stays the
+/// same.
 pub(crate) fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
     table.shrink_to(table.len() + table.len() / 4);
 }

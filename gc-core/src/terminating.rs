@@ -13,11 +13,12 @@ use crate::api::MetaRef;
 use crate::explain::{KnownFinalizer, NAMESPACE_FINALIZER};
 use crate::journal::shorten;
 
-/// The maximum number of tracked objects. With finalizers of the usual length, they take 3 MB.
+/// The maximum number of tracked objects. With typical finalizers, this many objects take 3 MB.
 const OBJECTS_MAX: usize = 20_000;
 /// The maximum number of finalizers that are stored per object.
 const FINALIZERS_MAX: usize = 8;
-/// Objects are shown only after they have been terminating for this long. Most deletions finish sooner, even for pods.
+/// An object is shown only after it has been terminating for this long, because most deletions finish sooner, even for
+/// pods. An object that was already terminating when it was listed is shown at once, because its age is unknown.
 const AGE_MIN: Duration = Duration::from_secs(60);
 /// The maximum number of finalizer groups (`Holder`) that are shown. Only a hostile user creates more distinct
 /// finalizers.
@@ -31,13 +32,13 @@ const NAMED_MAX: usize = 10;
 pub struct Holder {
     /// The finalizer that the controller has to remove; empty for pods that only wait for their containers to stop.
     pub finalizer: String,
-    /// The controller; empty if it is not known.
+    /// The controller that is responsible for the finalizer; empty if it is not known.
     pub controller: &'static str,
     /// Advice on how to unblock the controller; empty if there is none.
     pub fix: &'static str,
     /// The number of objects that wait.
     pub count: usize,
-    /// The objects that have waited for the longest time.
+    /// Up to ten of the waiting objects, longest wait first.
     pub objects: Vec<WaitingObject>,
 }
 
@@ -78,7 +79,8 @@ impl Terminating {
         }
     }
 
-    /// The finalizers of a terminating object. `None` if it is not tracked, or if the list may have been truncated.
+    /// The finalizers of a terminating object. `None` if the object is not tracked, or if it has so many finalizers
+    /// that some may not have been stored.
     pub fn finalizers(&self, uid: &Uid) -> Option<Vec<String>> {
         let finalizers = &self.objects.get(uid)?.finalizers;
         (finalizers.len() < FINALIZERS_MAX).then(|| finalizers.iter().map(ToString::to_string).collect())

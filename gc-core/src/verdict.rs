@@ -28,32 +28,32 @@ pub enum Class {
 pub struct Facts<'a> {
     /// One class for each owner reference of the live object, in order.
     pub classes: &'a [Class],
-    /// Whether the item has dependents in the graph.
+    /// Whether the object has dependents in the graph.
     pub has_dependents: bool,
-    /// Whether any dependent of the item is in foreground deletion.
+    /// Whether any dependent of the object is in foreground deletion.
     pub has_dependent_in_foreground_deletion: bool,
     /// The propagation policy that the finalizers of the live object imply ([`policy_of_finalizers`]).
     pub finalizer_policy: Propagation,
 }
 
-/// What to do with an item.
+/// What to do with an object, given the state of its owners.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Do nothing.
     Keep,
-    /// Keep the item, and remove the references with these indexes, which are in ascending order (D8).
+    /// Keep the object, and remove the owner references with these indexes, which are in ascending order (D8).
     RemoveReferences(Vec<usize>),
-    /// Delete the item with this policy (D9, D10).
+    /// Delete the object with this policy (D9, D10).
     Delete {
-        /// What happens to the item's own dependents.
+        /// What happens to the object's own dependents.
         policy: Propagation,
-        /// Whether to make the item's references non-blocking first, so that the objects of a cycle do not block each
-        /// other.
+        /// Whether to make the object's owner references non-blocking first, so that objects in an ownership cycle do
+        /// not block each other.
         unblock: bool,
     },
 }
 
-/// Decides what to do with an item.
+/// Decides what to do with an object, given the state of its owners.
 ///
 /// ```
 /// use gc_core::{Class, Facts, Propagation, Verdict, verdict};

@@ -7,8 +7,8 @@ use gc_graph::{Coordinate, Effect, Graph, Node, Uid};
 
 use crate::{Finding, State};
 
-/// The maximum number of absent coordinates that one call of `choose_coordinate` skips. An owner has only one
-/// coordinate unless some references are wrong.
+/// The maximum number of coordinates that one call of `choose_coordinate` skips because they are cached as absent. The
+/// limit is rarely reached: an owner has only one coordinate unless some references are wrong.
 const ABSENT_SKIPPED_MAX: usize = 64;
 
 impl State {
@@ -36,8 +36,9 @@ impl State {
     /// Moves a virtual node to the next coordinate after `last` that needs a read, wrapping around (G9). Absent and
     /// invalid coordinates are skipped, so that the node is not retried for ever (D17).
     ///
-    /// If all coordinates are absent, the node is deleted. If some are invalid and the rest absent, the node keeps an
-    /// invalid one. A valid reference that is added later then differs from the node, and is checked.
+    /// If all coordinates are absent, the node is deleted. If some are invalid and the rest are absent, the node stays
+    /// at an invalid coordinate. A valid reference that is added later then has a different coordinate than the node,
+    /// which triggers a check.
     fn choose_coordinate(&mut self, last: &Coordinate, effects: &mut Vec<Effect>) {
         let node = self.graph.get(&last.uid).into_iter();
         let mut coordinates: Vec<Coordinate> = node.flat_map(Node::coordinates).collect();

@@ -1,11 +1,12 @@
 //! Tracks which watches are caught up, and which owners wait for them (O3).
 //!
-//! An owner in foreground deletion waits until each watch is caught up to its deletion, so that all of its blocking
-//! dependents are known. It waits for a limited time: only the order of deletions is at stake, and a broken kind must
-//! not stop the others (S3).
+//! An owner in foreground deletion waits until each watch is caught up to the owner's deletion, so that all of its
+//! blocking dependents are known. It waits for a limited time: only the order of deletions is at stake, and a broken
+//! kind must not stop the others (S3).
 //!
-//! An owner that was deleted with the policy Orphan does not rely on watches, because its dependents could be lost. It
-//! waits until a search of all expected kinds shows no dependent ([`DependentSearch`](crate::DependentSearch)).
+//! An owner that was deleted with the Orphan policy does not rely on watches, because a dependent that they missed
+//! would be garbage collected. It waits until a search of all expected kinds shows no dependent
+//! ([`DependentSearch`](crate::DependentSearch)).
 //!
 //! A watch is *caught up* to a moment when everything that happened on the server before it has reached the graph:
 //!
@@ -34,8 +35,8 @@ use crate::watches::expected::Defines;
 /// The assumed maximum time for a new watch to replay the events since its starting resourceVersion, and for the
 /// delivery of an event.
 const REPLAYED_WITHIN: Duration = Duration::from_secs(1);
-/// The minimum delay before a waiting owner is checked again. The delay grows to an eighth of the time waited, up to
-/// [`CHECK_AGAIN_MAX`].
+/// The initial delay before an owner is checked again, if it waits for a closed watch or a kind that cannot be listed.
+/// The delay grows to an eighth of the time waited, up to [`CHECK_AGAIN_MAX`].
 const CHECK_AGAIN: Duration = Duration::from_secs(1);
 const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
 /// The timeout for an owner in foreground deletion that waits for watches. It covers a watch's maximum back-off (30
@@ -44,20 +45,21 @@ const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
 /// If listing a resource namespace by namespace (S11) takes longer than this, owners in foreground deletion stop
 /// waiting for it. Otherwise each level of a cascade could wait three times as long as the list takes.
 const LIST_BY_NAMESPACE_MAX: Duration = Duration::from_secs(5);
-/// An owner that has waited this long gets a warning.
+/// An owner that was deleted with the Orphan policy gets a warning after it has waited this long.
 const LONG_WAIT: Duration = Duration::from_secs(10);
 /// The maximum number of kinds that a warning names.
 const NAMED_KINDS_MAX: usize = 5;
 
-/// The progress of all watches, and the owners that wait for it.
+/// The progress of all watches, and the owners that wait for watches to catch up or for kinds to be listed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct WatchProgress {
     watches: HashMap<SourceId, Watch>,
     /// Kinds that should exist but are missing from discovery, and so cannot be watched (S8).
     missing_kinds: Vec<String>,
-    /// The kind that could not be listed when an owner's dependents were last searched.
+    /// The resource that most recently could not be listed in a search for dependents.
     failed_kind: Option<String>,
-    /// Limited only by the size of the graph. A tenant could fill a fixed limit, and untracked owners never time out.
+    /// The waiting owners. Their number is limited only by the size of the graph: a tenant could exhaust a fixed limit,
+    /// and an owner without an entry would never time out.
     owners: HashMap<Uid, Waiting>,
 }
 
@@ -68,13 +70,13 @@ struct Watch {
     /// When the current list began.
     list_began_at: Option<Duration>,
     caught_up_to: Option<Duration>,
-    /// The last list by namespace (S11).
+    /// The result of the last time that the resource was listed namespace by namespace (S11).
     #[serde(default)]
     by_namespace: Option<ListByNamespace>,
     /// When the previous watch ended. `None` if it failed or was not caught up.
     ended_at: Option<Duration>,
-    /// An owner in foreground deletion has timed out waiting for this watch. Other owners skip the watch until it has
-    /// caught up again.
+    /// True if owners in foreground deletion do not wait for this watch: one of them has timed out waiting for it, or
+    /// its last list by namespace took too long. It is reset when the watch catches up, or after a faster list.
     is_given_up: bool,
 }
 
@@ -297,7 +299,8 @@ impl WatchProgress {
             wait = Some(Wait { delay: waiting.delay(CHECK_AGAIN), reason });
             self.failed_kind = Some(resource.to_string());
         }
-        // Keep the owner's entry even if it need not wait now, so that a later failure does not reset its timeout.
+        // If the owner need not wait now, its entry in `owners` is still kept, so that a later failure does not restart
+        // its timeout.
         let wait = wait.filter(|_| limit.is_none_or(|limit| waiting.waited < limit))?;
         self.remember(owner, waiting, &wait);
         Some(wait)
@@ -396,7 +399,8 @@ fn may_be_in_group(missing_kind: &str, group: &str) -> bool {
 }
 
 impl Waiting {
-    /// The time until the next check. It is at least `min`, and longer after a long wait.
+    /// The time until the owner's next check: at least `min`, and longer if the owner has already waited for a long
+    /// time.
     fn delay(&self, min: Duration) -> Duration {
         min.max((self.waited / 8).min(CHECK_AGAIN_MAX))
     }
@@ -588,7 +592,8 @@ mod tests {
         assert_eq!(foreground(&mut progress, "o", ms(100_300)), Some(900), "dropped events are replayed");
         assert_eq!(foreground(&mut progress, "p", ms(100_300)), None, "this one was deleted afterwards");
         assert_eq!(foreground(&mut progress, "o", ms(101_200)), None);
-        // The pod watch ends after a bookmark, while the widget watch is closed.
+        // While `q` waits for the widget watch, the pod watch gets a bookmark and ends. The bookmark is newer than the
+        // deletion of `q`, so only the later owner `r` waits for the pod watch.
         progress.close(WIDGETS, false, s(200));
         assert_eq!(foreground(&mut progress, "q", s(200)), Some(1_000));
         progress.advance(PODS, s(201));
@@ -614,8 +619,8 @@ mod tests {
         assert_eq!(foreground(&mut progress, "p", s(137)), Some(1_000), "this one was deleted later");
     }
 
-    /// A hundred quiet watches end normally every 12 s, as behind a proxy that closes quiet connections. Each is open
-    /// again after 20 ms. At any time, one of them has ended a moment ago.
+    /// A hundred idle watches end normally every 12 s, as behind a proxy that closes idle connections, and reopen after
+    /// 20 ms. So at any time, some watch has just ended. Each owner must still stop waiting within 2.5 s.
     #[test]
     fn o3_quiet_watches_delay_foreground_deletions_briefly() {
         let mut progress = WatchProgress::default();

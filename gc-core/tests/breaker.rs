@@ -185,8 +185,8 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
     assert_eq!(breaker.broken_len(ms(1_041)), 0);
 }
 
-/// The retries of the hostile namespace are spread over ten seconds. The second dependent of another namespace's cascade
-/// must not wait behind them.
+/// The retries of the hostile namespace are spread over ten seconds. Requests for another namespace must not wait
+/// behind them, unless that namespace's own request hangs.
 #[test]
 fn f2_failing_namespace_does_not_postpone_others() {
     let (mut breaker, hostile) = (CircuitBreaker::new(WORKERS), resource("pods"));
@@ -220,7 +220,8 @@ fn f1_broken_resources_leave_workers_despite_many_namespaces() {
     assert!((1..WORKERS).contains(&occupied), "{occupied} requests hang");
 }
 
-/// An overloaded server answers late. But its answers keep freeing workers, so other resources do not wait for long.
+/// A resource that answers slowly may still use all workers. Its answers keep freeing workers, so other resources do
+/// not wait for long.
 #[test]
 fn f1_a_slow_resource_may_use_all_workers() {
     let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));

@@ -52,7 +52,8 @@ impl Cluster {
         Cluster { server: Server::default(), instances, now: Duration::ZERO }
     }
 
-    /// Lets the instances run for `duration`, except those in `paused`. Returns who led when, for example `a 0-15`.
+    /// Runs the instances for `duration`, except those whose index is in `paused`. Returns each leader with its term in
+    /// seconds, for example `a 0.0-15.0`.
     fn run(&mut self, duration: Duration, paused: &[usize]) -> String {
         let end = self.now + duration;
         let mut terms: Vec<(usize, Duration, Duration)> = Vec::new();
@@ -171,8 +172,8 @@ fn edit(server: &mut Server, change: fn(&mut Lease)) {
     server.store(lease);
 }
 
-/// Clocks differ by hours and run 10 % faster or slower, requests and replies take up to three seconds, servers are
-/// unavailable, and processes are paused: there is never more than one leader.
+/// There must never be more than one leader, even if clocks differ by hours and run up to 10 % fast or slow, messages
+/// take up to three seconds, the server is unavailable, and processes are paused.
 #[test]
 fn r3_slow_networks_and_clock_skew_allow_one_leader() {
     let mut elections = 0;

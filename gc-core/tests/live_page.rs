@@ -12,7 +12,7 @@ fn graph(text: &str) -> Fixture {
     fixture
 }
 
-/// Compares JSON, with one line for each item.
+/// Serializes each item as one line of JSON, and compares the lines with the snapshot.
 #[track_caller]
 fn check<T: Serialize>(items: &[T], expected: Expect) {
     let lines = items.iter().map(|item| serde_json::to_string(item).unwrap() + "\n");

@@ -1,4 +1,4 @@
-//! Tests of the decisions, as text and in virtual time.
+//! Tests of gc-core's decision logic. Most of them are text scripts that run in virtual time.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::needless_pass_by_value, reason = "an `Expect` is written in place, by value")]
 

@@ -1,4 +1,4 @@
-//! Tests in the form of transcripts and tables.
+//! Helpers for snapshot tests that are written as scripts or tables.
 
 use expect_test::Expect;
 

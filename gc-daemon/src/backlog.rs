@@ -1,5 +1,5 @@
-//! Writes lines in a separate thread, so that a slow reader or disk never blocks the program: the log to standard error,
-//! and the journal to its file.
+//! Writes the lines of the log and of the journal file in background threads, so that a slow reader or disk never
+//! blocks the program.
 //!
 //! Standard error may block, for example if a terminal is stopped, a `tee` hangs, or the pipe of the container runtime
 //! is full. Other threads only add lines to a bounded queue. If the queue is full, lines are dropped and counted.
@@ -19,10 +19,11 @@ const WRITE_BYTES: usize = 64 << 10;
 /// The writer sleeps for this long after each write. Without the pause, waking it for each of 1,000 lines per second
 /// took a tenth of the daemon's CPU time.
 const WRITE_PAUSE: Duration = Duration::from_millis(5);
-/// The timeout for writing queued lines at shutdown. The whole shutdown may take 5 s (R6).
+/// How long the log, the journal and the recording may each take to write their queued data at shutdown. The whole
+/// shutdown may take 5 s (R6).
 pub const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
-/// A queue of lines.
+/// A bounded queue of lines, which a background thread writes.
 #[derive(Debug)]
 pub struct Backlog {
     /// The channel is unbounded, but `BACKLOG_BYTES_MAX` limits its contents.
@@ -93,7 +94,7 @@ fn write_all(entries: &Receiver<Entry>, bytes: &AtomicUsize, mut write: impl FnM
         }
         write(&text);
         bytes.fetch_sub(text.len(), Ordering::Relaxed);
-        // The caller of `drain` may have timed out.
+        // Ignore send errors: the caller of `drain` may have timed out and dropped its receiver.
         flushes.iter().for_each(|written| _ = written.try_send(()));
         std::thread::sleep(WRITE_PAUSE);
     }

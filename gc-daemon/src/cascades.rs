@@ -5,15 +5,16 @@ use gc_graph::Coordinate;
 
 use crate::text::list_names;
 
-/// The annotation of the Lease that releases cascades.
+/// The annotation that a user sets on the leader election Lease to release held cascades.
 pub const RELEASE_ANNOTATION: &str = "gc-daemon/release-cascade";
 /// The annotation of the Lease in which the leader saves the held cascades for the next leader (R5g).
 pub const HELD_ANNOTATION: &str = "gc-daemon/held-cascades";
 
-/// Size thresholds for large cascades, which `/metrics` counts and `/status` lists (R5h).
+/// Size thresholds for large cascades, in objects (R5h). `/metrics` counts the cascades above each threshold, and
+/// `/status` lists those above the first.
 pub const LARGE: [usize; 3] = [100, 1_000, 10_000];
 
-/// The maximum number of resources listed in a message, in descending order of object count.
+/// The maximum number of resources that a message lists. Those with the most objects come first.
 const NAMED_RESOURCES_MAX: usize = 10;
 
 /// The display name of a held cascade: an owner, several owners of a kind, or all restored objects of a namespace.
@@ -26,7 +27,8 @@ pub fn name(cascade: &HeldCascade) -> String {
     }
 }
 
-/// The command that releases a cascade, if there is one.
+/// The kubectl command that releases a cascade. `None` if there is no Lease, or if the cascade's key has characters
+/// that are unsafe in a shell.
 pub fn release_command(cascade: &HeldCascade, lease: Option<&Coordinate>) -> Option<String> {
     let (release, Coordinate { namespace, name, .. }) = (cascade.release()?, lease?);
     Some(format!("kubectl -n {namespace} annotate lease {name} --overwrite {RELEASE_ANNOTATION}={release}"))
@@ -37,7 +39,7 @@ pub fn to_annotation(cascades: &[HeldCascade]) -> String {
     if cascades.is_empty() { String::new() } else { serde_json::to_string(cascades).unwrap_or_default() }
 }
 
-/// The inverse of [`to_annotation`].
+/// Parses the value of [`HELD_ANNOTATION`]. An invalid value is logged and treated as empty.
 pub fn from_annotation(text: &str) -> Vec<HeldCascade> {
     if text.is_empty() {
         return Vec::new();

@@ -12,7 +12,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-/// The version of the format. A file without the key `apiVersion` has this version.
+/// The version of the configuration file format. A file without the key `apiVersion` is assumed to have this version.
 const API_VERSION: &str = "gc-daemon/v1";
 
 /// The keys of the file, with their values.
@@ -21,7 +21,8 @@ pub(crate) type Contents = Vec<(String, String)>;
 pub(crate) fn read(file: &Path) -> Result<Contents, String> {
     let bytes = gc_client::read_file(file, "check the path")?;
     let text = String::from_utf8(bytes).map_err(|_| "it is not a text file; write YAML")?;
-    // Reject an empty file: a full disk can leave one behind, and loading it would remove the configured limits.
+    // Reject an empty file, which a full disk can leave behind. Loading it would reset settings such as `cascade-limit`
+    // to their defaults.
     let contents = Some(parse(&text)?).filter(|it| !it.is_empty());
     contents.ok_or_else(|| format!("it is empty; for the defaults, write `apiVersion: {API_VERSION}`"))
 }

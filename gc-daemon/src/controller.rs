@@ -1,7 +1,7 @@
-//! What all controllers share: workers that take keys from a queue, and run an attempt for each of them.
+//! The code that all controllers share: workers that take keys from a queue and run an attempt for each key.
 //!
-//! An attempt is a state machine from `gc_core`. It returns one request at a time and takes the reply, until it has an
-//! outcome. The controller puts the outcome back into its state.
+//! An attempt is a state machine from `gc_core`. It returns one request at a time and receives the reply, until it
+//! reaches an outcome. The controller then updates its own state with that outcome.
 //!
 //! [`Controllers`] starts and stops all controllers except the garbage collector, which the event loop runs.
 
@@ -35,10 +35,11 @@ use crate::ttl::{self, TtlController};
 /// How long workers may take to finish their current request before connections are closed. R6 allows 5 s for the whole
 /// shutdown.
 const WORKERS_STOP_WITHIN: Duration = Duration::from_secs(3);
-/// The deadline for all threads to end, from the start of the shutdown. The rest of the 5 s is for process exit.
+/// The deadline for all threads to end, measured from the start of the shutdown. R6 allows 5 s, and the process needs
+/// the remaining time to exit.
 const STOP_WITHIN: Duration = Duration::from_millis(4_500);
-/// The daemon becomes unready if a watch keeps failing for this long. This is long enough to tolerate an API server
-/// restart.
+/// A controller's watch counts as broken after failing for this long, which tolerates an API server restart. If the
+/// garbage collector is disabled, a broken watch makes the daemon unready.
 const FAILING_MAX: Duration = Duration::from_secs(60);
 
 /// Tracks whether the watch of a TTL controller or of the namespace controller works.
@@ -62,7 +63,8 @@ impl WatchStatus {
         was_listed
     }
 
-    /// Whether the resource has been listed, and its watch has not been failing for [`FAILING_MAX`].
+    /// Whether the resource has been listed, and its watch either works or has been failing for less than
+    /// [`FAILING_MAX`].
     pub fn works(&self) -> bool {
         self.is_listed && self.failing_since.is_none_or(|since| since.elapsed() < FAILING_MAX)
     }
@@ -81,11 +83,11 @@ pub struct Context {
     pub metrics: Arc<Metrics>,
     /// Records events on objects.
     pub recorder: Recorder,
-    /// Why objects were deleted or changed.
+    /// The journal, which records why objects were deleted or changed.
     pub journal: Arc<SharedJournal>,
-    /// Set with `--record` (R5d).
+    /// Records decisions for `gc-daemon replay`. `None` unless `--record` is set (R5d).
     pub recording: Option<Recording>,
-    /// Workers process nothing while another instance leads (R3).
+    /// Whether this instance is the leader. Workers process items only while it is (R3).
     pub leadership: Arc<Leadership>,
     /// See [`Context::is_stopping`].
     pub is_stopping: AtomicBool,
@@ -102,7 +104,7 @@ impl Context {
         self.recording.is_some().then(input)
     }
 
-    /// Records a decision about a finished job or a deleted namespace (R5d).
+    /// Adds a decision about a finished Job or a terminating namespace to the recording, if there is one (R5d).
     pub fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
         if let Some((recording, input)) = self.recording.as_ref().zip(input) {
             recording.record(
@@ -119,7 +121,8 @@ impl Context {
         self.leadership.wake();
     }
 
-    /// Waits until workers have finished their current request, closes all connections, and waits for all threads.
+    /// Completes the shutdown: waits for the workers to finish their current requests, closes all connections, and
+    /// joins all threads. Both waits have a timeout.
     pub fn end_stop(&self, mut workers: Vec<JoinHandle<()>>, others: Vec<JoinHandle<()>>) {
         let start = Instant::now();
         threads::wait_for(&workers, start + WORKERS_STOP_WITHIN);
@@ -225,7 +228,7 @@ impl Controllers {
         self.ttl.iter().for_each(|controller| controller.discovered(discovery));
     }
 
-    /// Whether all served resources have been listed and are watched.
+    /// Whether the watches of all these controllers work, as defined by [`WatchStatus::works`].
     pub fn are_watched(&self) -> bool {
         self.ttl.iter().all(|controller| controller.is_watched())
             && self.namespaces.iter().all(|(controller, _)| controller.is_watched())

@@ -28,7 +28,8 @@ use crate::{namespaces, open_files, reload, ttl};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The number of requests that may be in flight per worker. A worker that orphans dependents sends several in parallel.
+/// The number of in-flight requests that the client allows per garbage collector worker. It is above 1 because a worker
+/// can send requests in parallel, for example to orphan dependents.
 const IN_FLIGHT_PER_WORKER: usize = 2;
 
 /// The timeout for releasing the Lease at shutdown.

@@ -1,6 +1,6 @@
 //! Logs deletions (R9): one line per deletion up to a limited rate, and a summary of the others.
 //!
-//! From `-v 2` on, every deletion has its own line.
+//! At `-v 2` or higher, every deletion is logged individually.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -16,13 +16,13 @@ use crate::threads::lock;
 
 /// This many deletions in a row are logged individually, which is enough for a cascade of usual size.
 const BURST: u32 = 200;
-/// After a burst, one more line is allowed per interval.
+/// Once [`BURST`] lines have been logged, one more line is allowed each time this interval passes.
 const LINE_EVERY: Duration = Duration::from_millis(200);
 /// The interval between summaries of the deletions that were not logged individually.
 const SUMMARY_EVERY: Duration = Duration::from_secs(10);
 /// The maximum number of resources listed in a summary, in descending order of deletion count.
 const NAMED_RESOURCES_MAX: usize = 10;
-/// The maximum number of root causes that are logged after a summary.
+/// The maximum number of cascading deletions that are logged after a summary, largest first.
 const NAMED_CAUSES_MAX: usize = 5;
 /// The maximum number of owners that the log names for a deleted object.
 const NAMED_OWNERS_MAX: usize = 5;
@@ -34,7 +34,8 @@ pub struct DeletionLog {
 }
 
 impl DeletionLog {
-    /// Logs a DELETE that the server has accepted, or that a dry run has not sent (R4). Other requests are ignored.
+    /// Logs a DELETE that the server has accepted, or that was skipped in dry-run mode (R4). Other requests are
+    /// ignored.
     pub fn record(&self, request: &Request, reply: &Reply, reason: Reason<'_>) {
         let Request::Delete { target, uid, resource_version, policy } = request else { return };
         let verb = match reply {
@@ -66,7 +67,7 @@ impl DeletionLog {
     fn log_summary(&self, journal: &SharedJournal, age_min: Duration) {
         let Some(summary) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
         info!("{summary}");
-        // Add a margin, because the summary is only logged at the first tick after it is due.
+        // Look back 2 s further than the summary interval, because a summary is logged up to one tick late.
         let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
         for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CAUSES_MAX) {
             info!("{objects} objects are gone so far because of the deletion of {owner}");
@@ -93,7 +94,7 @@ fn named(owners: &[OwnerReference]) -> String {
 #[derive(Debug, Default)]
 struct Limiter {
     is_dry_run: bool,
-    /// When the bucket is full again. Each line adds [`LINE_EVERY`].
+    /// The time at which the token bucket will be full again. Each logged line delays this time by [`LINE_EVERY`].
     full_at: Option<Instant>,
     /// The time of the first deletion that the next summary contains.
     omitted_since: Option<Instant>,

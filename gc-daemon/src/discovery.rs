@@ -1,5 +1,6 @@
-//! The discovery thread. It runs discovery every 30 seconds and after each change of a definition (S2). It also reads
-//! CustomResourceDefinitions and APIServices whose resources are missing from the discovery response (S8).
+//! The discovery thread. It runs discovery every 30 seconds, and earlier if the event loop asks, for example after a
+//! CustomResourceDefinition has changed (S2). It also reads CustomResourceDefinitions and APIServices whose resources
+//! are missing from the discovery response (S8).
 
 use std::ops::ControlFlow;
 use std::time::Instant;
@@ -14,11 +15,11 @@ use serde_json::Value;
 
 use crate::controller::Context;
 
-/// The minimum pause before a triggered discovery, as a multiple of the previous discovery's duration. This limits the
-/// load on the server while hundreds of definitions change.
+/// The minimum pause before a discovery that the event loop requests, as a multiple of the previous discovery's
+/// duration. This limits the load on the server when hundreds of CustomResourceDefinitions change at once.
 const PAUSE_PER_DISCOVERY: u32 = 4;
 
-/// A question from the event loop.
+/// A request from the event loop to the discovery thread.
 #[derive(Debug)]
 pub enum Question {
     /// Which resources are served? This runs the next discovery earlier than scheduled.
@@ -29,7 +30,7 @@ pub enum Question {
     ApiServices(ApiResource),
 }
 
-/// The body of the thread. It ends when one of the channels is disconnected.
+/// The body of the discovery thread. Returns when either channel is disconnected, or when the daemon is stopping.
 ///
 /// Failed reads produce no answer. The event loop repeats its unanswered questions after each discovery response.
 pub fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Entry>) {
@@ -154,8 +155,8 @@ pub fn list_api_services(client: &Client, api_services: &ApiResource) -> Result<
     Ok(found)
 }
 
-/// Advice for the user after a failed discovery, beginning with a semicolon. It is empty if the error message is
-/// sufficient, or if the error may be temporary.
+/// Returns advice to append to the log message of a failed discovery, beginning with a semicolon. Returns an empty
+/// string if the error needs no explanation or is probably temporary.
 pub fn hint(error: &Error) -> &'static str {
     match error {
         Error::Status(status) => match status.code {
@@ -170,7 +171,8 @@ pub fn hint(error: &Error) -> &'static str {
             }
             _ => "",
         },
-        // Many servers close the connection without a response if it has the wrong protocol.
+        // Many servers close the connection without a response if the client uses the wrong protocol, such as HTTP
+        // instead of HTTPS.
         Error::Transport { cause, .. }
             if cause.contains("closed the connection") || cause.contains("reset") =>
         {

@@ -1,9 +1,9 @@
-//! Records events on objects, which `kubectl describe` shows.
+//! Posts Kubernetes Events about objects. Users see them in `kubectl describe`.
 //!
 //! Recording never blocks. If the API server is slow, or there are too many events, events are dropped and counted.
 //!
-//! client-go counts repeated events by patching the first one. This recorder posts an event once in ten minutes and drops
-//! repetitions, so its count is always 1.
+//! client-go counts repeats by patching the original event. This recorder instead posts an identical event at most once
+//! in ten minutes, so the `count` of an event is always 1.
 
 use std::hash::BuildHasher;
 use std::sync::Arc;
@@ -26,23 +26,25 @@ use crate::threads;
 const COMPONENT: &str = "garbage-collector-controller";
 /// The maximum number of events that wait to be posted, as in client-go.
 const QUEUE_MAX: usize = 1_000;
-/// An identical event on the same object is not posted again within this time, as in client-go.
+/// The window for deduplication and rate limiting, which starts at an object's first event. Within it, identical events
+/// on the object are dropped, and at most [`PER_OBJECT_MAX`] different ones are posted.
 const WINDOW: Duration = Duration::from_secs(600);
-/// The maximum number of different events on one object within the window, as in client-go.
+/// The maximum number of different events on one object within [`WINDOW`], as in client-go.
 const PER_OBJECT_MAX: usize = 25;
 /// The maximum number of objects whose events are remembered, as in client-go. At the limit the oldest object is
 /// evicted, so that one tenant cannot suppress the events of all others.
 const OBJECTS_MAX: usize = 4_096;
-/// The delays before the two retries.
+/// The delays before the first and the second retry, if posting an event fails with a temporary error.
 const RETRY_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(10)];
-/// The message size limit of `events.k8s.io/v1`. A message can contain a UID of any length.
+/// Messages are truncated to this size, the limit of `events.k8s.io/v1`. They can exceed it because they quote
+/// metadata, such as the UID in an owner reference, which may have any length.
 const MESSAGE_BYTES_MAX: usize = 1_024;
 
 /// Posts events in a thread named `events`. Dropping the recorder stops the thread, and discards queued events.
 #[derive(Debug)]
 pub struct Recorder {
     queue: Sender<Note>,
-    /// Counts the events that were not posted.
+    /// Counts the events that were dropped because of a limit or an error. Duplicates are not counted.
     dropped: Counter,
     /// The thread, and a sender that is dropped to stop it.
     thread: Option<(JoinHandle<()>, Sender<()>)>,
@@ -61,8 +63,8 @@ struct Note {
 impl Recorder {
     /// Starts the thread.
     ///
-    /// Dropping the recorder waits for its current request. [`Client::shut_down`](gc_client::Client::shut_down) aborts
-    /// the request at once.
+    /// Dropping the recorder blocks until the request in flight has finished. To abort that request, call
+    /// [`Client::shut_down`](gc_client::Client::shut_down) first.
     ///
     /// # Errors
     ///
@@ -143,7 +145,7 @@ impl Drop for Recorder {
     }
 }
 
-/// The body of the thread. It returns when `stopped` is disconnected.
+/// The body of the `events` thread: posts the queued events until `stopped` is disconnected.
 fn post_all(
     notes: &Receiver<Note>,
     stopped: &Receiver<()>,
@@ -159,14 +161,15 @@ fn post_all(
                 let posted = with_retries(|| post(event_namespace(&note.object), &event), is_stopped_within);
                 let Err(error) = posted else { continue };
                 let cause = match &error {
-                    // The name is unique, so an earlier try has succeeded, and its response was lost.
+                    // Event names are unique, so an earlier try must have created this event, and only its response was
+                    // lost.
                     Error::Status(status) if status.reason == "AlreadyExists" => continue,
                     Error::Status(status) => format!("the server answered {} {}", status.code, status.reason),
                     other => other.to_string(),
                 };
                 dropped.inc();
-                // A tenant can cause an error for each of many objects. The warning omits the object, so that the
-                // logger can deduplicate it.
+                // A tenant can make the events of many objects fail. The warning omits the object's name, so that the
+                // logger can suppress the repeats.
                 log::warn!("an event {} was not posted: {cause}", note.reason);
                 log::debug!("no event {} on {}: {error}", note.reason, note.object);
             }
@@ -176,8 +179,8 @@ fn post_all(
     }
 }
 
-/// Retries temporary errors twice. `is_stopped_within` sleeps for the back-off, and returns true if the daemon is
-/// stopping.
+/// Calls `post`, and retries up to twice after temporary errors. `is_stopped_within` must sleep for the given delay,
+/// and return true if the recorder is stopping.
 fn with_retries(
     post: impl Fn() -> Result<(), Error>,
     is_stopped_within: impl Fn(Duration) -> bool,
@@ -194,10 +197,11 @@ fn with_retries(
 /// Whether the same request may succeed later. A missing permission, for example, is permanent.
 fn is_temporary(error: &Error) -> bool {
     match error {
-        // After a 401, the client has renewed its credentials.
+        // A 401 is worth a retry, because it makes the client renew its credentials.
         Error::Status(status) => matches!(status.code, 401 | 429) || status.code >= 500,
         Error::Transport { .. } | Error::Credentials { .. } => true,
-        // A retry is pointless: the event was already posted, is invalid, or the daemon is stopping.
+        // A retry is pointless: the event was posted and only the response is unreadable, the request is invalid, or
+        // the daemon is stopping.
         Error::Decode { .. } | Error::Invalid { .. } | Error::ShutDown => false,
     }
 }
@@ -210,7 +214,7 @@ struct Recent {
 
 struct Posted {
     since: Instant,
-    /// Hashes of the messages. A collision only suppresses one event.
+    /// A hash of the reason and message of each posted event. A collision is harmless: it only suppresses an event.
     messages: Vec<u64>,
 }
 
@@ -252,8 +256,8 @@ fn event_namespace(object: &Coordinate) -> &str {
     if object.namespace.is_empty() { "default" } else { &object.namespace }
 }
 
-/// Builds a core `v1` Event. `last_ns` is the timestamp in the previous event's name; it strictly increases, so that
-/// names are unique.
+/// Builds a core `v1` Event. `last_ns` holds the timestamp in the previous event's name. Each call increases it, so
+/// that names are unique even if the clock has not advanced.
 fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
     *last_ns = now.as_nanosecond().max(*last_ns + 1);
     let Note { component, object, reason, message } = note;
@@ -279,8 +283,8 @@ fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
     })
 }
 
-/// Returns `<object>.<hex timestamp>`. If that is not a valid name, `component` is used instead of `object`, for
-/// example for cluster roles with colons (kubernetes/kubernetes#127594).
+/// Returns the event name `<object>.<hex timestamp>`. Uses `component` instead of `object` if the name would be
+/// invalid, for example for a cluster role with a colon in its name (kubernetes/kubernetes#127594).
 fn event_name(component: &str, object: &str, nanoseconds: i128) -> String {
     let name = format!("{object}.{nanoseconds:x}");
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);

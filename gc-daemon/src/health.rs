@@ -2,7 +2,7 @@
 //! which kinds have not been listed yet.
 //!
 //! The event loop calls [`Health::beat`], and the HTTP server calls [`Health::livez`] and [`Health::readyz`]. Locks are
-//! held for microseconds only, so neither delays the other.
+//! held only for microseconds, so the event loop and the HTTP server do not delay each other.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -15,8 +15,8 @@ use crate::status::{Problem, Problems, Status, current_time};
 use crate::text::list_names;
 use crate::threads::lock;
 
-/// After this time without a heartbeat, the event loop is considered stuck, and `/livez` fails. A restart loses
-/// nothing (S6). The loop normally sends a heartbeat at least once a second, even when it is idle.
+/// After this time without a heartbeat, the event loop is considered stuck, and `/livez` and `/readyz` fail. The loop
+/// normally sends a heartbeat every second, and restarting the process loses no work (S6).
 const BEAT_LIMIT: Duration = Duration::from_secs(60);
 
 /// The maximum number of kind names in a response, to keep probe messages short. If all aggregated APIs are down,
@@ -30,13 +30,13 @@ pub struct Health {
     state: Mutex<State>,
 }
 
-/// What the event loop reports.
+/// The health information that the event loop maintains.
 #[derive(Debug, Default)]
 pub struct State {
     /// Why the daemon is not collecting garbage. `None` while it is.
     pub not_ready: Option<String>,
-    /// Why some served kinds are not watched, if this process has too few threads or file descriptors. The daemon
-    /// is not ready then, because only the operator can fix it (F4).
+    /// Set if some kinds are not watched because this process has too few threads or file descriptors; contains the
+    /// reason. A shortage makes the daemon unready, because only the operator can fix it (F4).
     pub shortage: Option<String>,
     /// The watched kinds by `resource.group`.
     kinds: BTreeMap<String, Kind>,
@@ -55,11 +55,11 @@ pub struct State {
 #[derive(Debug)]
 struct Kind {
     resource: ApiResource,
-    /// Whether its objects have been listed.
+    /// Whether the initial list of the kind has completed.
     is_listed: bool,
     /// When `is_listed` was last set, or the watch last failed or recovered.
     since: String,
-    /// Why its objects cannot be listed or watched. Empty if nothing is wrong, or nothing is known yet.
+    /// Why the kind cannot be listed or watched. Empty if no error is known.
     error: String,
 }
 
@@ -86,7 +86,7 @@ impl Health {
         self.state().not_ready = None;
     }
 
-    /// Records why the daemon does not collect, such as `waiting for the first lists` or `stopping`.
+    /// Records why the daemon is not collecting garbage, such as `waiting for the first lists` or `stopping`.
     pub fn set_not_ready(&self, reason: &str) {
         self.state().not_ready = Some(reason.to_owned());
     }
@@ -150,8 +150,8 @@ impl Health {
         Report { checks: vec![ping, Check { name: "event-loop", result }], failed_code: 500 }
     }
 
-    /// The response of `/readyz`: whether the daemon is collecting garbage. Unlisted kinds fail the check only if they
-    /// are the majority.
+    /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, threads or
+    /// file descriptors are short, more than half of the kinds are unlisted, or there is no leader.
     pub fn readyz(&self, now: Instant) -> Report {
         let state = self.state();
         let result = match (&state.not_ready, &state.shortage) {
@@ -256,8 +256,8 @@ impl Report {
         self
     }
 
-    /// The response body: `ok` with remarks, or one line per check if a check fails or the request has `?verbose`. The
-    /// format is that of kube-controller-manager, but with the reason of each failure.
+    /// The response body: `ok` followed by any remarks, or one line per check if a check fails or the request has
+    /// `?verbose`. The lines look like those of kube-controller-manager, but include the reason for each failure.
     pub fn body(&self, endpoint: &str, verbose: bool) -> String {
         let passed = self.code() == 200;
         if passed && !verbose {
@@ -350,7 +350,7 @@ mod tests {
             {
                 health.set_kind_listed(&kind(name), listed);
             }
-            // If half of the kinds are listed, the daemon is ready.
+            // This leaves one of two kinds unlisted. The daemon stays ready unless more than half are unlisted.
             health.forget_kind("jobs.batch");
         };
         check(
@@ -425,7 +425,8 @@ mod tests {
         health.beat(start + Duration::from_secs(3_600));
         assert_eq!(health.livez(start + Duration::from_secs(3_659)).code(), 200);
         assert_eq!(health.livez(start + Duration::from_secs(3_660)).code(), 500);
-        // A time before the last heartbeat must pass too, because a probe can race with the heartbeat.
+        // The check must also pass for a time before the last heartbeat, because a heartbeat can arrive just after a
+        // probe has read the clock.
         assert_eq!(health.livez(start).code(), 200);
     }
 }

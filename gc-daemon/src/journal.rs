@@ -26,7 +26,7 @@ const BYTES_MAX: usize = 4 << 20;
 pub struct SharedJournal {
     start: Instant,
     journal: Mutex<Journal>,
-    /// Set with `--journal-file` (R5c).
+    /// The file that also receives the entries. Unset without `--journal-file` (R5c).
     file: OnceLock<JournalFile>,
 }
 
@@ -78,7 +78,8 @@ impl SharedJournal {
         lock(&self.journal).set_system_time(self.now(), Timestamp::now());
     }
 
-    /// Sends a request with its audit ID, and records both the request and the answer.
+    /// Calls `send` with an audit ID for `request`, and records the request and its reply. Reads are not recorded, and
+    /// get an empty audit ID.
     pub fn record(
         &self,
         request: &Request,
@@ -94,7 +95,8 @@ impl SharedJournal {
             let mut journal = lock(&self.journal);
             let first_new = journal.next_number();
             match &reply {
-                // The request was never sent, for example because another instance is the leader.
+                // The request was never sent, for example because another instance is the leader. Record it as refused,
+                // because `Failed` would mean that the server may have applied it.
                 Reply::Failed(why) if end == RequestEnd::NotSent => {
                     journal.answered(number, &Reply::Refused(why.clone()));
                 }
@@ -131,7 +133,8 @@ impl SharedJournal {
 
     /// Summarizes the deletions of the last hour.
     pub fn summary(&self) -> Summary {
-        // Work on a copy. The event loop locks the journal while it holds the state lock, so it must not be blocked.
+        // Summarize a copy, so that the journal lock is held only briefly. The event loop takes that lock while it
+        // holds the state lock, so blocking the loop would also block the workers.
         let journal = lock(&self.journal).clone();
         journal.summary(self.now())
     }
@@ -148,7 +151,7 @@ impl SharedJournal {
         lock(&self.journal).cascades(self.now(), within)
     }
 
-    /// Last week's cascading deletions, largest first (R5h). Namespace deletions are excluded, because
+    /// The cascading deletions of the past seven days, largest first (R5h). Namespace deletions are excluded, because
     /// `--cascade-limit` does not apply to them.
     pub fn cascades_of_owners(&self) -> Vec<PastCascade> {
         let mut cascades = self.cascades(SIZES_KEPT);

@@ -1,7 +1,7 @@
-//! The journal as a file (`--journal-file`): a line of JSON for each entry.
+//! Writes the journal to the file given by `--journal-file`, with one line of JSON per entry.
 //!
-//! A thread writes the file, so a slow or full disk never delays the other threads. Entries that cannot be written are
-//! lost and counted.
+//! A dedicated thread writes the file, so a slow or full disk never delays the other threads. Entries that cannot be
+//! written are dropped and counted.
 
 use std::collections::VecDeque;
 use std::fs::{self, File};
@@ -32,7 +32,8 @@ impl JournalFile {
     pub fn start(path: PathBuf) -> io::Result<JournalFile> {
         let lost = Arc::<AtomicU64>::default();
         let mut file = Rotating::new(path.clone(), FILE_BYTES_MAX, lost.clone());
-        // Opening a named pipe blocks until it has a reader, so leave that to the writer thread.
+        // Write zero lines to create the file now. Skip this for special files: opening a named pipe blocks until the
+        // pipe has a reader, so only the writer thread may open it.
         if path.is_file() || !path.exists() {
             file.write_lines(&[]);
         }
@@ -64,7 +65,7 @@ impl JournalFile {
 
     /// Waits, with a short timeout, until all queued entries are written.
     pub fn flush(&self) {
-        // Entries that are not written by then are lost.
+        // Entries that are still queued after the timeout are lost when the process exits.
         let _ = self.queue.drain(FLUSH_WITHIN);
     }
 
@@ -76,7 +77,7 @@ impl JournalFile {
             if left == 0 {
                 break;
             }
-            // Files that do not exist, or cannot be read, have no entries.
+            // Treat a missing or unreadable file as empty.
             found.extend(find_in(&numbered(&self.path, number), query, left).unwrap_or_default());
         }
         found
@@ -127,7 +128,8 @@ impl Rotating {
         Rotating { path, bytes_max, is_failing: false, lost }
     }
 
-    /// Reopens the file for each batch of lines, because somebody may have deleted or renamed it.
+    /// Appends `lines`, after rotating the file if they would not fit. Each call reopens the file, because another
+    /// process may have deleted or renamed it.
     fn append(&self, lines: &[u8]) -> io::Result<()> {
         let mut file = self.open()?;
         let size = file.metadata()?.len();

@@ -1,8 +1,8 @@
 //! Measures how far the watches are behind the server.
 //!
-//! Watch events have no precise timestamp. The lag is therefore measured with this program's own deletions: it is the
-//! time from the server's response to a DELETE until the watch event reaches the graph. It includes delays in the
-//! server, the network, the readers and the graph.
+//! Watch events have no precise timestamp, so the lag is measured with the daemon's own deletions. It is the time from
+//! the server's response to a DELETE until the corresponding watch event reaches the graph. This includes delays in the
+//! server, the network, the reader threads and the event loop.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -15,14 +15,15 @@ use crate::threads::lock;
 
 /// The maximum number of deletions that are measured at the same time. This is enough for a good sample.
 const PENDING_DELETES_MAX: usize = 1_024;
-/// If no watch event arrives within this timeout, the time elapsed so far is recorded as the lag.
+/// How long a DELETE is tracked after it was sent. If the server accepted it but no watch event has arrived by then,
+/// the time since the response is recorded as the lag.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(60);
-/// The upper bounds of the histogram buckets. The usual lag is a few milliseconds. Measurements that time out are above
-/// the last bound.
+/// The upper bounds of the histogram buckets. The usual lag is a few milliseconds. Measurements that reach
+/// [`WATCH_TIMEOUT`] normally fall into the `+Inf` bucket.
 const BUCKETS_SECONDS: [f64; 13] =
     [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 
-/// Measures the time from the server's response to a DELETE until the graph knows about it.
+/// Measures the time from the server's response to a DELETE until the watch event reaches the graph.
 #[derive(Debug)]
 pub struct WatchLag {
     seconds: Histogram,

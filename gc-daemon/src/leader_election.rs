@@ -1,7 +1,7 @@
 //! Leader election (R3): one thread renews a Lease, and only the leader may write.
 //!
-//! `gc_core::leader_election` makes the decisions. This module sends its requests and publishes the result to the other
-//! threads.
+//! `gc_core::leader_election` makes the decisions. This module sends the Lease requests, and tells the other threads
+//! whether this instance is the leader.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
@@ -28,7 +28,7 @@ const JSON: &str = "application/json";
 #[derive(Debug)]
 pub struct Leadership {
     state: Mutex<State>,
-    /// Notified when this instance becomes the leader.
+    /// Wakes the threads in [`Leadership::wait`] after each Lease request and at shutdown.
     is_elected: Condvar,
 }
 
@@ -40,9 +40,9 @@ struct State {
     known_until: Option<Duration>,
     /// The identity of the leader, or empty if no leader is known.
     holder: String,
-    /// The Lease annotation in which users approve held cascading deletions (R5).
+    /// The value of the Lease annotation in which users approve the cascading deletions held by `--cascade-limit` (R5).
     releases: String,
-    /// The Lease annotation that lists the cascading deletions held by `--cascade-limit` (R5g).
+    /// The value of the Lease annotation that lists the cascading deletions held by `--cascade-limit` (R5g).
     held: String,
     /// The value that the next renewal writes to the held-cascades annotation. `None` leaves it unchanged.
     held_to_save: Option<String>,
@@ -77,7 +77,7 @@ impl Leadership {
         }
     }
 
-    /// The Lease annotation in which users approve held cascading deletions. It is the input of
+    /// The value of the Lease annotation in which users approve held cascading deletions. Pass it to
     /// [`gc_core::State::recheck_cascades`].
     pub fn releases(&self) -> String {
         lock(&self.state).releases.clone()
@@ -90,7 +90,7 @@ impl Leadership {
         if state.held_to_save.is_some() { String::new() } else { state.held.clone() }
     }
 
-    /// Saves the held cascades with the next renewal of the Lease.
+    /// Stores `held` in the held-cascades annotation at the next renewal of the Lease. Does nothing on a standby.
     pub fn save_cascades(&self, held: String) {
         let mut state = lock(&self.state);
         if state.leader_until.is_some() {
@@ -102,7 +102,8 @@ impl Leadership {
         lock(&self.state).held_to_save.clone()
     }
 
-    /// Blocks until this instance is the leader, or `is_stopping` returns true after [`Leadership::wake`].
+    /// Blocks until this instance is the leader or `is_stopping` returns true. To stop a blocked thread, make
+    /// `is_stopping` return true and then call [`Leadership::wake`].
     pub fn wait(&self, is_stopping: impl Fn() -> bool) {
         let mut state = lock(&self.state);
         while !state.leads(current_time()) && !is_stopping() {
@@ -166,7 +167,7 @@ pub struct Election {
     pub lease: Coordinate,
     /// Wakes the election thread when a watch reports a change to the Lease.
     lease_changed: Sender<()>,
-    /// Dropped to release the Lease.
+    /// Dropping this sender makes the election thread release the Lease and exit.
     stop: Sender<()>,
     thread: JoinHandle<()>,
 }
@@ -184,7 +185,7 @@ impl Election {
         lease: Coordinate,
         timing: Timing,
     ) -> Result<Election, String> {
-        // Use half of the renew deadline, so that a renewal that times out can still be retried.
+        // Time out after half of the renew deadline, which leaves enough time to retry a renewal.
         let response_timeout = timing.renew_deadline / 2;
         let options = Options { max_in_flight: 1, qps: 0.0, response_timeout, ..options.clone() };
         let client = Client::new(config, &options).map_err(|error| error.to_string())?;
@@ -287,7 +288,7 @@ struct LeaseClient {
     /// This writer works without leadership, because an instance becomes the leader by writing the Lease.
     writer: Writer,
     lease: Coordinate,
-    /// The Lease as last seen. Updates keep the fields that this program does not know.
+    /// The Lease from the last successful response. Updates start from this object, to preserve unknown fields.
     last: Value,
 }
 
@@ -311,7 +312,8 @@ impl LeaseClient {
                 parse(&self.last).map_or(LeaseReply::Failed, LeaseReply::Lease)
             }
             Err(Error::Status(status)) if status.code == 409 => LeaseReply::Conflict,
-            // Check the name, because a 404 can also mean that the namespace or the Lease API is missing.
+            // A 404 means "no such Lease" only if it names the Lease. Otherwise, the namespace or the Lease API may be
+            // missing.
             Err(Error::Status(status)) if status.code == 404 && status.name == *name => LeaseReply::NotFound,
             Err(error) => {
                 let hint = match status_code::<()>(&Err(error.clone())) {
@@ -334,7 +336,8 @@ impl LeaseClient {
 
     fn body(&self, lease: &Lease, held: Option<&str>) -> String {
         let mut object = self.with_spec(lease);
-        // Default to the last value seen, so that the annotation survives if the Lease is deleted and recreated.
+        // If there is no new value, write the last one seen, so that the held-cascades annotation survives when the
+        // Lease is deleted and recreated.
         let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
         let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
         match held {
@@ -345,7 +348,8 @@ impl LeaseClient {
         object.to_string()
     }
 
-    /// Returns the Lease as last seen with the spec of `lease`, or a new Lease object if `lease` has no UID.
+    /// Builds the object to write: the last seen Lease with its spec updated from `lease`. If `lease` has no UID,
+    /// builds a new object instead.
     fn with_spec(&self, lease: &Lease) -> Value {
         let Coordinate { api_version, kind, namespace, name, .. } = &self.lease;
         let now = format!("{:.6}", Timestamp::now());

@@ -11,13 +11,15 @@
 //! | 5 to 7 | each decision | and `trace` of `gc_daemon`, `gc_core`, `gc_graph` and `gc_queue` |
 //! | 8 to 10 | each request | and `trace` of `gc_client` |
 //!
-//! The libraries that `gc-client` uses only log warnings and errors. Their other messages may contain request headers,
+//! For third-party libraries, only warnings and errors are logged. Their other messages may contain request headers,
 //! including a token (R2).
 //!
-//! A slow reader of standard error never blocks the program, because lines go through a `Backlog`.
+//! A slow reader of standard error never blocks the program, because a separate thread writes the lines from a bounded
+//! queue (`Backlog`).
 //!
 //! Identical warnings and errors are printed at most once a minute, and identical info lines at most once a second. A
-//! later line reports the number of repeats (kubernetes/kubernetes#108373: a hundred thousand identical lines a day).
+//! later line reports the number of repeats. This avoids the log flood of kubernetes/kubernetes#108373, with a hundred
+//! thousand identical lines a day.
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
@@ -102,7 +104,8 @@ fn color(level: Level) -> &'static str {
     }
 }
 
-/// Resets the number of dropped lines, and returns a warning that reports it, unless it was zero.
+/// Returns a warning with the number of dropped log lines, and resets that number. Returns `None` if no lines were
+/// dropped.
 fn take_lost_warning(lost: &AtomicU64, format: LogFormat) -> Option<String> {
     let count @ 1.. = lost.swap(0, Ordering::Relaxed) else { return None };
     let message = &format!("{count} lines of the log were lost: standard error was blocked");
@@ -110,7 +113,8 @@ fn take_lost_warning(lost: &AtomicU64, format: LogFormat) -> Option<String> {
     Some(line.format(format, false))
 }
 
-/// The level of a module at a verbosity. None of our crates logs a secret at any level.
+/// The most detailed level that is logged for `module` at `verbosity`. Any level is safe for the crates of this
+/// project, because they never log secrets.
 fn level(module: &str, verbosity: u8) -> LevelFilter {
     match (module.split("::").next().unwrap_or_default(), verbosity) {
         ("gc_client", 0..=3) => LevelFilter::Info,
@@ -225,7 +229,7 @@ impl Log for Logger {
             self.print_repeated(&key, count);
         }
         if let Some(backlog) = &self.backlog {
-            // Lines that are not written by then are lost.
+            // Lines that are still queued after the timeout are lost when the process exits.
             let _ = backlog.drain(FLUSH_WITHIN);
         }
     }
@@ -369,8 +373,8 @@ mod tests {
         "#]].assert_eq(&actual);
     }
 
-    /// Each script line has a time in milliseconds and a message. The expected output lists the printed lines with
-    /// their repeat counts.
+    /// Runs a script in which each line logs a message at a time in milliseconds. Lines that start with `>` are the
+    /// expected output, with the number of suppressed repeats.
     #[track_caller]
     fn check_repeats(level: Level, script: &Expect) {
         let (mut repeats, start) = (Repeats::default(), Instant::now());

@@ -21,8 +21,7 @@ use signal_hook::low_level::raise;
 /// some time too.
 const STOP_WITHIN: Duration = Duration::from_millis(4_600);
 
-/// The only place that sets the exit code (R8): 0 after a signal, 1 if the program cannot continue, 2 for an invalid
-/// flag.
+/// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8).
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|command| command == "replay") {
         // For `--help` or a usage error, clap prints a message and exits with 0 or 2.
@@ -41,7 +40,7 @@ fn main() -> ExitCode {
     } else {
         run(flags).inspect(|()| info!("stopped"))
     };
-    // Prints how often repeated lines were suppressed.
+    // Write the queued log lines and the counts of suppressed repeats before exiting.
     log::logger().flush();
     exit_code(ended)
 }
@@ -96,13 +95,14 @@ fn signals() -> Result<Receiver<()>, String> {
     Ok(signalled)
 }
 
-/// Sends SIGTERM to this process when standard input closes. The signal handler must be installed before.
+/// Starts a thread that sends SIGTERM to this process when standard input closes. Install the signal handler first.
 fn end_with_stdin() -> Result<(), String> {
     let wait = || {
-        // Treat a read error like EOF, because the exit of the parent process could no longer be detected.
+        // Treat a read error like EOF: after an error, this thread could no longer detect that the parent process has
+        // exited.
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         info!("stopping: standard input was closed (--exit-with-stdin)");
-        // This fails only for signals that do not exist.
+        // `raise` fails only for an invalid signal number.
         let _ = raise(SIGTERM);
     };
     threads::spawn("stdin", wait).map(drop)

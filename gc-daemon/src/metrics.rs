@@ -1,4 +1,4 @@
-//! The metrics, with the same names as in kube-controller-manager where it has them.
+//! The Prometheus metrics. Those that also exist in kube-controller-manager have the same names here.
 //!
 //! Events such as requests and deletions are counted when they happen, with the methods of [`Metrics`]. Current values,
 //! such as queue depths and the size of the graph, are read from [`Sources`] at each scrape.
@@ -63,14 +63,15 @@ pub struct Sources {
     pub changes: Arc<GraphChanges>,
     /// The health state, including the watched kinds.
     pub health: Arc<Health>,
-    /// Why objects were deleted or changed.
+    /// The journal, which records why objects were deleted or changed.
     pub journal: Arc<SharedJournal>,
     /// The objects whose attempts keep failing.
     pub failures: Arc<Failures>,
 }
 
 impl Sources {
-    /// Creates the initial shared state. `workers` is the number of requests that may be in flight.
+    /// Creates the initial shared state. `workers` is the value of `--concurrent-gc-syncs`, from which the circuit
+    /// breaker derives its concurrency limits.
     pub fn new(state: State, workers: usize) -> Sources {
         Sources {
             state: Arc::new(Mutex::new(state)),
@@ -107,7 +108,8 @@ pub struct Metrics {
     /// The metrics of the TTL controllers.
     pub ttl: TtlMetrics,
     registry: Registry,
-    /// Failures to update the discovered resources or the set of watches.
+    /// Counts discoveries that failed or returned no resources. Also counts each kind that is not listed or watched
+    /// when garbage collection starts or resumes.
     pub sync_errors: Counter,
     requests: Family<Labels<2>, Counter>,
     request_duration: Family<Labels<1>, Histogram>,
@@ -119,7 +121,7 @@ pub struct Metrics {
     pub watch_restarts: Counter,
     /// Lists and watches that failed and will be retried.
     pub watch_failures: Counter,
-    /// Events that were not posted.
+    /// Kubernetes Events that were dropped because of a limit or an error.
     pub events_dropped: Counter,
     /// Deletions and patches that were skipped in dry-run mode.
     pub dry_run_writes: Counter,
@@ -192,11 +194,13 @@ impl Metrics {
         }
     }
 
-    /// Counts a request with the status code of its response, or 0 if there was no response. The duration includes the
-    /// waits for a free connection and for the rate limit, as in client-go. `verb` must be one of a few constants.
+    /// Records the status code and the duration of a request. `code` is 0 if there was no response. As in client-go,
+    /// `duration` includes the waits for a free connection and for the rate limit. `verb` becomes a label, so it must
+    /// be one of a few constants.
     pub fn request(&self, verb: &'static str, code: u16, duration: Duration) {
         let code = match code {
-            // Valid status codes are in this range. A faulty server must not increase the label's cardinality.
+            // Only valid status codes become label values, so that a faulty server cannot increase the label's
+            // cardinality.
             100..=599 => code.to_string(),
             0 => "<error>".to_owned(),
             _ => "<other>".to_owned(),
@@ -216,7 +220,8 @@ impl Metrics {
         answer
     }
 
-    /// Counts a deletion or a patch by its result. `code` is the status code of the response.
+    /// Counts successful deletions, successful patches and patch conflicts, and ignores everything else. `code` is the
+    /// status code of the response.
     pub fn count_write(&self, request: &Request, code: u16) {
         let (counters, label, value) = match (request, code) {
             (Request::Delete { policy, .. }, 200) => (&self.deletes, "policy", policy.as_str()),
@@ -260,7 +265,7 @@ pub fn register<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &s
     metric
 }
 
-/// The values that are read at each scrape.
+/// Reads the current values from [`Sources`] and from the operating system at each scrape.
 #[derive(Debug)]
 struct ScrapeCollector {
     sources: Sources,
@@ -473,8 +478,8 @@ mod tests {
         metrics
     }
 
-    /// Replaces the values that depend on the test process with N, and sorts the values of each family, which are in
-    /// random order.
+    /// Makes a metrics page reproducible: replaces the values that vary between test runs with N, and sorts the samples
+    /// of each metric family, which are written in random order.
     fn normalized(page: &str) -> String {
         let line = |line: &str| match line.split_once(' ') {
             Some((name, _)) if name.starts_with("process_") || name == "gc_graph_bytes" => {

@@ -1,9 +1,9 @@
 //! The limit on open files (F4). Each watch holds a file descriptor for as long as it runs.
 //!
-//! Shells and systemd start programs with a soft limit of 1,024, or 256 on macOS, and a much higher hard limit. The
-//! program raises its soft limit at the start. If the hard limit is low, too, file descriptors are first reserved for
-//! the workers and the health checks, and the rest is for watches. So a liveness probe never fails because of missing
-//! file descriptors.
+//! Shells and systemd usually start programs with a soft limit of 1,024, or 256 on macOS, and a much higher hard limit.
+//! gc-daemon raises its soft limit at startup. If the hard limit is low too, gc-daemon reserves file descriptors for
+//! the workers and the health checks, and gives only the rest to watches. This way, liveness probes do not fail for
+//! lack of file descriptors.
 
 #[cfg(unix)]
 use log::{debug, warn};
@@ -16,8 +16,9 @@ const WANTED: u64 = 1 << 17;
 /// The highest soft limit that macOS accepts, regardless of the hard limit.
 #[cfg(unix)]
 const WANTED_ON_MACOS: u64 = 10_240;
-/// File descriptors for everything except watches and the workers' requests. Up to about 40 are needed: standard
-/// streams, the HTTP server and its connections, lists in progress, discovery, and the pipes of a credential plugin.
+/// The file descriptors reserved for everything except watches, in-flight requests and searches for dependents. Up to
+/// about 40 are needed: standard streams, the HTTP server and its connections, lists in progress, discovery, and the
+/// pipes of a credential plugin.
 const OTHERS: u64 = 48;
 
 /// Raises the soft limit on open files to what the daemon may need, up to the hard limit.

@@ -24,8 +24,8 @@ pub fn cpu_time() -> Option<Duration> {
     None
 }
 
-/// A monotonic clock that keeps running while the machine is suspended, because the Lease can expire meanwhile. On
-/// Linux, `Instant` does not count that time.
+/// Reads the monotonic clock for leader election. This clock keeps running while the machine is suspended, because the
+/// Lease can expire during a suspension. On Linux, `Instant` does not count suspended time.
 #[cfg(unix)]
 pub fn current_time() -> Duration {
     #[cfg(target_os = "linux")]
@@ -42,7 +42,7 @@ pub fn current_time() -> Duration {
     START.get_or_init(std::time::Instant::now).elapsed()
 }
 
-/// Returns a function that says whether the process has received SIGHUP since its last call.
+/// Returns a closure that reports whether the process has received SIGHUP since the closure was last called.
 pub fn watch_sighup() -> io::Result<impl FnMut() -> bool> {
     #[cfg(unix)]
     {

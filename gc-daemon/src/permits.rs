@@ -1,4 +1,4 @@
-//! Permits for requests, so that a resource that does not answer cannot occupy all workers (F1).
+//! Limits the concurrent requests for each resource, so that an unresponsive resource cannot occupy all workers (F1).
 
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -32,7 +32,7 @@ pub struct Permit<'p> {
 }
 
 impl Permits {
-    /// `workers` is the number of requests that may be in flight, as in [`CircuitBreaker::new`].
+    /// Creates the permits for this number of workers; see [`CircuitBreaker::new`].
     pub fn new(workers: usize) -> Permits {
         Permits {
             breaker: Mutex::new(CircuitBreaker::new(workers)),
@@ -86,7 +86,8 @@ impl Permits {
         postpone(resource, delay, should_warn)
     }
 
-    /// Resets the circuit breaker after a lost connection, because a different server may be responding now.
+    /// Resets the circuit breaker when garbage collection starts or resumes. After a pause, a different API server may
+    /// be responding, so earlier failures are no longer relevant.
     pub fn reset(&self) {
         lock(&self.breaker).reset();
     }
@@ -124,7 +125,8 @@ impl Drop for Permit<'_> {
 mod tests {
     use super::*;
 
-    /// The wait must time out. Otherwise, the data that justified a write could become stale before the write is sent.
+    /// Waiting for a permit must time out. Otherwise, the data that justified a write could become stale before the
+    /// write is sent.
     #[test]
     fn s7_waiting_for_a_permit_has_a_timeout() {
         let (group, version) = (String::new(), "v1".to_owned());

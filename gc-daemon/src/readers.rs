@@ -19,10 +19,10 @@ use log::error;
 use crate::open_files;
 use crate::threads::{self, lock};
 
-/// The capacity of the channel for watch events. If the graph is slower than the watches, the watches block (S5). A
-/// longer queue would only need more memory.
+/// The capacity of the channel for watch events. If the event loop cannot keep up, the channel fills and the readers
+/// block (S5). A larger channel would only use more memory.
 const EVENTS_MAX: usize = 128;
-/// The maximum number of large events in the channel. Each can have several megabytes.
+/// The maximum number of queued events that are larger than [`LARGE_BYTES`]. Each can take several megabytes.
 const LARGE_EVENTS_MAX: usize = 4;
 /// The maximum number of listed objects in a batch. Waking the event loop for each object would cost more than decoding
 /// the object. Larger batches need more memory and are not faster.
@@ -31,15 +31,15 @@ const BATCH_OBJECTS_MAX: usize = 128;
 const BATCH_BYTES: usize = 64 << 10;
 /// A batch above this size counts as large. Only a batch with an unusually large object can reach it.
 const LARGE_BYTES: usize = 2 * BATCH_BYTES;
-/// The maximum number of empty batches that are kept for the next lists. While a list is read, two or three batches are
-/// in use. Allocating their memory each time costs more than filling it.
+/// The maximum number of empty batches that are pooled for reuse, because allocating a batch costs more than filling
+/// it. A list in progress uses two or three batches at a time.
 const SPARE_BATCHES_MAX: usize = 4;
 
 /// An event on its way from a watch to the event loop.
 #[derive(Debug)]
 pub struct Received {
-    /// When the first object of the event was decoded. Later objects in the batch share this timestamp, which is safe
-    /// because it only makes them count as stale sooner (S7).
+    /// When the reader decoded the event, or the first object of a batch. For the later objects of a batch this time is
+    /// too early, which is safe: they only count as stale sooner (S7).
     pub at: Instant,
     /// The watch that produced the event.
     pub monitor: MonitorId,
@@ -62,7 +62,7 @@ impl Received {
 /// Work queue metrics for the channel between the watches and the graph.
 #[derive(Debug, Default)]
 pub struct GraphChanges {
-    /// The number of objects that were sent or are about to be.
+    /// The number of objects that readers have sent or are waiting to send. An event without objects counts as one.
     pub sent: AtomicU64,
     /// The metrics of the objects that the graph has received.
     pub received: Mutex<Snapshot>,
@@ -119,8 +119,8 @@ impl Readers {
         is_started
     }
 
-    /// Says how many of the `served` kinds have no reader for lack of threads or file descriptors. Starting their
-    /// readers is retried after each discovery, every 30 s.
+    /// Returns a message if some of the `served` kinds have no reader for lack of threads or file descriptors. The
+    /// event loop tries to start the missing readers again after each discovery.
     pub fn shortage(&self, served: usize) -> Option<String> {
         let count = self.stops.values().filter(|stop| stop.is_none()).count();
         (0 < count).then(|| format!("{count} of {served} kinds are not watched: {}", self.shortage))
@@ -195,7 +195,7 @@ impl Watch {
         let thread = threads::spawn(&format!("watch-{}", resource.resource), move || {
             if catch_unwind(AssertUnwindSafe(|| reflector.run(&stopped, &mut handle))).is_err() {
                 error!("a fault in this program: a watch panicked");
-                // Without this event, the resource would count as watched for ever.
+                // Without a `Died` event, the resource would still count as watched although its thread has exited.
                 let _ = handle(WatchEvent::Died);
             }
         })?;
@@ -239,7 +239,8 @@ struct Batcher {
 impl Batcher {
     fn handle(&mut self, event: WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
         let WatchEvent::Listed(meta) = &event else {
-            // Take the timestamp first: sending the batch may block, and the event must not look newer than it is.
+            // Take the timestamp before flushing the pending batch. The flush may block, and a later timestamp would
+            // make the event look newer than it is.
             let at = Instant::now();
             self.flush(MetaBatch::default())?;
             let event = event.map(|meta| MetaBatch::from(&meta));
@@ -255,7 +256,7 @@ impl Batcher {
         self.flush(self.spares.try_recv().unwrap_or_default())
     }
 
-    /// Sends the batch unless it is empty, and continues with the batch `next`.
+    /// Sends the current batch unless it is empty, and replaces it with `next`.
     fn flush(&mut self, next: MetaBatch) -> ControlFlow<()> {
         let batch = std::mem::replace(&mut self.batch, next);
         if batch.is_empty() {

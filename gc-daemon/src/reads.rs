@@ -10,8 +10,8 @@ use crate::threads::lock;
 
 /// The minimum retry delay for an attempt that gets no slot in `LongAttempts`.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
-/// A namespace loses its place in `Running::waiting` if its retry is overdue by this long, because its object may be
-/// gone.
+/// A namespace loses its place in `Running::waiting` if its retry is overdue by this long. The retry may never come,
+/// for example if the waiting object has been deleted.
 const RETRY_LATE_MAX: Duration = Duration::from_secs(3);
 /// The spacing between retries of postponed long attempts. Each retry scans all owner references of its object, of
 /// which there may be tens of thousands.
@@ -29,13 +29,14 @@ pub struct Reads {
 pub enum SharedRead<'r> {
     /// The caller must read the owner.
     Send(Reading<'r>),
-    /// Another worker has just read it.
+    /// Another worker's read of the owner has just finished or failed.
     Ended,
-    /// Another worker is reading it, and waiting for that read has timed out.
+    /// Another worker's read of the owner has been in flight for [`LATE_AFTER`] or longer.
     Late,
 }
 
-/// A guard for a read that other workers wait for. Drop it once the result is in the state, or the read has failed.
+/// A guard for a read that other workers wait for. Drop it once the result is stored in `gc_core::State`, or the read
+/// has failed.
 #[derive(Debug)]
 pub struct Reading<'r> {
     reads: &'r Reads,
@@ -96,7 +97,7 @@ pub struct LongAttempt<'l> {
 }
 
 impl LongAttempts {
-    /// Allows long attempts on a quarter of `workers`, but on at least one worker.
+    /// Creates `workers / 4` slots for long attempts, but at least one.
     pub fn new(workers: usize) -> LongAttempts {
         LongAttempts { running: Mutex::default(), max: (workers / 4).max(1) }
     }
@@ -105,7 +106,8 @@ impl LongAttempts {
     ///
     /// # Errors
     ///
-    /// Returns the retry delay if `flow` already has a long attempt, or if all slots are taken.
+    /// Returns the retry delay if `flow` already has a long attempt, or if all slots are in use or reserved for
+    /// namespaces that have waited longer.
     pub fn begin(&self, flow: u64, now: Duration) -> Result<LongAttempt<'_>, Duration> {
         let Running { flows, waiting, postponed } = &mut *lock(&self.running);
         let retry_at = now + LONG_ATTEMPT_DELAY;
@@ -180,7 +182,8 @@ mod tests {
             assert!(receiver.try_recv().is_err(), "while it is being read nobody goes on");
             drop(reading);
             let all: Vec<_> = (0..3).map(|_| receiver.recv()).collect();
-            // All threads must now return. `SharedRead::Send` is valid too, for a thread that started after the read ended.
+            // All threads must now return. A thread that started after the read ended gets `SharedRead::Send` instead
+            // of `SharedRead::Ended`.
             assert!(all.iter().all(|it| *it == Ok(true)), "{all:?}");
         });
         assert!(lock(&reads.in_flight).is_empty());
@@ -215,7 +218,8 @@ mod tests {
         assert!(attempts.begin(4, at(0)).is_err());
         drop(first);
         assert!(attempts.begin(1, at(0)).is_err() && attempts.begin(2, at(1)).is_ok());
-        // Flow 4 never retries, so its reservation expires.
+        // The only slot is reserved for flow 4, which never retries. Flow 3 gets the slot when that reservation expires
+        // after 4 s.
         assert!(attempts.begin(3, at(2)).is_err() && attempts.begin(3, at(4)).is_ok());
     }
 

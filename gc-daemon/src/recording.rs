@@ -1,8 +1,8 @@
-//! Writes the recording for `--record` (R5d): a ring of files that `gc-daemon replay` reads.
+//! Writes the recording for `--record` (R5d): a set of rotated files that `gc-daemon replay` reads.
 //!
-//! The lines must be in the order of their changes, so they are queued while the state is locked. A thread encodes and
-//! writes them. If that thread falls behind, lines are dropped, and the next file begins with a new snapshot of the
-//! state.
+//! Each line describes a state change or a decision. To keep changes in order, their lines are queued while the state
+//! is locked. A dedicated thread encodes and writes the lines. If that thread falls behind, lines are dropped, and the
+//! next file begins with a new snapshot of the state.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -23,8 +23,8 @@ use crate::threads;
 
 /// The maximum total size of the queued lines. It is enough for the initial lists of 200,000 objects.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
-/// A file is rotated when the lines after its snapshot exceed both this size and the size of the snapshot. So the
-/// snapshot never takes more than half of a full file.
+/// A file is rotated when the lines after its snapshot exceed both this size and the size of the snapshot, so the
+/// snapshot is at most half of a full file. The size limit for all files is derived from this value; see [`FILES_MIN`].
 const FILE_BYTES_MAX: usize = 64 << 20;
 /// The number of newest files that are always kept. Older files are deleted once the total size exceeds
 /// `2 * FILES_MIN * FILE_BYTES_MAX`. Retention depends on size, so that a few restarts, which each create a small file,
@@ -32,7 +32,7 @@ const FILE_BYTES_MAX: usize = 64 << 20;
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
-/// The estimated size of one recorded attempt step, excluding its strings.
+/// The estimated base size of any queued entry. `size_of` adds the variable parts, such as object metadata.
 const STEP_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
@@ -47,7 +47,7 @@ pub struct Recording {
 
 #[derive(Debug)]
 enum Message {
-    /// A snapshot of the state, and how long copying took.
+    /// A snapshot of the state that begins a new file, and how long it took to copy the state.
     Start(Box<Start>, Duration),
     /// A line and its approximate size.
     Line(Box<Line>, usize),
@@ -86,7 +86,8 @@ impl Recording {
         Ok(recording)
     }
 
-    /// Whether a rotation is due, because the current file is full or lines were dropped.
+    /// Whether the caller should call [`Recording::begin_file`]: there is no file yet, the current file is full, or
+    /// lines were dropped.
     pub fn needs_file(&self) -> bool {
         let Progress { is_recording, is_full, is_beginning, has_failed, .. } = &*self.progress;
         let [is_beginning, is_recording, is_full, has_failed] =
@@ -103,7 +104,7 @@ impl Recording {
         let mut start = Start::new(&self.started, state.clone(), builder.clone());
         start.continues = self.progress.is_recording.swap(true, Ordering::Relaxed);
         self.progress.is_beginning.store(true, Ordering::Relaxed);
-        // This fails only if the thread has panicked, which was already logged.
+        // Sending fails only if the writer thread has exited after a write error or a panic. Both were already logged.
         if self.queue.send(Message::Start(Box::new(start), began.elapsed())).is_err() {
             self.progress.has_failed.store(true, Ordering::Relaxed);
         }
@@ -128,7 +129,7 @@ impl Recording {
     pub fn flush(&self) {
         let (written, is_written) = bounded(1);
         if self.queue.send(Message::Flush(written)).is_ok() {
-            // Lines that are not written by then are lost.
+            // Lines that are still queued after the timeout are lost when the process exits.
             let _ = is_written.recv_timeout(FLUSH_WITHIN);
         }
     }
@@ -149,7 +150,8 @@ fn size_of(entry: &Entry) -> usize {
                 references.map(|it| it.name.len() + REFERENCE_BYTES).chain(finalizers.map(String::len));
             STEP_BYTES + step.decision.len() + texts.sum::<usize>()
         }
-        // These entries vary too much for an estimate. Serializing them is affordable, because the state is not locked.
+        // The size of a controller entry varies too much to estimate, so serialize the entry to measure it. The cost is
+        // acceptable, because controllers record without holding the state lock.
         Entry::Controller { .. } => STEP_BYTES + serde_json::to_vec(entry).map_or(0, |line| line.len()),
         _ => STEP_BYTES,
     }
@@ -183,7 +185,8 @@ fn write_all(messages: &Receiver<Message>, mut files: Files, progress: &Progress
             return;
         }
         progress.is_full.store(files.is_full(), Ordering::Relaxed);
-        // Files are not rotated during a list. Stop recording, so that an endless list cannot fill the disk.
+        // Files are not rotated during a list, so an endless list could fill the disk. To prevent that, stop recording
+        // until the next rotation once the file has reached twice its size limit.
         if files.is_overfull() {
             progress.is_recording.store(false, Ordering::Relaxed);
         }
@@ -207,7 +210,7 @@ fn number_of(path: &Path) -> Option<u64> {
     if is_number { digits.parse().ok() } else { None }
 }
 
-/// The ring of files.
+/// The rotated files of a recording. Only the newest file is open.
 struct Files {
     directory: PathBuf,
     bytes_max: usize,

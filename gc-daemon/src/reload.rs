@@ -1,7 +1,7 @@
 //! Reloads the `--config` file when it changes, without a restart (R1b).
 //!
-//! A separate thread polls the file, because a file system can hang. It compares the contents and not the modification
-//! time: the kubelet replaces a mounted ConfigMap by changing a symbolic link.
+//! A separate thread polls the file, because reads can block if the file system hangs. The thread compares the contents
+//! instead of the modification time, because the kubelet updates a mounted ConfigMap by replacing a symbolic link.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -73,7 +73,7 @@ fn apply(flags: Flags, values: &FlagValues, metrics: &Metrics, changes: &Sender<
     if applied.contains_key("v") {
         logging::set_verbosity(flags.verbosity);
     }
-    // This fails only when the program stops.
+    // Sending fails only if the daemon is stopping and has dropped the receiver.
     _ = changes.send(Box::new(flags));
     metrics.config_outdated.set((!others.is_empty()).into());
     lock(values).extend(applied.clone());

@@ -8,9 +8,9 @@ use gc_core::{Reply, Request, RequestEnd};
 
 use crate::controller::Context;
 
-/// Sends a request, without retries, and returns the reply and its classification for the circuit breaker. Writes are
-/// recorded in the journal with their reason, and deletions are logged. Reads also return the requested `fields`; if
-/// `timeout` is `None`, the client's timeout applies.
+/// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
+/// recorded in the journal with their `reason`, and deletions are logged. If `fields` is set, a read also returns those
+/// fields. If `timeout` is `None`, the client's own timeout applies.
 pub fn send(
     context: &Context,
     request: &Request,
@@ -56,8 +56,8 @@ pub fn send(
     (reply, end)
 }
 
-/// Classifies a response for the circuit breaker. A refused request still counts as answered. Otherwise a tenant could
-/// trip the breaker for a whole kind with objects that cannot be read or deleted (F1).
+/// Classifies a response for the circuit breaker. A 4xx status other than 429 counts as answered. Otherwise a tenant
+/// could trip the breaker for a whole kind with objects that cannot be read or deleted (F1).
 pub fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
     match (error, reply) {
         (_, Reply::TooManyRequests { retry_after, .. }) => RequestEnd::Busy(*retry_after),
@@ -68,7 +68,7 @@ pub fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
     }
 }
 
-/// The HTTP status of an answer, or 0 if there was none.
+/// The HTTP status code of a response: 200 for any success, and 0 for an error that has no status code.
 pub fn status_code<T>(answer: &Result<T, Error>) -> u16 {
     match answer {
         Ok(_) => 200,

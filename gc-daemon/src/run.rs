@@ -38,7 +38,8 @@ use crate::{cascades, discovery, similar};
 /// The capacity of the discovery thread's request queue. When it is full, requests are dropped and sent again after the
 /// next discovery.
 const QUESTIONS_MAX: usize = 16;
-/// The capacity of the channel in which workers report absent objects to the event loop.
+/// The capacity of the channel in which workers send a [`Finding`] to the event loop, for example that an object is
+/// absent.
 const FINDINGS_MAX: usize = 1_024;
 /// After this many objects, the event loop releases the state lock, so that workers are not starved.
 const OBJECTS_AT_ONCE: usize = 128;
@@ -47,15 +48,17 @@ const OBJECTS_AT_ONCE: usize = 128;
 const EFFECTS_AT_ONCE: usize = 4_096;
 /// The interval of the heartbeat and of periodic checks.
 const TICK: Duration = Duration::from_secs(1);
-/// How long a watch must fail before a warning is logged. After a restart of the API server, all watches fail briefly.
+/// How long a watch must keep failing before a warning is logged. The delay avoids warnings after an API server
+/// restart, when all watches fail briefly.
 const UNWATCHED_WARNING_AFTER: Duration = Duration::from_secs(60);
-/// The maximum number of blocked Orphan deletions that are reported per second. The same limit applies to held
-/// cascades.
+/// The maximum number of blocked Orphan deletions, and of cascades held by `--cascade-limit`, that are reported per
+/// tick.
 const REPORTED_WAITS_MAX: usize = 20;
 /// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
 /// resource stops responding, the spare workers still serve the other resources (F1).
 const SPARE_WORKERS: usize = 2;
-/// The maximum number of malformed objects that `/readyz` and `/status` list by name. `/metrics` reports the total.
+/// The maximum number of malformed objects that the event loop remembers. `/readyz` and `/status` list them by name,
+/// and a new leader posts their Events. `/metrics` reports the total number.
 const NAMED_OBJECTS_MAX: usize = 20;
 /// The reason why an object is malformed is truncated to this size, because it can quote a megabyte of metadata.
 const MALFORMED_REASON_BYTES_MAX: usize = 500;
@@ -67,7 +70,8 @@ const NAMED_KINDS_MAX: usize = 20;
 enum Event {
     /// A watch has sent an event.
     Watch(Received),
-    /// A worker has found that an object does not exist.
+    /// A worker has found that an object does not exist, or that it cannot be read at the coordinate in an owner
+    /// reference.
     Finding(Finding),
     /// The discovery thread has answered.
     Answer(Entry),
@@ -183,7 +187,8 @@ struct Loop<'a> {
     malformed: Vec<(Coordinate, String)>,
     controllers: Controllers,
     election: Option<&'a Election>,
-    /// The watch of all Leases.
+    /// The watch of the Lease resource. A standby uses its events to notice at once that the leader has released the
+    /// Lease.
     lease_monitor: Option<MonitorId>,
     /// Only the leader adds effects to the queues. A standby discards them.
     is_leader: bool,
@@ -191,7 +196,7 @@ struct Loop<'a> {
     unchecked_names: Vec<(&'static str, Vec<String>)>,
     /// A message for each resource in [`Flags::named_resources`] that is not served.
     unserved: Vec<String>,
-    /// A buffer that is reused for all events.
+    /// The effects and notices that have not been applied yet. The buffer is reused for all events.
     output: Output,
 }
 
@@ -279,7 +284,8 @@ impl Loop<'_> {
             }
             return;
         }
-        // Retry the workers that failed to start, unless garbage collection has not begun yet (no workers exist).
+        // Start any workers that failed to start earlier. If there are no workers at all, garbage collection has not
+        // begun yet, and `start_workers` will start them.
         if !self.workers.is_empty()
             && let Err(why) = self.start_missing_workers()
         {
@@ -349,7 +355,8 @@ impl Loop<'_> {
                     info!("{} resources are watched", self.builder.monitors().iter().count());
                     self.health.set_not_ready("waiting for the first lists");
                 }
-                // Update the health before logging, so that `/readyz` already agrees with the log line.
+                // In both pause cases, update the health before logging, so that `/readyz` already agrees with the log
+                // line.
                 Notice::PausedWithoutServer => {
                     self.shared.pause();
                     self.health.set_not_ready("no API server responds");
@@ -471,8 +478,8 @@ impl Loop<'_> {
     fn start_workers(&mut self, why: &str) {
         self.report_missing_kinds();
         self.inherit_cascades();
-        // Warn about unserved resources in flags only now, because an API server that has just started does not serve
-        // custom resources yet.
+        // Warn now about resources that the flags name but the server does not serve. An earlier warning could be
+        // wrong, because an API server that has just started does not serve custom resources yet.
         self.report_unserved_names();
         // If only some of the workers can be started, the next discovery tries again.
         if let Err(error) = self.start_missing_workers()
@@ -496,7 +503,7 @@ impl Loop<'_> {
         self.unserved.drain(..).for_each(|message| warn!("{message}"));
     }
 
-    /// Logs one line with all kinds that have not been listed. The individual errors were logged earlier.
+    /// Logs one line with the kinds that are not listed, not served, or whose watch has lost its connection.
     fn report_missing_kinds(&mut self) {
         let monitors = self.builder.monitors();
         let unlisted = monitors.iter().filter(|monitor| !monitor.is_synced());
@@ -583,7 +590,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Takes over the held cascades of the previous leader (R5g).
+    /// Loads the cascading deletions that the previous leader held because of `--cascade-limit` and saved in the Lease
+    /// (R5g).
     fn inherit_cascades(&mut self) {
         let cascades = cascades::from_annotation(&self.context.leadership.inherited_cascades());
         if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
@@ -644,7 +652,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Rotates the recording file when it is due, but not during a list (R5d).
+    /// Begins a new recording file when one is due (R5d). This is postponed during a list, because the new file would
+    /// miss the objects that were already listed.
     fn continue_recording(&self) {
         if let Some(recording) = self.context.recording.as_ref().filter(|it| it.needs_file()) {
             let state = self.shared.state();
@@ -655,7 +664,8 @@ impl Loop<'_> {
     }
 
     fn tick(&mut self) {
-        // If this process was suspended, the Lease can expire and be renewed without a `LeadershipChanged` event.
+        // While this process is suspended, its leadership can expire and then be renewed without a `LeadershipChanged`
+        // event. Therefore, also check the leadership at each tick.
         if self.is_leader != self.context.leadership.is_leader() {
             self.leadership_changed();
         }

@@ -4,8 +4,8 @@
 //! owners do not need 1,000 searches: while a search runs, new owners are batched for the next search.
 //!
 //! A search can be slow if a list is large or hangs. Therefore its owners do not occupy workers: their attempts are
-//! parked here, and the owners are requeued when the search ends. A search that takes longer than [`COUNTS_FOR`] does
-//! not keep other searches from starting (F2).
+//! parked here, and the owners are requeued when the search ends. Slow searches stop counting towards the limits on
+//! starting new ones, so that they do not block other namespaces (F2).
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,14 +25,14 @@ use crate::open_files;
 use crate::threads::{self, lock};
 use crate::workers::in_parallel;
 
-/// The number of kinds that a search lists in parallel. The client keeps this many connections for lists.
+/// The number of kinds that a search lists in parallel. Each list needs a thread and a connection.
 const LISTS_IN_PARALLEL: usize = 4;
 /// The maximum number of running searches that started less than `COUNTS_FOR` ago. More would only compete for the
 /// server's capacity. Repeated searches have their own limit, `REPEATED_MAX`.
 const STARTED_MAX: usize = 8;
 /// How long a running search counts towards `STARTED_MAX`.
 const COUNTS_FOR: Duration = Duration::from_secs(1);
-/// The maximum number of searches in total. Each takes [`LISTS_IN_PARALLEL`] threads.
+/// The maximum number of running searches, however long ago they started. Each takes [`LISTS_IN_PARALLEL`] threads.
 const SEARCHES_MAX: usize = 32;
 /// A search counts as repeated if its namespace was searched within this time.
 const REPEATED_WITHIN: Duration = Duration::from_secs(30);
@@ -45,19 +45,21 @@ const OWNERS_MAX: usize = 1_000;
 /// The memory limit for the attempts that wait for one search. A limit on their number is not enough, because an owner
 /// can have many long finalizers.
 const ATTEMPT_BYTES_MAX: usize = 1 << 20;
-/// An attempt that takes more memory than this is large. Together, large attempts may take [`LARGE_BYTES_MAX`], so that
-/// a tenant with many namespaces cannot fill the memory (F3). Usual attempts take less than a kilobyte.
+/// An attempt that takes more memory than this is large. All large attempts together are limited to about
+/// [`LARGE_BYTES_MAX`], so that a tenant with many namespaces cannot exhaust the memory (F3). A typical attempt takes
+/// less than a kilobyte.
 const LARGE_ATTEMPT_BYTES: usize = 1 << 16;
 const LARGE_BYTES_MAX: usize = 16 << 20;
 /// The maximum number of dependents that a search returns; the next search finds the rest. Each owner's first dependent
 /// is returned even beyond this limit.
 const DEPENDENTS_MAX: usize = 10_000;
 
-/// Results older than this are dropped, but only if no worker has taken an owner for this long, for example after a
-/// change of leader. Otherwise all results could expire in a long queue, and no owner would ever finish.
+/// How long a search result is kept for a worker. Older results are dropped only if the queue has stalled for this long
+/// too, for example after a change of leader. Otherwise every result could expire while its owner waits in a long
+/// queue, and no owner would ever finish.
 const RESULT_VALID_FOR: Duration = Duration::from_secs(30);
-/// If a finished search leaves a larger attempt waiting for a worker, the namespace is not searched again until a
-/// worker takes it; see `Schedule::large_results`.
+/// A search result counts as large if it has dependents, or if its attempt takes more memory than this; see
+/// `Schedule::large_results`.
 const SMALL_ATTEMPT_BYTES: usize = 4 << 10;
 
 /// The retry delay for the owners of a search whose thread could not be started or panicked.
@@ -66,7 +68,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The result for each owner of a search.
 type Found = HashMap<Uid, FoundDependents>;
 
-/// Runs the searches. A clone is another handle to the same searches.
+/// Runs the searches for dependents, each on its own thread. Clones share the same schedule.
 #[derive(Clone, Debug)]
 pub struct Searches {
     context: Arc<Context>,
@@ -78,7 +80,7 @@ pub struct Searches {
 #[derive(Clone, Debug, Default)]
 pub struct WaitingOwners(Arc<Mutex<Schedule>>);
 
-/// Decides which namespaces are searched.
+/// Tracks the pending and running searches, and decides which one starts next.
 #[derive(Debug, Default)]
 struct Schedule {
     owners: HashMap<Uid, WaitingOwner>,
@@ -91,7 +93,7 @@ struct Schedule {
     /// The owners with a large result that no worker has taken yet, by namespace. These namespaces are not searched, so
     /// that such results cannot pile up (F3).
     large_results: HashMap<String, Vec<Uid>>,
-    /// When a worker last took an owner from the queue.
+    /// When a worker last took an owner from the attempt-to-orphan queue.
     taken_at: Option<Instant>,
 }
 
@@ -139,8 +141,8 @@ impl WaitingOwners {
 }
 
 impl Schedule {
-    /// Adds an owner to the next search of its namespace. Returns false if the search has too many owners already, or
-    /// if large attempts take too much memory.
+    /// Adds an owner to the next search of its namespace. Returns false if that search has reached its limit of owners
+    /// or memory, or if this attempt is large and [`LARGE_BYTES_MAX`] is already exceeded.
     fn join(&mut self, search: DependentSearch, attempt: OrphanAttempt) -> bool {
         let bytes = attempt.memory_bytes();
         if LARGE_ATTEMPT_BYTES < bytes && LARGE_BYTES_MAX < self.large_bytes() {
@@ -153,7 +155,8 @@ impl Schedule {
             }
             next.owners.push(search.owner);
             next.attempt_bytes += bytes;
-            // Merge the lists of resources to search. They differ if a new kind was discovered in the meantime.
+            // Merge the lists of resources to search. They can differ if a kind was discovered after the first owner
+            // joined.
             if next.resources != search.resources {
                 let new = search.resources.into_iter().filter(|resource| !next.resources.contains(resource));
                 let new: Vec<_> = new.collect();
@@ -207,7 +210,8 @@ impl Schedule {
         Some(search)
     }
 
-    /// Gives each owner of a search its result. An owner without a result needs a new attempt.
+    /// Ends a search, and stores each owner's result in its attempt. Owners that are missing from `found` are removed,
+    /// so they start over with a new attempt.
     fn end(&mut self, search: &Search, found: &mut Found, now: Instant) {
         self.running.retain(|running| running.namespace != search.namespace);
         for uid in &search.owners {
@@ -262,8 +266,8 @@ impl Searches {
         has_joined
     }
 
-    /// Starts all searches that the limits allow. Call it every second, because the limits also depend on the age of
-    /// running searches.
+    /// Starts all pending searches that the limits allow. Call this every second, because running searches stop
+    /// counting towards some limits as they get older.
     pub fn start_next(&self) {
         loop {
             let Some(search) = lock(&self.waiting.0).start(Instant::now()) else { return };
@@ -314,7 +318,8 @@ impl Drop for Running {
     }
 }
 
-/// Lists the resources, and stops after the first failure.
+/// Lists the resources of `search`, and returns each owner's dependents. If a list fails, no more lists are started,
+/// and every owner's result contains the failure.
 fn list_all(searches: &Searches, search: &Search) -> Found {
     let found = search.owners.iter().map(|owner| (owner.clone(), FoundDependents::default())).collect();
     let found = Mutex::new((found, DEPENDENTS_MAX));

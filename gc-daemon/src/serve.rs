@@ -40,7 +40,8 @@ use certificate::Certificate;
 const CONNECTIONS_MAX: usize = 16;
 /// The connection limit of the secure port, which other machines can reach.
 pub const SECURE_CONNECTIONS_MAX: usize = 64;
-/// The minimum time that a client of the plain port has to send its request before its connection can be evicted.
+/// When the plain (non-TLS) port is at its connection limit, evictions are spaced out so that a new client has about
+/// this long to send its request.
 const REQUEST_WITHIN: Duration = Duration::from_millis(250);
 /// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
 /// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
@@ -49,7 +50,8 @@ const PAGES_MAX: usize = 4;
 const HEAD_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
 const HEADERS_MAX: usize = 64;
-/// The time limit from accepting a connection to the end of the request's head.
+/// The time limit for reading from a client, counted from when its connection was accepted. It covers the TLS
+/// handshake, the request's head, and draining unread input.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// If a client reads nothing for this long, its connection is closed.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,7 +62,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 const IGNORED_BYTES_MAX: usize = 64 * 1024;
 /// The back-off after a failed `accept`. The usual cause is too many open files, so an immediate retry would fail, too.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-/// The time between two server-sent events.
+/// The interval between the server-sent events that update the live page.
 const EVENT_INTERVAL: Duration = Duration::from_secs(2);
 /// A server-sent event stream is closed after this time, before [`ANSWER_TIMEOUT`] expires. The live page then
 /// reconnects.
@@ -104,21 +106,21 @@ const VERBOSITY: &str = "/debug/flags/v";
 /// These endpoints need no authentication, so that the kubelet can probe them.
 const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
 
-/// The data for the pages.
+/// The data sources from which the server renders its pages.
 #[derive(Clone)]
 pub struct Pages {
     /// The state, the health and the journal.
     pub sources: Sources,
-    /// For `/metrics`.
+    /// The metrics that `/metrics` serves.
     pub metrics: Arc<Metrics>,
-    /// For the debug graph.
+    /// Renders the debug graph.
     pub graph_dot: GraphDot,
-    /// For `/status`.
+    /// The leader election Lease, if any. `/status` names it in the command that releases a held cascade.
     pub lease: Option<Coordinate>,
-    /// For `/flagz` and `/configz`.
+    /// The current flag values, which `/flagz` and `/configz` show.
     pub flags: FlagValues,
-    /// Whether these are the pages of the secure port. They are read-only, and their health checks omit the reasons of
-    /// failures, because unauthenticated clients can read them.
+    /// True on the secure port. There the log verbosity cannot be changed and the `Host` header is not checked. Health
+    /// checks omit the reasons for failures, because unauthenticated clients can read them.
     pub is_secure: bool,
 }
 
@@ -172,7 +174,8 @@ impl Server {
     /// The address is in use or does not belong to this machine, or a thread could not be started. The error does not
     /// contain the address.
     pub fn start(address: SocketAddr, pages: Pages, security: Option<Security>) -> io::Result<Server> {
-        // An IPv6 socket also accepts IPv4. The second address is for systems without IPv6.
+        // For a wildcard address, try `::` first, because an IPv6 socket also accepts IPv4. Fall back to `0.0.0.0` on
+        // systems without IPv6.
         let all = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
         let listener = TcpListener::bind(specify(address, all).as_slice())?;
         let local_addr = listener.local_addr()?;
@@ -261,8 +264,9 @@ impl Shared {
 
     /// Registers a new connection. At the limit, evicts another connection first.
     fn add_connection(&self, id: u64, stream: Arc<TcpStream>, client: IpAddr) {
-        // On the plain port, all clients are local and share an address, so wait briefly for a free slot before
-        // evicting. On the secure port, waiting would let one client fill the listen queue and lock out the kubelet.
+        // On the plain port, all clients are local and share an address, so wait briefly for a connection to close
+        // before evicting one. On the secure port, waiting would let one client fill the listen queue and lock out the
+        // kubelet.
         let (max, pause) = match self.security {
             Some(_) => (SECURE_CONNECTIONS_MAX, Duration::ZERO),
             None => (CONNECTIONS_MAX, REQUEST_WITHIN / CONNECTIONS_MAX as u32),
@@ -281,8 +285,8 @@ impl Shared {
     }
 
     fn answer_connection(&self, id: u64, stream: &TcpStream) {
-        // No race with shutdown: the connection is already registered, so either `drop` closes it or this check sees
-        // the flag.
+        // This does not race with shutdown: the connection is already registered, so either `Server::drop` closes it or
+        // this check sees the `stopping` flag.
         if !self.is_stopping() {
             let serve = || self.serve_connection(id, stream, Instant::now());
             match catch_unwind(AssertUnwindSafe(serve)) {
@@ -396,7 +400,7 @@ impl Write for Socket<'_> {
         if ANSWER_TIMEOUT < self.start.elapsed() {
             return Err(io::ErrorKind::TimedOut.into());
         }
-        // Blocks for at most `WRITE_TIMEOUT`, even after a partial write.
+        // The socket's write timeout makes this call block for at most `WRITE_TIMEOUT`.
         self.stream.write(buffer)
     }
 
@@ -428,7 +432,8 @@ fn send(stream: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
     stream.flush()
 }
 
-/// Reads until the client closes the connection. Otherwise the client may lose the response.
+/// Discards input until the client closes the connection, or a size or time limit is reached. Closing a socket with
+/// unread input resets the connection, and the client may then lose the response.
 fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()> {
     let mut buffer = [0; 1024];
     let mut dropped = 0;
@@ -443,10 +448,11 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
     Ok(())
 }
 
-/// Authorizes a request, given its path and its `Authorization` header. It is not called for health checks.
+/// Authorizes a request, given its path and its `Authorization` header. It is not called for health checks or for the
+/// static files of the live page.
 type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<Viewer<'a>, Answer>;
 
-/// Returns the response to a request's head.
+/// Parses a request's head (the request line and the headers), and returns the response.
 pub fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     if HEAD_BYTES_MAX < head.len() {
         return Answer::error(431, "the head of the request is larger than 8 KiB");
@@ -476,7 +482,8 @@ pub fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     let is_health_check = HEALTH_CHECKS.contains(&path);
     // Skip the `Host` check for probes and scrapes, because a proxy may put its own name in that header.
     let allows_any_host = is_health_check || path == "/metrics";
-    // Prevent DNS rebinding on the plain port. The secure port requires a token instead.
+    // Check the `Host` header to prevent DNS rebinding. The secure port needs no such check, because it requires a
+    // token.
     if !pages.is_secure && !allows_any_host && !values("host").all(is_local) {
         return Answer::error(
             403,

@@ -16,12 +16,13 @@ use crate::cascades;
 use crate::metrics::Sources;
 use crate::threads::lock;
 
-/// The maximum number of items in each section of the page.
+/// The maximum number of items in each section of the page, and of objects that [`Failures`] tracks.
 const NAMED_MAX: usize = 100;
-/// An object counts as failing after this many failures in a row.
+/// After this many failures in a row, `/status` lists an object as failing. Workers also log a warning at each multiple
+/// of this number.
 pub const FAILURES_MIN: u32 = 8;
 
-/// The content of the page.
+/// The content of `/status`.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
@@ -37,7 +38,7 @@ pub struct Status {
     pub waiting_orphaned_owners: Problems,
     pub held_cascades: Problems,
     pub malformed_objects: Problems,
-    /// The large cascades of the last week. They are reported even without `--cascade-limit`.
+    /// The large cascading deletions of the last week. They are reported even without `--cascade-limit`.
     pub large_cascades: Problems,
     pub queues: Vec<QueueStatus>,
 }
@@ -58,7 +59,7 @@ pub struct Problem {
     pub since: String,
     /// What is wrong, and what to do.
     pub message: String,
-    /// The command at the end of the message, if there is one.
+    /// The command that `message` suggests, as a separate field. Empty if there is none.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub command: String,
 }
@@ -67,14 +68,14 @@ pub struct Problem {
 #[serde(rename_all = "camelCase")]
 pub struct QueueStatus {
     name: &'static str,
-    /// Objects that can be processed now.
+    /// The number of objects that wait for a worker, including those that were requeued while being processed.
     ready: usize,
-    /// Objects that are tried again later.
+    /// The number of objects that wait for a delayed retry.
     delayed: usize,
     processing: usize,
     /// How long the slowest worker has been processing its object.
     longest_seconds: f64,
-    /// The longest time that an object at the head of the queue has waited for a worker.
+    /// The longest current wait for a worker, among the first objects of each namespace in the queue.
     wait_seconds: f64,
 }
 

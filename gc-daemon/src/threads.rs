@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use log::warn;
 
-/// The stack size of each thread. It is small, because there can be thousands of threads.
+/// The stack size of threads that [`spawn`] and the HTTP servers start. It is small, because there can be thousands of
+/// threads.
 pub(crate) const STACK_BYTES: usize = 512 << 10;
 
 /// Advice for the operator of a process that needs more threads.
@@ -54,7 +55,7 @@ pub(crate) fn wait_for(threads: &[JoinHandle<()>], deadline: Instant) {
     }
 }
 
-/// Joins the threads that have ended by the deadline.
+/// Waits until the deadline at most, and joins the threads that have ended. The others are detached, with a warning.
 pub(crate) fn join_within(threads: Vec<JoinHandle<()>>, deadline: Instant) {
     wait_for(&threads, deadline);
     let (ended, hanging): (Vec<_>, Vec<_>) = threads.into_iter().partition(JoinHandle::is_finished);

@@ -33,11 +33,12 @@ const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
 const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
-/// A repeated check of an owner is delayed by this value times the number of references to it. The check scans these
-/// references, which takes about 1% of the delay.
+/// When an owner with many dependents is requeued, its next check is delayed by this value times the number of
+/// references to it. The check scans these references, which takes about 1% of the delay.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The minimum of this delay. If references name more coordinates than the cache of absent owners holds, the checks
-/// never end.
+/// The lower bound for the delay that is computed from [`DELAY_PER_REFERENCE`]. If the references to an owner have more
+/// distinct coordinates than the cache of absent owners holds, the owner is rechecked forever, so these checks must be
+/// infrequent.
 const RECHECK_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
@@ -48,11 +49,12 @@ const OWNER_READS_MAX: usize = 16;
 /// valid for a few seconds, which is too short to read thousands of owners sequentially.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
-/// After more conflicts than this, a long attempt frees its slot, because each new decision may read all owners again
-/// (F2). One retry is needed: it can use the proofs of absence that the first decision has just cached.
+/// After more conflicts than this, a long attempt ends and frees its slot, because each new decision may read all
+/// owners again (F2). One retry is allowed, because it can use the proofs of absence that the first decision has just
+/// cached.
 const LONG_CONFLICTS_MAX: usize = 1;
-/// An object with more owner references than this is large. A response about it takes up to 15 MB (F3), and reading its
-/// owners can take minutes (F2).
+/// An object with more owner references than this is large, and uses the slots in `Shared::large_attempts`. A response
+/// with such an object takes up to 15 MB (F3), and reading its owners can take minutes (F2).
 const REFERENCES_MAX: usize = 1_000;
 
 /// The retry delay for an owner that did not fit into the next search of its namespace.
@@ -60,19 +62,20 @@ const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An owner is requeued when its search ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 
-/// The retry delay for items that arrive before the event loop has loaded the previous leader's held cascades.
+/// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
 
-/// A queue is purged of stale items once it is longer than `2 * graph.len() + STALE_ITEMS_KEPT`.
+/// Items whose objects have left the graph are removed from a queue once it is longer than `2 * graph.len() +
+/// STALE_ITEMS_KEPT`.
 const STALE_ITEMS_KEPT: usize = 10_000;
 
-/// The effects buffer is freed if its capacity exceeds this number.
+/// [`Shared::apply`] frees the caller's buffer of effects if its capacity exceeds this number.
 const EFFECTS_KEPT: usize = 4_096;
 
 /// What the event loop and the workers share.
 #[derive(Debug)]
 pub struct Shared {
-    /// The state and the queues, which metrics and the debug graph read, too.
+    /// The state and the queues. Metrics and the debug graph read them too.
     pub sources: Sources,
     /// What the garbage collector shares with the other controllers.
     pub context: Arc<Context>,
@@ -127,7 +130,8 @@ impl Shared {
         }
     }
 
-    /// Steps an attempt while the state is locked, and records its reply and its decision.
+    /// Runs one step of an attempt while the state is locked. With `--record`, also records the reply that the step
+    /// received and its decision.
     fn step<D: Display>(
         &self,
         recorded: AttemptStep,
@@ -204,7 +208,8 @@ impl Shared {
             .collect()
     }
 
-    /// Takes one of the `slots` for the namespace of `object`. The error is the delay until the next try.
+    /// Takes one of the `slots` for the namespace of `object`. If none is available, returns the retry delay as the
+    /// error.
     fn begin_long<'s>(&self, slots: &'s LongAttempts, object: &Uid) -> Result<LongAttempt<'s>, Duration> {
         let flow = self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default();
         slots.begin(flow, self.now())
@@ -257,7 +262,7 @@ impl Shared {
         drop(self.resumed.wait_while(paused, |paused| *paused));
     }
 
-    /// The current time, as `gc_core` expects it: since the daemon started.
+    /// The time since the daemon started, which is what `gc_core` uses as the current time.
     pub fn now(&self) -> Duration {
         self.sources.journal.now()
     }
@@ -269,7 +274,7 @@ impl Shared {
 
     fn send(&self, request: &Request, reason: Reason<'_>) -> Reply {
         // The data that justifies a write becomes stale after a few seconds (S7). So the write is dropped if it waits
-        // too long for a permit, or if the workers were paused meanwhile. A later attempt decides again.
+        // too long for a permit, or if the workers were paused during that wait. A later attempt decides again.
         let is_write = !matches!(request, Request::Read(_));
         let wait_max = if is_write { LATE_AFTER } else { Duration::MAX };
         let permit = match self.sources.permits.acquire(request.target(), wait_max) {
@@ -291,7 +296,7 @@ impl Shared {
             watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
         }
         match (request, &reply) {
-            // Deletions were already logged with their reason when they were sent.
+            // `requests::send` has already logged the deletion with its reason.
             (Request::Delete { .. }, Reply::Deleted | Reply::DryRun) => {}
             (Request::Patch { target, body, .. }, Reply::DryRun) => info!("would patch {target}: {body}"),
             (Request::Patch { target, body, .. }, Reply::Object(_)) => debug!("patched {target}: {body}"),
@@ -368,7 +373,7 @@ fn log_outcome(uid: &Uid, outcome: &Outcome, failures: u32) {
 
 fn settle(shared: &Shared, outcome: Outcome) {
     match outcome {
-        // This fails only when the program stops.
+        // Sending fails only when the program is stopping, so ignore the error.
         Outcome::Found(finding) => _ = shared.findings.send(finding),
         Outcome::Enqueue(uids) => {
             let flows = shared.flows(uids.iter().map(Some));
@@ -393,7 +398,8 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
     loop {
         let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
         recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
-        // The result of the read is in the state now, so wake the workers that wait for it.
+        // If this worker has just read an owner, the step above has stored the result in the state. Wake the workers
+        // that wait for that read.
         drop(reading.take());
         let request = match step {
             Step::Done(outcome) => return Some(outcome),
@@ -440,7 +446,8 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 SharedRead::Send(begun) => reading = Some(begun),
             }
         }
-        // After a conflict, the attempt decides again and must not use these old replies.
+        // Discard the prefetched replies. If this request leads to a conflict, the attempt decides again and needs
+        // fresh reads.
         read_ahead.clear();
         reply = Some(shared.send(&request, attempt.reason()));
         conflicts += usize::from(matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))));
@@ -459,7 +466,8 @@ struct ReadBudget<'s> {
 }
 
 impl<'s> ReadBudget<'s> {
-    /// Counts the attempt's next read. The error is the delay for an attempt that needs a slot and gets none.
+    /// Counts the attempt's next read, and takes a slot if the attempt is long or its object is large. If no slot is
+    /// available, returns the retry delay as the error.
     fn add_read(&mut self, shared: &'s Shared, attempt: &DeleteAttempt) -> Result<(), Duration> {
         let (uid, owners_len) = (attempt.uid(), attempt.owners_len());
         if !self.is_large && owners_len.map_or_else(|| shared.is_large(uid), |len| REFERENCES_MAX < len) {
@@ -469,8 +477,8 @@ impl<'s> ReadBudget<'s> {
             return Ok(());
         }
         self.owner_reads += 1;
-        // At the first read, count the reads that will follow. A long attempt can then be postponed before it sends
-        // any.
+        // At the first owner read, count the reads that will follow, so that a long attempt can be postponed before it
+        // reads any owner.
         let reads = match self.owner_reads {
             1 => attempt.next_owner_reads(&mut shared.state(), OWNER_READS_MAX + 1).len(),
             reads => reads,
@@ -584,8 +592,8 @@ fn wait_for_search() -> Outcome {
     Outcome::RetryAfter(SEARCH_TIME_MAX, "its dependents are being searched".into())
 }
 
-/// Orphans the dependents in parallel (O1). If the program stops, the remaining dependents are retried after the
-/// restart. Dependents are skipped while `must_yield` is true.
+/// Orphans the dependents in parallel (O1), and returns their outcomes. Dependents are skipped while `must_yield` is
+/// true, and are missing from the result.
 fn release_all(
     shared: &Shared,
     releases: &[ReleaseAttempt],

@@ -1,6 +1,7 @@
 //! Measures changes per second and allocated memory with 100,000 and 1,000,000 nodes: `cargo bench -p gc-graph`.
 //!
-//! The input is created before the measurement. The memory of `first list` is that of the whole graph.
+//! The input is created before the measurement and does not count. The row `first list` starts with an empty graph, so
+//! it shows the memory of the whole graph.
 #![allow(clippy::print_stdout, reason = "a benchmark prints its result")]
 
 use std::time::{Duration, Instant};
@@ -34,7 +35,8 @@ fn main() {
             object.observe("1002", graph, effects);
         });
         measure("all deleted in random order", &filled, &random, Object::delete);
-        // Compare the next two results with the results above to see the cost of an owner with many dependents.
+        // The next two benchmarks give all objects the same owner. Compare them with the results above to see the cost
+        // of an owner with many dependents.
         let dependents = under_one_owner(&random);
         measure("first list under one owner", &empty, &dependents, observe("1000"));
         let filled = graph_of(&dependents);

@@ -67,7 +67,8 @@ impl fmt::Display for Coordinate {
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "camelCase"))]
 pub struct Unobserved {
-    /// The coordinate by which dependents refer to the owner.
+    /// The coordinate at which the graph expects the owner. Some dependents may refer to the owner by other
+    /// coordinates.
     pub coordinate: Coordinate,
     /// When the owner was last proved absent; see [`Graph::set_proof_time`](crate::Graph::set_proof_time).
     pub proof_time: u32,
@@ -79,15 +80,15 @@ pub struct Unobserved {
 
 /// An owner reference from the `metadata.ownerReferences` of a dependent.
 ///
-/// For both flags, `None` means the same as `Some(false)`. The difference is kept, because a patch has to write back
-/// the original value.
+/// For `controller` and `block_owner_deletion`, `None` means the same as `Some(false)`. The difference is kept, because
+/// a patch has to write back the original value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(default, rename_all = "camelCase"))]
 pub struct OwnerReference<T = String> {
     /// The owner's group and version, for example `apps/v1`.
     pub api_version: T,
-    /// For example `ReplicaSet`.
+    /// The owner's kind, for example `ReplicaSet`.
     pub kind: T,
     /// The owner's name.
     pub name: T,

@@ -107,7 +107,7 @@ impl Graph {
         for (mark, is) in marks {
             writeln!(dot, "    {mark}=\"{is}\"")?;
         }
-        // kube-controller-manager does not have this attribute.
+        // kube-controller-manager has no `malformed` attribute, so it is written only when true.
         if is(MALFORMED) {
             writeln!(dot, "    malformed=\"true\"")?;
         }

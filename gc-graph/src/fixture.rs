@@ -122,13 +122,13 @@ pub struct Object {
     pub coordinate: Coordinate,
     /// The watch that reports the object.
     pub source: SourceId,
-    /// Its resourceVersion.
+    /// The object's resourceVersion.
     pub resource_version: String,
-    /// Whether it has a deletion timestamp.
+    /// Whether `metadata.deletionTimestamp` is set.
     pub being_deleted: bool,
-    /// All its finalizers.
+    /// The object's finalizers.
     pub finalizers: Vec<String>,
-    /// Its owner references.
+    /// The object's owner references, in order.
     pub owner_references: Vec<OwnerReference>,
     /// Whether some of the metadata could not be read.
     pub is_malformed: bool,
@@ -184,7 +184,7 @@ impl Fixture {
         lines().map(parse).collect()
     }
 
-    /// Parses a text that has only objects, without applying it.
+    /// Parses the objects in `text` without adding them to the graph. Any other change, such as `delete`, is an error.
     pub fn objects(&mut self, text: &str) -> Result<Vec<Object>, FixtureError> {
         let object = |step: Step| match step.change {
             Change::Observe(object) => Ok(object),

@@ -16,7 +16,8 @@ use crate::uid::{Uid, UidRef};
 
 /// The ownership graph. The crate's documentation describes its behaviour.
 ///
-/// A clone takes as much memory as the graph. Only tests clone it, to explore several branches from one state.
+/// Cloning copies the whole graph, so it is expensive. It is meant for tests and for the snapshot at the start of a
+/// recording.
 #[derive(Clone, Debug, Default)]
 pub struct Graph {
     pub(crate) store: Store,
@@ -31,8 +32,9 @@ pub struct Graph {
 /// have longer names.
 const REPORTED_CHARS_MAX: usize = 253;
 
-/// If an owner with more incoming references than this leaves foreground deletion and enters it again, its dependents
-/// are not visited again. A tenant can change the policy of a deletion hundreds of times a second (F2).
+/// If an owner with more incoming references than this leaves foreground deletion and enters it again, only the owner
+/// is queued, and not all its dependents. This limits the load from a tenant that changes the propagation policy
+/// hundreds of times a second (F2).
 const REQUEUED_REFERENCES_MAX: u32 = 1_000;
 
 /// If [`Graph::queued`] has grown beyond this number of nodes, its memory is freed after the change.
@@ -59,7 +61,7 @@ impl Graph {
         Graph::default()
     }
 
-    /// An object was added or updated (G3 to G7). The effects have this order:
+    /// Adds or updates an object that a list or watch has reported (G3 to G7). The effects have this order:
     ///
     /// 1. the dependents whose owner references do not match the object, each after its report of an invalid reference
     /// 2. the new virtual owners and the report about the object's own references, in the order of the references
@@ -141,7 +143,7 @@ impl Graph {
         }
     }
 
-    /// Restores the state of a virtual node from a snapshot that was taken with [`Graph::unobserved`].
+    /// Restores the state of a virtual or absent owner from a snapshot that was taken with [`Graph::unobserved`].
     pub fn restore_unobserved(&mut self, owner: &Unobserved) {
         let Unobserved { coordinate, proof_time, is_absent, was_observed } = owner;
         let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) else { return };
@@ -155,8 +157,8 @@ impl Graph {
         }
     }
 
-    /// Removes a virtual node as in G8, after each coordinate that its dependents use was found absent. There is
-    /// nothing left to read until an owner reference changes.
+    /// Treats a virtual node as deleted (G8). Call this after every coordinate in the references to it was found
+    /// absent, so that there is nothing left to read until an owner reference changes.
     pub fn virtual_delete_all(&mut self, uid: &Uid, effects: &mut Vec<Effect>) {
         if let Some(index) = self.store.find_with(uid, VIRTUAL) {
             self.remove(&[index], true, effects);
@@ -213,7 +215,7 @@ impl Graph {
     }
 }
 
-/// Observed objects.
+/// Updates of the nodes of observed objects.
 impl Graph {
     fn add_observed(&mut self, uid: UidRef<'_>, seen: &Observation<'_>) -> u32 {
         let namespace = self.store.intern_namespace(seen.namespace);
@@ -223,8 +225,8 @@ impl Graph {
         index
     }
 
-    /// Updates the coordinate of a known node, at its first observation (G5) or when the version of its kind has
-    /// changed (G5b).
+    /// Updates the coordinate and the source of a node that is already in the graph. They can change at its first
+    /// observation (G5), or when the served version of its kind has changed (G5b).
     ///
     /// Some servers serve the same object as two kinds (in OpenShift, a Namespace is also a Project). Its node keeps
     /// the kind that was observed first. Otherwise each event of the two watches would change the coordinate.
@@ -329,7 +331,8 @@ impl Graph {
         self.store.change_flags(index, METADATA_FLAGS, flags);
         let enters_foreground = flags & !before & IN_FOREGROUND_DELETION != 0;
         if enters_foreground && is_large {
-            // The owner's attempt queues the blocking dependents. The others are queued when the owner is gone.
+            // Skip the dependents, because there are too many. The owner's attempt queues those that block it, and the
+            // others are queued when the owner is gone.
             return effects.push(Effect::AttemptToDeleteRateLimited(self.store.to_uid(index)));
         }
         if enters_foreground {
@@ -384,7 +387,7 @@ fn flags_of(seen: &Observation<'_>) -> u16 {
     if seen.is_malformed { deletion | MALFORMED } else { deletion }
 }
 
-/// Owner references.
+/// Updates and checks of owner references.
 impl Graph {
     fn has_references(&self, index: u32, references: &[OwnerReferenceRef<'_>]) -> bool {
         let mut edges = self.store.references(index);
@@ -456,7 +459,8 @@ impl Graph {
         self.remove_unreferenced(&touched);
     }
 
-    /// Adds references in order, and checks those that are new to the node. Returns whether the node must be queued.
+    /// Adds `references` to a node in order, and checks each against its owner. Returns whether the node must be added
+    /// to the attempt-to-delete queue.
     fn add_references(
         &mut self,
         index: u32,
@@ -483,8 +487,8 @@ impl Graph {
                 // observed later must be queued too, because the order of observations must not matter.
                 check |= owner != index && self.store.is(owner, IN_FOREGROUND_DELETION);
                 check |= if known.references.contains(&(owner, self.store.edge(edge).alias())) {
-                    // The reference is unchanged. If it does not match its owner, check it again: the last attempt may
-                    // have stopped before it, at a reference that has since been removed.
+                    // The reference is unchanged, but if it does not match its owner, it needs another check. The last
+                    // attempt may have stopped at an earlier reference, which this update may have removed.
                     self.is_mismatched(edge)
                 } else {
                     self.needs_check(edge, &mut reported, effects)
@@ -494,8 +498,9 @@ impl Graph {
         check
     }
 
-    /// Returns the owner that a reference points to, and whether it is new to the graph. A new owner becomes a virtual
-    /// node (G3). An absent owner stays absent if the node already referred to it.
+    /// Returns the owner that a reference points to, and whether the owner has just become a virtual node (G3). That
+    /// happens if the owner is not in the graph, or if it is absent and the dependent `index` did not refer to it
+    /// before.
     ///
     /// A reference without a UID has no owner. No object has an empty UID, and a shared node for all such references
     /// would connect unrelated objects.
@@ -522,8 +527,8 @@ impl Graph {
         }
     }
 
-    /// Whether a worker must check a reference to an owner that is in the graph (G4). Only the first reference to a
-    /// wrong namespace is reported.
+    /// Whether a worker must check a reference to an owner that is in the graph (G4). Also reports a reference to an
+    /// owner in another namespace, unless `reported` shows that one was already reported for this dependent.
     fn needs_check(&mut self, edge: u32, reported: &mut bool, effects: &mut Vec<Effect>) -> bool {
         if !self.is_mismatched(edge) {
             return false;
@@ -547,8 +552,8 @@ impl Graph {
             || !same_namespace && self.store.is(owner, VIRTUAL)
     }
 
-    /// Removes the virtual and absent nodes that no owner reference points to. `indexes` may contain duplicates, and
-    /// nodes that were just removed: a free slot has no flags.
+    /// Removes those of `indexes` that are virtual or absent and have no dependents. Duplicates and nodes that were
+    /// already removed are skipped, because a free slot has no flags.
     fn remove_unreferenced(&mut self, indexes: &[u32]) {
         for &index in indexes {
             if self.store.is(index, VIRTUAL | ABSENT) && self.store.node(index).first_dependent == NONE {
@@ -558,7 +563,7 @@ impl Graph {
     }
 }
 
-/// Absent objects.
+/// Removal of objects that were deleted, found absent, or are no longer served.
 impl Graph {
     /// Removes nodes whose objects were deleted (G8, `is_proved` is true) or whose resource is no longer served (S2). A
     /// node that has dependents outside `indexes` stays in the graph: as absent if `is_proved`, otherwise as virtual.
@@ -641,7 +646,7 @@ struct Known {
     references: HashSet<(u32, u32)>,
 }
 
-/// Lists and watches.
+/// Tracks which source reported each node, to find the objects that are missing from a new list.
 impl Graph {
     /// The number of observed nodes that belong to this source.
     pub fn source_len(&self, source: SourceId) -> usize {
@@ -664,8 +669,8 @@ impl Graph {
         }
     }
 
-    /// Ends the list of `source`. Every node of the source that was not observed since [`Graph::begin_list`] is deleted
-    /// as in G8, all at once and in the order of the arena. Without a list in progress, nothing happens.
+    /// Ends the list of `source`. Every node of the source that was not observed since [`Graph::begin_list`] is treated
+    /// as deleted (G8), in a single change and in storage order. Does nothing if no list is in progress.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.delete_unlisted(source, |_| true, effects);
         self.source_mut(source).listing = false;

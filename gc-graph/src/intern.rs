@@ -5,7 +5,7 @@ use hashbrown::HashTable;
 
 use crate::store::Slab;
 
-/// Interned values. Each has an ID.
+/// A set of reference-counted values, each identified by a `u32` ID.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Interner<T> {
     entries: Slab<Entry<T>>,
@@ -27,7 +27,7 @@ impl<T: Default> Interner<T> {
         &self.entries.slots[id as usize].value
     }
 
-    /// The ID of a value, if it is stored.
+    /// Returns the ID of the stored value for which `is` returns true. Does not change its reference count.
     pub(crate) fn find(&self, hash: impl FnOnce() -> u64, is: impl Fn(&T) -> bool) -> Option<u32> {
         let entries = &self.entries.slots;
         if let Some(entry) = entries.get(self.last as usize)
@@ -98,7 +98,8 @@ impl<T: Default> Interner<T> {
         self.entries.memory_bytes() + self.table.allocation_size()
     }
 
-    /// Removes all gaps without changing the order. Returns the new ID for each old one.
+    /// Removes the free slots and renumbers the values, keeping their order. Returns the new IDs, indexed by the old
+    /// ones.
     pub(crate) fn compact(&mut self) -> Vec<u32> {
         let moved = self.entries.compact(|entry| entry.count > 0);
         self.last = 0;
@@ -133,7 +134,7 @@ mod tests {
         interner.intern(|| text.len() as u64, |held| held == text, || text.to_owned())
     }
 
-    /// All values have the same hash, so the comparison has to distinguish them.
+    /// `hold` uses the length as the hash. All values here collide, so the interner must compare the values themselves.
     #[test]
     fn released_values_leave_the_table() {
         let mut interner = Interner::default();

@@ -3,14 +3,14 @@
 //! # Behaviour
 //!
 //! The graph has one node for each UID. A node is *observed* if a watch has reported its object. It is *virtual* if it
-//! is known only from owner references. Only these methods change the graph:
+//! is known only from owner references. These are the main methods that change the graph:
 //!
 //! - [`Graph::observe`]: an object was added or updated.
 //! - [`Graph::delete`]: a watch has reported the deletion of an object.
 //! - [`Graph::virtual_delete`]: a worker found that an object does not exist.
 //! - [`Graph::choose_coordinate`]: the caller chooses which coordinate of a virtual node is checked next.
-//! - [`Graph::begin_list`] and [`Graph::end_list`]: objects that are missing in a new list are deleted. The caller
-//!   needs no second cache to compare the list with.
+//! - [`Graph::begin_list`] and [`Graph::end_list`]: objects that are missing from a new list are removed from the
+//!   graph, so the caller needs no cache of its own to compare the list with.
 //! - [`Graph::unserve`]: a resource is no longer served. This does not prove that its objects are deleted.
 //! - [`Graph::forget_absent`]: the server was restored from a backup.
 //!
@@ -21,17 +21,19 @@
 //!   the last observation (kubernetes#77081, #89503). If an owner is already in foreground deletion, its new dependents
 //!   are queued like its old ones. So it does not matter whether the owner or the dependent is observed first.
 //! - An owner in foreground deletion is added to the attempt-to-delete queue when a dependent is gone or no longer
-//!   blocks it. If some blocking dependents are not being deleted yet, the worker has to iterate over all of them. In
-//!   this case the owner is queued only after an eighth of its dependents has been removed, or after each removal if
-//!   there are fewer than eight. So the total work is linear in the number of dependents. [`Node::is_blocked`] takes
-//!   constant time for such an owner.
+//!   blocks it. If some blocking dependents are not being deleted yet, each attempt for the owner iterates over its
+//!   dependents. In this case the owner is queued only after an eighth of its dependents has been removed, or after
+//!   each removal if there are fewer than eight. So the total work is linear in the number of dependents.
+//!   [`Node::is_blocked`] takes constant time for an owner in foreground deletion.
 //! - A virtual node is removed together with the last owner reference that names it.
 //! - The node of an absent object stays until no owner reference names it, and [`Node::owner_states`] reports it as
-//!   absent. A cache of limited size could lose this proof when thousands of owners are deleted at once. If the object
-//!   appears again, it still has its dependents. Absent nodes are not counted, listed or found.
-//! - Owners and dependents are always inverse: the dependents of a node are the nodes whose owner references have its
-//!   UID.
-//! - If the coordinates in an owner reference change but its UID does not, the reference is checked like a new one.
+//!   absent. A separate cache of limited size could evict this proof of absence when thousands of owners are deleted at
+//!   once. If the object appears again, it still has its dependents. [`Graph::len`], [`Graph::nodes`] and
+//!   [`Graph::get`] ignore absent nodes.
+//! - Owners and dependents are always consistent: the dependents of a node are the nodes whose owner references have
+//!   its UID.
+//! - If the apiVersion, kind or name in an owner reference changes but its UID does not, the reference is checked like
+//!   a new one.
 //! - A reference to an owner in a wrong namespace is reported, whichever of the two objects was observed first
 //!   (kubernetes#92743).
 //! - If two watches report the same object as two kinds, its node keeps the kind that was observed first.
@@ -56,9 +58,9 @@
 //! previous reference in the owner's list, and the flags. If the coordinates in the reference differ from the owner's,
 //! the last field also holds the ID under which they are interned. A name takes its length, rounded up to a multiple of
 //! 8 bytes. An entry in the table of UIDs takes 6 to 12 bytes. An object with one owner and a name of 24 characters
-//! takes about 116 bytes in total. The resident memory of a process with a million such objects grows by 110 bytes for
-//! each, because spare capacity is not resident yet. For a node in foreground deletion, the references to it are
-//! counted, which takes 24 bytes more.
+//! takes about 116 bytes in total. The resident memory of a process with a million such objects grows by only 110 bytes
+//! per object, because unused capacity is not resident. A node in foreground deletion takes 24 more bytes, for counters
+//! of the references to it.
 //!
 //! Adding or removing a dependent takes constant time, however many dependents the owner has. Freed memory is reused.
 //! When less than half of the memory is in use, the arena is rebuilt without gaps; the amortized cost of a change is
@@ -84,8 +86,8 @@
 //! With a million objects in random order, memory access is the bottleneck. An update compares an entry of the table,
 //! the node, its name, its owner reference, the owner's node and the owner's name, because any of them may have
 //! changed. These six loads miss the CPU caches, since the graph takes 116 MB, and they take nine tenths of the time.
-//! In the first list, page faults take a seventh of the time. A watch sends only a few thousand changes per second.
-//! Changes to a node with a million dependents are as fast as to any other.
+//! In the first list, page faults take a seventh of the time. For comparison, a watch sends only a few thousand changes
+//! per second.
 //!
 //! # Limits
 //!
@@ -97,8 +99,8 @@
 //!
 //! # Features
 //!
-//! `fixture` adds a text format for objects and changes, for the tests of other crates. `serde` makes the identifiers and
-//! owner references serializable.
+//! `fixture` adds a text format for objects and changes, which the tests of other crates use. `serde` makes the
+//! identifiers and owner references serializable.
 #![forbid(unsafe_code)]
 
 mod change;

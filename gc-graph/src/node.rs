@@ -82,7 +82,8 @@ impl<'g> Node<'g> {
         self.graph.store.name(self.index)
     }
 
-    /// The coordinate. For a virtual node, it says where the next read looks for the object.
+    /// The object's apiVersion, kind, namespace, name and UID. For a virtual node, this is where a worker will look for
+    /// the object next.
     pub fn coordinate(self) -> Coordinate {
         Coordinate {
             kind: self.kind().to_owned(),
@@ -125,7 +126,7 @@ impl<'g> Node<'g> {
     }
 
     /// Whether two watches report the object under two kinds, like an OpenShift Namespace, which is also a Project. The
-    /// node then has the state of the last event of either watch.
+    /// node then reflects the most recent event from either watch.
     pub fn has_two_kinds(self) -> bool {
         self.graph.store.is(self.index, TWO_KINDS)
     }
@@ -136,7 +137,7 @@ impl<'g> Node<'g> {
         self.graph.store.is(self.index, MALFORMED)
     }
 
-    /// The watch that the node belongs to; `None` for a virtual node.
+    /// The watch that reported the object; `None` for a virtual node.
     pub fn source(self) -> Option<SourceId> {
         if self.is_virtual() { None } else { Some(SourceId(self.graph.store.node(self.index).source)) }
     }
@@ -168,8 +169,8 @@ impl<'g> Node<'g> {
         if is_in_reach && edge.matches_owner() { OwnerState::Absent } else { OwnerState::Unknown }
     }
 
-    /// Like [`Node::owner_states`], with the apiVersion, kind and name in each reference. Copies nothing, because an
-    /// object may have 10,000 references.
+    /// Like [`Node::owner_states`], but yields only the apiVersion, kind and name of each reference. The strings are
+    /// borrowed, because an object may have 10,000 references.
     pub fn named_owners(self) -> impl Iterator<Item = ([&'g str; 3], OwnerState<'g>)> + 'g {
         let store = &self.graph.store;
         store.references(self.index).map(move |edge| (store.owner_in_reference(edge), self.owner_state(edge)))
@@ -184,7 +185,7 @@ impl<'g> Node<'g> {
     }
 
     /// Yields one item per owner reference: the owner if it is in foreground deletion and the reference blocks it,
-    /// otherwise `None`. This lets the caller limit the number of references that it examines.
+    /// otherwise `None`. The `None` items let the caller count and limit the references that it examines.
     pub fn blocked_owners(self) -> impl Iterator<Item = Option<Node<'g>>> + 'g {
         let store = &self.graph.store;
         store.references(self.index).map(move |edge| {
@@ -215,8 +216,8 @@ impl<'g> Node<'g> {
         graph.store.dependents(self.index).map(move |edge| Node::new(graph, graph.store.edge(edge).dependent))
     }
 
-    /// The dependents, except those in another namespace. Their references are invalid, so they must not affect how
-    /// this object is deleted.
+    /// Like [`Node::dependents`], but if this object is namespaced, skips dependents in other namespaces. A
+    /// cross-namespace reference is invalid and must not affect how this object is deleted.
     pub fn local_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
         let namespace = self.namespace();
         self.dependents().filter(move |it| namespace.is_empty() || ["", namespace].contains(&it.namespace()))
@@ -238,8 +239,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// The references to a virtual node whose coordinates must be compared. If all dependents use the node's own
-    /// coordinate, the first reference is enough. Empty for an observed node.
+    /// The references that must be read to find all coordinates by which dependents refer to this virtual node. Unless
+    /// the node is marked as ambiguous, all references agree, so the first one is enough. Empty for an observed node.
     fn references_to_check(self) -> impl Iterator<Item = u32> + 'g {
         let store = &self.graph.store;
         let count = match (self.is_virtual(), store.is_ambiguous(self.index)) {
@@ -250,8 +251,7 @@ impl<'g> Node<'g> {
         store.references_to(self.index).take(count)
     }
 
-    /// The distinct coordinates by which dependents refer to a virtual node (G9). Thousands of references may share a
-    /// few coordinates. An observed node has none.
+    /// The distinct coordinates by which dependents refer to a virtual node (G9). Empty for an observed node.
     pub fn coordinates(self) -> impl Iterator<Item = Coordinate> + 'g {
         let graph = self.graph;
         let mut found = HashSet::new();

@@ -10,7 +10,8 @@ use crate::node::Node;
 use crate::store::{ABSENT, IN_FOREGROUND_DELETION, MALFORMED, NEVER_OBSERVED, NONE, ORPHANING, VIRTUAL};
 use crate::uid::Uid;
 
-/// The maximum number of steps in a [`BlockingChain`]. It limits the work, and nobody reads more steps than this.
+/// The maximum number of steps in a [`BlockingChain`]. This bounds the cost of the search, and a longer chain would be
+/// too long for a user to read.
 pub const BLOCKING_CHAIN_LIMIT: usize = 10_000;
 
 /// The objects that block the deletion of a stuck node; see [`Graph::blocking_chain`].
@@ -18,7 +19,7 @@ pub const BLOCKING_CHAIN_LIMIT: usize = 10_000;
 pub struct BlockingChain<'g> {
     /// The stuck node, then its blocking dependents, then theirs, and so on.
     pub steps: Vec<BlockingStep<'g>>,
-    /// Whether the chain has more than [`BLOCKING_CHAIN_LIMIT`] steps.
+    /// True if steps were omitted because the chain reached [`BLOCKING_CHAIN_LIMIT`].
     pub truncated: bool,
 }
 
@@ -29,9 +30,10 @@ pub struct BlockingStep<'g> {
     pub node: Node<'g>,
     /// The index in `steps` of the owner that this node blocks. `None` for the stuck node.
     pub holds: Option<usize>,
-    /// Whether this node is a leaf of the chain: it blocks its owner, but does not wait for any dependent itself.
+    /// True if the node does not wait for any dependent, so the chain ends here. Always false for a repeated step.
     pub is_end: bool,
-    /// Whether an earlier step has the same node, because of a cycle or a second path. It is not followed again.
+    /// True if an earlier step has the same node, because of a cycle or a second path. The node's dependents are not
+    /// listed again.
     pub is_repeated: bool,
 }
 
@@ -110,19 +112,20 @@ impl Graph {
         self.store.find_with(owner, NEVER_OBSERVED).is_some()
     }
 
-    /// All nodes, in the order of the arena.
+    /// All observed and virtual nodes, in storage order.
     pub fn nodes(&self) -> impl Iterator<Item = Node<'_>> {
         let present = |index: &u32| !self.store.is(*index, ABSENT);
         self.store.indexes().filter(present).map(|index| Node::new(self, index))
     }
 
-    /// All nodes of one kind, including virtual ones, in the order of the arena.
+    /// All nodes of one kind, including virtual ones, in storage order.
     pub fn nodes_of_kind(&self, api_version: &str, kind: &str) -> impl Iterator<Item = Node<'_>> {
         let kind = self.store.find_kind(api_version, kind).unwrap_or(NONE);
         self.nodes().filter(move |node| self.store.node(node.index()).kind == kind)
     }
 
-    /// The UIDs of the owners of one kind, in all versions of its API group, including absent ones. Reads all nodes.
+    /// The UIDs of the nodes of this group and kind, in any version, that have dependents. Includes virtual and absent
+    /// owners. Scans all nodes.
     pub fn owners_of_kind(&self, group: &str, kind: &str) -> impl Iterator<Item = Uid> {
         let owners =
             self.store.indexes().map(|index| Node::new(self, index)).filter(|it| it.has_dependents());
@@ -141,7 +144,8 @@ impl Graph {
 
     /// The objects that block a node in foreground deletion: its blocking dependents, their blocking dependents, and so
     /// on, down to those that do not wait for dependents. The search is breadth-first and follows each node once. The
-    /// chain is empty if the UID is not in the graph, and has only the node itself if nothing blocks it.
+    /// chain is empty if the UID is not in the graph, and has only the node itself if the node is not blocked or not in
+    /// foreground deletion.
     pub fn blocking_chain(&self, uid: &Uid) -> BlockingChain<'_> {
         let mut chain = BlockingChain::default();
         let Some(stuck) = self.get(uid) else {
@@ -169,12 +173,13 @@ impl Graph {
     }
 
     /// Calls `visit` for each object in the cascading deletion of `owner`, which is absent or in foreground deletion:
-    /// its dependents, their dependents, and so on, except objects that have another live owner. A virtual owner does
-    /// not count as live. Returns false if the search has ended early because it has read more than `references_max`
-    /// owner references.
+    /// its dependents, their dependents, and so on, except malformed objects and objects that have another live owner.
+    /// A virtual owner does not count as live. The search does not continue below an object that is being deleted with
+    /// the Orphan policy. Returns false if the search stopped early because it read more than `references_max` owner
+    /// references.
     ///
-    /// If `namespace` is not empty, only direct dependents in that namespace count. References from other namespaces
-    /// cannot be resolved.
+    /// If `namespace` is not empty, direct dependents in other namespaces are skipped, because their references cannot
+    /// resolve to `owner`.
     pub fn cascade<'g>(
         &'g self,
         owner: &Uid,
@@ -187,11 +192,11 @@ impl Graph {
         self.cascade_of(&root, HashSet::new(), is_possible, references_max, visit)
     }
 
-    /// Like [`Graph::cascade`], for the objects in `namespace` with an owner that is proved absent and was never observed.
-    /// An empty namespace means cluster-scoped objects. Reads all nodes.
+    /// Like [`Graph::cascade`], for the objects in `namespace` whose owner is proved absent and was never observed. An
+    /// empty namespace means cluster-scoped objects. Scans all nodes.
     ///
-    /// `is_absent` says whether a virtual owner counts as absent. An absent owner stays virtual if another object
-    /// refers to it by a wrong coordinate.
+    /// `is_absent` says whether a virtual owner counts as absent. This is needed because the node of an absent owner
+    /// stays virtual while another object refers to it by a wrong coordinate.
     pub fn cascade_of_never_observed<'g>(
         &'g self,
         namespace: &str,
@@ -220,8 +225,8 @@ impl Graph {
         self.cascade_of(&roots, roots.iter().copied().collect(), |_| true, references_max, visit)
     }
 
-    /// Visits the objects that are deleted with `roots`, which must be sorted. `is_possible` filters only the direct
-    /// dependents of `roots`. The nodes in `visited` count as deleted.
+    /// Visits the objects in the cascading deletion of `roots`, which must be sorted. `is_possible` filters only the
+    /// direct dependents of `roots`. The nodes in `visited` count as deleted.
     fn cascade_of<'g>(
         &'g self,
         roots: &[u32],
@@ -238,8 +243,8 @@ impl Graph {
                 if !is_possible(dependent) && roots.binary_search(&at).is_ok() {
                     continue;
                 }
-                // Skip visited objects. Otherwise n² references would be read for an object with n owners in the
-                // cascade.
+                // Do not scan the references of a visited object again. An object with n owners in the cascade is
+                // reached n times, so that would read n² references.
                 let is_visited = visited.contains(&dependent);
                 references += usize::from(is_visited);
                 let is_kept = !is_visited
@@ -275,7 +280,7 @@ impl Graph {
     }
 
     /// The ownership cycles: groups of nodes that all own each other, directly or not, and nodes that own themselves.
-    /// Groups and UIDs are sorted.
+    /// The UIDs in each group are sorted, and so is the list of groups.
     pub fn cycles(&self) -> Vec<Vec<Uid>> {
         let uids = |component: Vec<u32>| {
             let mut uids: Vec<Uid> = component.into_iter().map(|index| self.store.to_uid(index)).collect();

@@ -1,4 +1,4 @@
-//! The graph's storage: nodes, edges, names and the table of UIDs. The rules of garbage collection are not here.
+//! The graph's storage: nodes, edges, names and the table of UIDs. The rules of garbage collection are in `graph.rs`.
 
 use std::hash::BuildHasher;
 
@@ -16,12 +16,14 @@ pub(crate) const CLUSTER_SCOPED: u32 = 0;
 
 /// The object is known only from owner references, and is not currently considered absent.
 pub(crate) const VIRTUAL: u16 = 1;
-/// The object is proved absent. The node is kept only while owner references name it, and callers do not see it.
+/// The object is proved absent. The node is kept only while owner references name it, and `Graph::get` and
+/// `Graph::nodes` skip it.
 pub(crate) const ABSENT: u16 = 1 << 1;
 pub(crate) const BEING_DELETED: u16 = 1 << 2;
 pub(crate) const IN_FOREGROUND_DELETION: u16 = 1 << 3;
 pub(crate) const ORPHANING: u16 = 1 << 4;
-/// Equals the `parity` of the node's source if the node was seen since the latest list began.
+/// Marks the nodes that were observed since the latest list of their watch began: in those nodes, this bit equals
+/// `Source::parity`. Each new list flips `Source::parity`, which marks all nodes as unseen at once.
 pub(crate) const PARITY: u16 = 1 << 5;
 /// The UID is not canonical. The first eight bytes of the `uid` field hold a [`TextRef`].
 const UID_IS_TEXT: u16 = 1 << 6;
@@ -48,8 +50,9 @@ pub(crate) const OBSERVED: u16 = BEING_DELETED
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct NodeSlot {
     uid: [u8; 16],
-    /// For an observed node: the two halves of the resourceVersion, or 0 if it is not a number. For a virtual or absent
-    /// node: whether dependents may refer to it by other coordinates, and the time of the last proof of absence.
+    /// For an observed node: the two halves of the resourceVersion, or 0 if it is not a number. A virtual or absent
+    /// node has no version and reuses the field: `[0]` is the flag of [`Store::set_ambiguous`], and `[1]` is the time
+    /// of the last proof of absence.
     version: [u32; 2],
     pub(crate) name: TextRef,
     pub(crate) namespace: u32,
@@ -93,7 +96,7 @@ impl Edge {
         self.alias_and_flags >> FLAG_BITS
     }
 
-    /// Whether the reference names the owner by the coordinates of the owner's node. The namespace is not compared.
+    /// Whether the reference has the same apiVersion, kind and name as the owner's node. The namespace is not compared.
     pub(crate) fn matches_owner(&self) -> bool {
         self.alias() == NO_ALIAS
     }
@@ -117,16 +120,17 @@ impl KindName {
     }
 }
 
-/// The owner's coordinates in a reference, if they differ from those of the owner's node.
+/// The apiVersion, kind and name in an owner reference. Stored only if they differ from those of the owner's node, or
+/// if the reference has no UID.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Alias {
     pub(crate) kind: u32,
     pub(crate) name: Box<str>,
 }
 
-/// Counts the references to a node in foreground deletion, so that a check takes constant time however many dependents
-/// the node has. A node with many references keeps its counts if the policy of its deletion changes. Other nodes, which
-/// are the great majority, have no counts.
+/// Counts the references to a node in foreground deletion, so that checking whether the node is blocked takes constant
+/// time. A node with more than `REQUEUED_REFERENCES_MAX` references keeps its counts if its propagation policy changes,
+/// which saves a recount if the policy changes back. Other nodes have no counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReferenceCounts {
     pub(crate) references: u32,
@@ -180,7 +184,8 @@ impl<T> Slab<T> {
         self.slots.capacity() * size_of::<T>() + self.free.capacity() * size_of::<u32>()
     }
 
-    /// Removes all gaps without changing the order. Returns the new index for each old one.
+    /// Removes the free slots, keeping the order of the others. Returns the new indexes, indexed by the old ones, with
+    /// [`NONE`] for each removed slot.
     pub(crate) fn compact(&mut self, in_use: impl Fn(&T) -> bool) -> Vec<u32> {
         let mut next = 0;
         let number = |slot: &T| {
@@ -233,9 +238,9 @@ pub(crate) struct Store {
     /// Finds a node by its UID. Never iterate over this table: its order is not deterministic.
     pub(crate) table: HashTable<u32>,
     hasher: DefaultHashBuilder,
-    /// The reference counts of each node in foreground deletion. The map is iterated only when nodes are renumbered.
+    /// The [`ReferenceCounts`] by node index. The map's order is not deterministic, so no result may depend on it.
     pub(crate) reference_counts: HashMap<u32, ReferenceCounts>,
-    /// The number of nodes with the flag [`VIRTUAL`], [`ABSENT`] and [`MALFORMED`].
+    /// The number of nodes with the flag [`VIRTUAL`]. The next two fields count [`ABSENT`] and [`MALFORMED`] nodes.
     pub(crate) virtual_len: usize,
     pub(crate) absent_len: usize,
     pub(crate) malformed_len: usize,
@@ -247,7 +252,8 @@ thread_local! {
     static EDGES_READ: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
-/// Number of owner references that this thread has read, in all graphs. Tests measure the amount of work with it.
+/// Number of owner references that this thread has read, in all graphs. Tests use this number to check the complexity
+/// of an operation without measuring time.
 #[cfg(any(test, feature = "fixture"))]
 #[doc(hidden)]
 pub fn edges_read() -> u64 {
@@ -430,7 +436,8 @@ impl Store {
         self.aliases.find(hash, |held| held.kind == kind && *held.name == *name)
     }
 
-    /// Whether the graph stays within its limits after this observation.
+    /// Whether the graph is certain to stay within its [`Limits`] if it stores `seen`. Assumes the worst case, in which
+    /// the object and all its owners are new.
     pub(crate) fn fits(&self, seen: &Observation<'_>) -> bool {
         let references = seen.owner_references.len();
         let of_owners =
@@ -503,7 +510,8 @@ impl Store {
         self.nodes.free.push(index);
     }
 
-    /// Clears the flags `clear`, then sets the flags `set`, and updates the numbers of nodes with each flag.
+    /// Clears the flags `clear`, then sets the flags `set`, and updates the counts of virtual, absent and malformed
+    /// nodes.
     #[inline]
     pub(crate) fn change_flags(&mut self, index: u32, clear: u16, set: u16) {
         let before = self.flags(index);
@@ -630,8 +638,8 @@ impl Store {
 
 /// Edges.
 impl Store {
-    /// Inserts an edge into the dependent's references after `previous` (at the head if it is [`NONE`]), and appends
-    /// the edge to the owner's list. `owner` is [`NONE`] if the reference has no UID.
+    /// Appends an edge to the dependent's list of references and to the owner's list of dependents. `previous` is the
+    /// dependent's last edge, or [`NONE`] if this is the first. `owner` is [`NONE`] if the reference has no UID.
     pub(crate) fn insert_edge(
         &mut self,
         dependent: u32,
@@ -695,7 +703,7 @@ impl Store {
         (edge.next_dependent, edge.previous_dependent) = (NONE, NONE);
     }
 
-    /// Frees an edge that is in no owner's list.
+    /// Frees an edge. If the edge has an owner, call [`Store::unlink`] first.
     pub(crate) fn remove_edge(&mut self, edge: u32) {
         let gone = *self.edge(edge);
         if gone.owner != NONE {
@@ -720,7 +728,8 @@ impl Store {
         edge.has(BLOCKS) && (dependent == owner || [dependent, owner].contains(&CLUSTER_SCOPED) || is_guess)
     }
 
-    /// Moves a node to a namespace, which can change whether its edges block an owner's deletion.
+    /// Moves a node to another namespace. Cross-namespace references do not block, so the [`ReferenceCounts`] of the
+    /// node and of its owners are recomputed.
     fn set_namespace(&mut self, index: u32, namespace: u32) {
         if std::mem::replace(&mut self.node_mut(index).namespace, namespace) == namespace {
             return;
@@ -730,7 +739,7 @@ impl Store {
         counted.into_iter().for_each(|node| self.start_counting(node));
     }
 
-    /// Counts the references to a node that enters foreground deletion.
+    /// Computes and stores the [`ReferenceCounts`] of a node, replacing any previous counts.
     pub(crate) fn start_counting(&mut self, index: u32) {
         self.reference_counts.insert(index, self.count_references(index));
     }
@@ -743,7 +752,8 @@ impl Store {
         counts
     }
 
-    /// Removes the counts of a node that is removed, or is no longer in foreground deletion.
+    /// Discards the node's [`ReferenceCounts`], if any. Call this before clearing [`BEING_DELETED`]: without that flag,
+    /// the map is not searched.
     pub(crate) fn stop_counting(&mut self, index: u32) {
         if self.is(index, BEING_DELETED) {
             self.reference_counts.remove(&index);
@@ -783,9 +793,9 @@ impl Store {
     }
 
     /// Whether to queue an owner in foreground deletion after it has changed, or after a dependent was removed or
-    /// stopped blocking it. If some dependents are not being deleted yet, each attempt for the owner iterates over all
-    /// of them. Such an owner is queued only when the number of changes exceeds an eighth of the references to it, so
-    /// all attempts together take linear time.
+    /// stopped blocking it. If some blocking dependents are not being deleted yet, each attempt for the owner iterates
+    /// over its dependents. Such an owner is queued only when the number of changes exceeds an eighth of the references
+    /// to it, so all attempts together take linear time.
     pub(crate) fn should_queue_owner(&mut self, owner: u32) -> bool {
         let Some(counts) = self.reference_counts.get_mut(&owner) else { return true };
         counts.gone += 1;
@@ -846,7 +856,8 @@ impl Store {
         }
     }
 
-    /// Removes all gaps. The order of nodes, references and dependents does not change.
+    /// Removes all free slots and renumbers nodes, edges and interned values. The order of nodes, references and
+    /// dependents does not change.
     pub(crate) fn rebuild(&mut self) {
         let kinds = self.kinds.compact();
         let namespaces = self.namespaces.compact();

@@ -1,4 +1,4 @@
-//! A single buffer for the names of all objects.
+//! A single buffer for the names of all nodes, and for UIDs that are not in canonical form.
 
 /// The position of a text in [`Texts`]. `at` is in units of [`UNIT`] bytes, `len` in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -10,15 +10,15 @@ pub(crate) struct TextRef {
 /// Texts are allocated in units of this many bytes, so a freed block fits another text of similar length, and 32 bits
 /// can address 32 GiB.
 pub(crate) const UNIT: usize = 8;
-/// Up to this many units, each length has its own size class. Above that, there are eight classes per power of two, so
-/// that a block is at most an eighth too large.
+/// For blocks of up to this many units, each size has its own size class. Above that, there are eight classes per power
+/// of two, so that a block is at most an eighth too large.
 const EXACT_CLASSES: usize = 32;
 /// The number of size classes. With 32-bit lengths, there are 24 powers of two above the exact classes.
 const CLASSES: usize = EXACT_CLASSES + 8 * 24;
 const NONE: u32 = u32::MAX;
 
-/// A buffer of texts with a free list for each size class. The links are stored in the free blocks. If objects are
-/// created and deleted at the same rate, the buffer neither grows nor needs compaction.
+/// A buffer of texts with a free list for each size class. Each free block stores the position of the next one. If
+/// objects are created and deleted at the same rate, the buffer neither grows nor needs compaction.
 #[derive(Clone, Debug)]
 pub(crate) struct Texts {
     bytes: Vec<u8>,

@@ -6,7 +6,7 @@ use std::fmt;
 /// The UID of an object.
 ///
 /// A UID in canonical form (36 characters, lower-case, with hyphens) takes 16 bytes. Kubernetes compares UIDs as text,
-/// so any other spelling is a different UID and is stored as text. Users write the UIDs in owner references, so these
+/// so any other spelling is a different UID and is stored as text. A UID in an owner reference is written by a user and
 /// can contain any text.
 ///
 /// UIDs are ordered by their string form.
@@ -105,7 +105,7 @@ impl PartialOrd for Uid {
     }
 }
 
-/// A borrowed UID that has been parsed.
+/// The borrowed form of [`Uid`]. Creating one does not allocate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum UidRef<'a> {
     Canonical([u8; 16]),
@@ -142,8 +142,8 @@ const VALUES: [u8; 256] = {
     values
 };
 
-/// Parses a canonical UID. A general UUID parser would also accept upper case, braces and URNs, and would make
-/// different UIDs equal.
+/// Parses a canonical UID. A general UUID parser would also accept upper case, braces and URNs, so UIDs that Kubernetes
+/// treats as different would compare equal.
 fn parse(text: &[u8]) -> Option<[u8; 16]> {
     let text: &[u8; 36] = text.try_into().ok()?;
     if HYPHENS.iter().any(|&at| text[at] != b'-') {

@@ -9,7 +9,7 @@ use crate::rate_limiter::RateLimiter;
 /// The flow of items that are added without a flow key.
 pub(crate) const DEFAULT: u64 = 0;
 
-/// The capacity that is kept when only the default flow remains.
+/// When only the default flow remains, `Flows::flows` shrinks to this capacity.
 const FLOWS_KEPT: usize = 64;
 
 #[derive(Debug, Default)]
@@ -35,7 +35,7 @@ struct Flow {
     ready: VecDeque<u32>,
     /// How many items were removed from the front of `ready`. It wraps around.
     popped: u32,
-    /// Number of the flow's items in the queue, ready or not.
+    /// Number of the flow's items in the queue, ready or not. Always 0 for the default flow, which is never removed.
     items: u32,
     rate_limiter: RateLimiter,
 }
@@ -47,7 +47,8 @@ impl Flows {
         flows
     }
 
-    /// Increments the item count of the flow with this key, creating the flow if needed. Returns the flow's index.
+    /// Increments the item count of the flow with this key, creating the flow if needed. Returns the flow's index. The
+    /// items of the default flow are not counted.
     pub(crate) fn join(&mut self, key: u64) -> u32 {
         if key == DEFAULT {
             return 0;
@@ -60,7 +61,8 @@ impl Flows {
         flow
     }
 
-    /// Decrements the flow's item count, and removes the flow when the count reaches zero.
+    /// Decrements the flow's item count, and removes the flow when the count reaches zero. Does nothing for the default
+    /// flow.
     pub(crate) fn leave(&mut self, flow: u32) {
         if flow == 0 {
             return;
@@ -124,7 +126,7 @@ impl Flows {
         self.len -= 1;
     }
 
-    /// The next item.
+    /// The slot of the item that [`Flows::pop_front`] would return.
     pub(crate) fn front(&self) -> Option<u32> {
         self.flows[*self.turns.front()? as usize].ready.front().copied()
     }
@@ -157,7 +159,8 @@ impl Flows {
         self.rebuild(|slot| Some(new_slots[slot as usize]));
     }
 
-    /// Adds all ready items again in the same order, which also frees unused memory.
+    /// Replaces each ready slot with the result of `new_slot`, or drops it if the result is `None`. Keeps the order,
+    /// and frees unused memory.
     fn rebuild(&mut self, new_slot: impl Fn(u32) -> Option<u32>) {
         let ready: Vec<_> = self.flows.iter_mut().map(|flow| std::mem::take(&mut flow.ready)).collect();
         (self.len, self.positions) = (0, Vec::new());

@@ -1,14 +1,14 @@
 //! A work queue that behaves like client-go's: deduplication, delays, rate limits and draining.
 //!
-//! It holds *items that need to be processed*, not events about them. An item is a small key. It is handed out once,
-//! however often it was added. The worker then processes the current state of the object that the key identifies.
+//! The queue holds *items that need to be processed*, not events about them. An item is a small key, and is handed out
+//! once, however often it was added. The worker then processes the current state of the object that the key identifies.
 //!
 //! # Hello, world
 //!
 //! ```
 //! let queue = gc_queue::Queue::default();
 //! queue.add("world");
-//! queue.add("world"); // Already there: nothing changes.
+//! queue.add("world"); // A duplicate, which is ignored.
 //! assert_eq!(queue.len(), 1);
 //!
 //! let guard = queue.get().expect("the queue is not shutting down");
@@ -20,7 +20,7 @@
 //! # The contract
 //!
 //! - Items are handed out first in, first out, and each item once. Items can belong to [flows](#flows), which take
-//!   turns. The order then holds within each flow, unless an item moves to another flow.
+//!   turns. With flows, the order is kept within each flow, unless an item moves to another flow.
 //! - Two workers never process the same item at once. If an item is added while it is being processed, it is handed out
 //!   again after it is done.
 //! - An item is in the queue at most once, with the earliest due time that was requested. An immediate add cancels a
@@ -40,7 +40,7 @@
 //! queue.add_after("certificate", Duration::from_millis(20));
 //! assert!(queue.try_get().is_none(), "not yet");
 //! let guard = queue.get().expect("waits for 20 milliseconds");
-//! guard.requeue_after(Duration::from_secs(24 * 3600)); // Look again tomorrow.
+//! guard.requeue_after(Duration::from_secs(24 * 3600)); // Process the item again tomorrow.
 //! assert_eq!(queue.metrics().waiting, 1);
 //! ```
 //!
@@ -53,7 +53,7 @@
 //! use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
 //! use std::time::Duration;
 //!
-//! // What RateLimiter::default() is, spelled out, and 10 percent of jitter from a seed.
+//! // The same limits as RateLimiter::default(), plus up to 10 percent of jitter with the seed 42.
 //! let rate_limiter = RateLimiter::new(Limit::MaxOf(vec![
 //!     Limit::Exponential { base: Duration::from_millis(5), max: Duration::from_secs(1000) },
 //!     Limit::TokenBucket(TokenBucket::per_second(10, 100)),
@@ -74,7 +74,7 @@
 //! ```
 //!
 //! Requeue counts use bounded memory. An item in the queue stores its own count. If an item leaves the queue without
-//! being forgotten, its count is kept for an hour, for up to [`MAX_REMEMBERED_ITEMS`] items.
+//! being forgotten, its count is kept for at least an hour, for up to [`MAX_REMEMBERED_ITEMS`] items.
 //!
 //! # Flows
 //!
@@ -123,7 +123,8 @@
 //!
 //! # Virtual time
 //!
-//! With [`Clock::Manual`], time passes only when [`Queue::advance`] is called, also for threads that wait.
+//! With [`Clock::Manual`], time passes only when [`Queue::advance`] is called. This also applies to threads that are
+//! blocked in `get`.
 //!
 //! ```
 //! use gc_queue::{Clock, Config, Queue};
@@ -185,8 +186,8 @@
 //!
 //! - This queue takes a third to half of the time of client-go's, both without metrics and with the metrics that the
 //!   garbage collectors use. For delayed items it takes as little as a sixth.
-//! - The difference is smallest for items that are added many times before they are handed out. Each add checks whether
-//!   the item is already in the queue, and reads the clock only if it is not.
+//! - The advantage over client-go is smallest for items that are added many times before they are handed out. Each add
+//!   checks whether the item is already in the queue, and reads the clock only if it is not.
 //! - With metrics, half of the time for an item is spent on reading the clock: when the item is added, handed out, and
 //!   done.
 //! - Threads back off exponentially when the lock is contended. With many threads, an item therefore takes only a
@@ -196,11 +197,11 @@
 //!
 //! - Items can belong to flows that take turns. In client-go, all items share one order and one rate limiter.
 //! - An immediate add cancels the delay of the same item. In client-go, the item is handed out for both.
-//! - A rate-limit token is taken only if the item really waits for it, and is given back if an add or a rescheduling
-//!   cancels the delay. In client-go, each call takes a token, so a key that is added faster than the rate accumulates
-//!   hours of delay (controller-runtime#1594). As in client-go, each call counts as a requeue.
-//! - Draining also waits for ready items, not only for those that are being processed. It wakes every thread that
-//!   drains, and can have a timeout.
+//! - A rate-limit token is taken only if the item has to wait for it, and is returned if an immediate add or
+//!   `reschedule_after` cancels the delay. In client-go, each call takes a token, so a key that is added faster than
+//!   the rate accumulates hours of delay (controller-runtime#1594). As in client-go, each call counts as a requeue.
+//! - Draining also waits for ready items, not only for those that are being processed. Several threads can wait for the
+//!   same drain, and each can set a timeout.
 //! - The depth counts only ready items (see [`Snapshot::depth`]).
 //! - If a worker panics, its item is retried. In client-go, the item is only marked as done, provided that the worker
 //!   defers `Done`.

@@ -12,7 +12,7 @@ use crate::time::{Nanos, to_nanos, to_seconds};
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Snapshot {
-    /// Ready items. The value is never negative and does not include delayed items.
+    /// Number of items that are ready for a worker. Delayed items are not included.
     ///
     /// client-go's gauge also counts items that were added again while being processed. That value is `depth +
     /// pending_again`.
@@ -44,7 +44,7 @@ pub struct Snapshot {
     pub longest_wait_seconds: f64,
 }
 
-/// A histogram with client-go's buckets: 10 ns, 100 ns, … 10 s, and more.
+/// A histogram of durations with client-go's buckets: 10 ns, 100 ns, … 10 s, and one for longer durations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Histogram {
     counts: [u64; Self::BOUNDS_SECONDS.len() + 1],

@@ -5,8 +5,8 @@
 //!
 //! There is no timer thread. One of the idle getters is the *timekeeper*, which sleeps until the earliest item is due.
 //! All others are *followers*, which sleep without a timeout. So a million delayed items need only one timed sleep, and
-//! a due item wakes only one thread. If no getter is idle, nothing has to be woken, because each getter reads the clock
-//! when it starts.
+//! a due item wakes only one thread. If no getter is idle, nothing has to be woken, because each call of `get` first
+//! checks for due items.
 //!
 //! A thread that changes the queue calls [`State::wake`] once before unlocking. It chooses a sleeping getter to wake if
 //! an item is ready, if the earliest due time is now sooner, or if the timekeeper has left and needs a successor. A
@@ -47,8 +47,8 @@ pub struct Config {
     pub rate_limiter: RateLimiter,
     /// The clock that the queue reads.
     pub clock: Clock,
-    /// Whether to measure how long items wait and how long they are processed. Without it, the queue reads the clock
-    /// only for delayed items, which makes it about twice as fast.
+    /// Whether to measure how long items wait and how long they are processed. If false, the queue reads the clock only
+    /// for delayed items, which makes it about twice as fast.
     pub timing: bool,
 }
 
@@ -73,7 +73,7 @@ pub enum Drain {
     Complete,
     /// [`Queue::shut_down`] was called during the drain and ended it.
     Interrupted,
-    /// The timeout passed. These items were left:
+    /// The timeout expired before all items were processed.
     TimedOut {
         /// Ready items, which no worker had taken.
         ready: usize,
@@ -82,10 +82,10 @@ pub enum Drain {
     },
 }
 
-/// An item that is being processed. It is not handed out to anybody else until the guard is dropped.
+/// An item that is being processed. No other worker gets the item until the guard is dropped.
 ///
 /// Dropping the guard marks the item as done. If the thread panics, the item is also added again with a rate limit. A
-/// panic is a failed attempt, and the item would otherwise be lost.
+/// panic counts as a failed attempt; without a retry, the item would be lost.
 #[must_use = "dropping the guard ends the processing of its item"]
 pub struct Guard<'queue, T: Eq + Hash + Clone> {
     queue: &'queue Queue<T>,
@@ -100,8 +100,9 @@ pub struct Guard<'queue, T: Eq + Hash + Clone> {
 /// two CPUs, this is twice as fast as a constant back-off.
 const TRIES: u32 = 4;
 
-/// The limit on the total back-off time. The lock is held for about 50 nanoseconds, so this limit is reached only if a
-/// yield gave the CPU to a thread with other work. The lock should be free by then.
+/// The longest time that a thread spends retrying a contended lock before it blocks. The lock is held for about 50
+/// nanoseconds, so this limit is reached only if a yield gave the CPU to a thread with other work. After such a pause,
+/// the lock is probably free.
 const LONGEST_WAIT: Duration = Duration::from_millis(1);
 
 struct Shared<T> {
@@ -258,7 +259,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         Some(Guard { queue: self, slot, item, last_step: LastStep::Nothing })
     }
 
-    /// Number of ready items. Other threads may have changed it by the time this returns.
+    /// Number of ready items. Other threads may change the number before the caller can use it.
     pub fn len(&self) -> usize {
         let (mut state, now) = self.lock_at(false);
         state.queue.advance(now);
@@ -298,8 +299,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         true
     }
 
-    /// Stops the queue. New items are ignored, ready items are still handed out, and delayed items are dropped. Waiting
-    /// getters wake up, and drains end.
+    /// Stops the queue. New items are ignored, ready items are still handed out, and delayed items are dropped. Threads
+    /// that wait in `get` or for a drain wake up.
     pub fn shut_down(&self) {
         let mut state = self.lock();
         state.shut_downs += 1;
@@ -312,8 +313,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.lock().queue.is_shutting_down()
     }
 
-    /// Shuts the queue down and waits until all ready items have been processed. Workers must call `get` until it
-    /// returns `None`, or this waits for ever. So prefer
+    /// Shuts the queue down and waits until no item is ready or being processed. Workers must call `get` until it
+    /// returns `None`, or this method blocks forever. To be safe, prefer
     /// [`shut_down_with_drain_timeout`](Self::shut_down_with_drain_timeout).
     ///
     /// A call of [`shut_down`](Self::shut_down) ends the wait. Several threads may drain at the same time, and each of
@@ -424,7 +425,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         state
     }
 
-    /// Locks the queue. If the time is needed, the clock is read first, so that the lock is held for a shorter time.
+    /// Locks the queue and returns the current time. If `needs_time` is set or timing metrics are on, the system clock
+    /// is read before locking, so that the lock is held for less time.
     fn lock_at(&self, needs_time: bool) -> (MutexGuard<'_, State<T>>, Duration) {
         if self.shared.clock == Clock::System && (needs_time || self.shared.timing) {
             let now = self.shared.start.elapsed();
@@ -446,9 +448,9 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     }
 
     fn lock(&self) -> MutexGuard<'_, State<T>> {
-        // A poisoned lock is safe to use. Workers run, and panic, outside the lock. The only foreign code inside it is
-        // the item's own `Eq`, `Hash`, `Clone` and `Drop` and the predicate of `retain`, which are called while the
-        // queue is consistent.
+        // A poisoned lock is safe to use. Workers run, and panic, outside the lock. The only caller-supplied code that
+        // runs under the lock is the item's `Eq`, `Hash`, `Clone` and `Drop` and the predicate of `retain`, and these
+        // run while the queue is consistent.
         self.try_lock().unwrap_or_else(|| self.lock_taken())
     }
 
@@ -484,8 +486,8 @@ impl<T: Eq + Hash + Clone> State<T> {
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
         let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
         let needs_timekeeper = next.is_some() && self.timekeeper.is_none();
-        // Wake a follower if possible. If the timekeeper took the item, a second thread would have to be woken to
-        // replace it.
+        // Prefer a follower to the timekeeper. If the timekeeper took a ready item, a second thread would have to be
+        // woken to replace it.
         if (is_ready || needs_timekeeper) && self.sleeping_followers > 0 {
             self.sleeping_followers -= 1;
             self.waking_followers += 1;

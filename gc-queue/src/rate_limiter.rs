@@ -29,7 +29,7 @@ pub enum Limit {
         /// The longest delay. The calculation never overflows.
         max: Duration,
     },
-    /// All items share one bucket of tokens.
+    /// One bucket of tokens for all items that use this limiter. In a queue, each flow has its own bucket.
     TokenBucket(TokenBucket),
     /// `fast` for the first `max_fast_attempts` requeues of an item, then `slow`.
     FastSlow {
@@ -44,7 +44,8 @@ pub enum Limit {
     MaxOf(Vec<Limit>),
 }
 
-/// A bucket of tokens that is filled at a constant rate. If the bucket is empty, the next free token is reserved.
+/// A bucket of tokens that is filled at a constant rate. If the bucket is empty, the caller reserves a future token and
+/// is told how long to wait for it.
 ///
 /// ```
 /// use gc_queue::{Limit, RateLimiter, TokenBucket};
@@ -60,18 +61,20 @@ pub struct TokenBucket {
     /// The time between two new tokens. Zero means no limit.
     interval: Nanos,
     burst: u32,
-    /// When the bucket will be full again. The generic cell rate algorithm needs no other state. Whole nanoseconds
-    /// cannot drift, unlike a fractional number of tokens.
+    /// When the bucket will be full again. This is the only state that the generic cell rate algorithm (GCRA) needs.
+    /// Unlike a fractional token count, an integer time accumulates no rounding errors.
     full_at: Nanos,
 }
 
 /// Calculates the delays of requeues from a [`Limit`], with an optional maximum and jitter.
 ///
 /// A limiter belongs to one queue and is moved into it, so two queues cannot change each other's state
-/// (virtual-kubelet#953). The queue counts the requeues and passes their number.
+/// (virtual-kubelet#953). The limiter stores nothing about items: the queue counts each item's requeues and passes the
+/// count to [`when`](Self::when).
 ///
-/// The default is client-go's for controllers: the longer of 5 ms × 2ⁿ up to 1000 s for each item, and a bucket of 100
-/// tokens at 10 per second for all items together.
+/// The default matches client-go's default for controllers. It returns the longer of two delays: an exponential
+/// back-off per item (5 ms × 2ⁿ, up to 1000 s), and the wait for a shared bucket of 100 tokens that refills at 10 per
+/// second.
 #[derive(Clone, Debug)]
 pub struct RateLimiter {
     limit: Limit,
@@ -139,7 +142,8 @@ impl RateLimiter {
         }
     }
 
-    /// Gives back the token that a call of [`when`](Self::when) has taken, because the item will not wait for it.
+    /// Puts back the token that a call of [`when`](Self::when) took from each bucket. Call this if the item no longer
+    /// waits for its token.
     pub fn give_back(&mut self) {
         self.limit.give_back();
     }
@@ -172,7 +176,7 @@ impl Limit {
     }
 }
 
-/// `base × 2ⁿ`, at most `max`. If the shift would lose a bit, the result exceeds any possible `max`.
+/// `base × 2ⁿ`, at most `max`. Also returns `max` if the shift could overflow.
 fn exponential(base: Duration, max: Duration, requeues: u32) -> Duration {
     let base_ns = to_nanos(base);
     if base_ns == 0 {
@@ -245,8 +249,8 @@ mod tests {
         assert_eq!(delays(&mut limiter, [9, 10, 11]), [ms(512), ms(1000), ms(1000)]);
     }
 
-    /// client-go: `TestItemExponentialFailureRateLimiterOverFlow`. An overflow once resulted in delays of zero, and so
-    /// in a busy loop.
+    /// client-go: `TestItemExponentialFailureRateLimiterOverFlow`. In client-go, an overflow once caused delays of
+    /// zero, and therefore a busy loop.
     #[test]
     fn kubernetes_31396_ten_thousand_failures_stay_at_the_longest_delay() {
         for (base, max) in [(ms(1), ms(1_000_000)), (ms(60_000), Duration::MAX), (Duration::MAX, ms(7))] {

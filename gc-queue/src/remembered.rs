@@ -13,13 +13,14 @@ use crate::time::{Nanos, to_nanos};
 /// take about 4 MB.
 pub const MAX_REMEMBERED_ITEMS: usize = 131_072;
 
-/// How long the requeue count of an item outside the queue is kept at least, unless the size limit evicts it. An hour
-/// is more than three times the longest delay of the default rate limiter. Counts expire lazily, when another count is
-/// stored or the metrics are read.
+/// The minimum time for which the requeue count of an item outside the queue is kept, unless [`MAX_REMEMBERED_ITEMS`]
+/// evicts it earlier. An hour is more than three times the longest delay of the default rate limiter. Counts expire
+/// lazily, when another count is stored or the metrics are read.
 pub const REQUEUE_HISTORY_AGE: Duration = Duration::from_secs(3600);
 
-/// A map with two generations. New counts go into `young`. When `young` is full or old enough, it replaces `old`, which
-/// is dropped. This bounds size and age without a timestamp for each item.
+/// A map with two generations. New counts go into `young`. When `young` holds half of [`MAX_REMEMBERED_ITEMS`] or
+/// reaches [`REQUEUE_HISTORY_AGE`], it replaces `old`, whose counts are dropped. This bounds size and age without a
+/// timestamp for each item.
 #[derive(Debug)]
 pub(crate) struct RequeueHistory<T> {
     young: HashMap<T, u32>,

@@ -1,4 +1,4 @@
-//! Time inside the crate, in whole nanoseconds since a start that the caller has chosen.
+//! The crate's internal representation of time: whole nanoseconds since a starting point that the caller chooses.
 //!
 //! A `u64` has half the size of a [`Duration`], is compared in one instruction, and is sufficient for 584 years. Longer
 //! times saturate, so a delay of centuries means "never".

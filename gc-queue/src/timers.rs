@@ -11,7 +11,8 @@ use crate::time::Nanos;
 pub(crate) struct Timers {
     /// The deadline, the sequence number and the slot.
     queue: BTreeSet<(Nanos, u64, u32)>,
-    /// The deadline and the sequence number of each slot. They are [`ABSENT`], or missing, if the slot has no deadline.
+    /// The deadline and the sequence number of each slot. A slot without a deadline has the value [`ABSENT`] or is
+    /// beyond the end of the vector.
     by_slot: Vec<(Nanos, u64)>,
     next_sequence: u64,
 }
@@ -51,7 +52,7 @@ impl Timers {
         self.queue.remove(&(at, sequence, slot))
     }
 
-    /// Removes and returns the slot with the earliest deadline that is not after `now`.
+    /// If the earliest deadline is at or before `now`, removes it and returns its slot and the deadline.
     pub(crate) fn pop_due(&mut self, now: Nanos) -> Option<(u32, Nanos)> {
         let (at, _, slot) = *self.queue.first().filter(|(at, ..)| *at <= now)?;
         self.remove(slot);

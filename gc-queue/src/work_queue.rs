@@ -1,4 +1,4 @@
-//! The queue itself, as plain data. The caller passes the time.
+//! [`WorkQueue`], the single-threaded core of the queue. It reads no clock: the caller passes the current time.
 
 use std::hash::{BuildHasher, Hash};
 use std::time::Duration;
@@ -26,10 +26,9 @@ use crate::timers::Timers;
 /// | ready | `add`, its due time | `get`: processing |
 /// | processing | `get` | `done` |
 /// | processing, and waiting | an add with a delay while processing | `done`: waiting; its due time: pending again |
-/// | processing, and pending again | `add` while processing | `done`: ready, behind all others |
+/// | processing, and pending again | `add` while processing | `done`: ready, at the back of its flow |
 ///
-/// So an item is in the queue at most once, with the earliest due time that was requested. The worker that processes an
-/// item decides when to process it again.
+/// So an item is in the queue at most once, with the earliest due time that was requested.
 ///
 /// ```
 /// use gc_queue::WorkQueue;
@@ -89,14 +88,15 @@ struct Entry<T> {
     /// `None` if the entry is free.
     item: Option<T>,
     hash: Hash32,
-    /// When the item became pending.
+    /// When the item was added or became due. The time spent waiting for a worker is measured from here.
     added_at: Nanos,
     /// When the item was handed out.
     started_at: Nanos,
     /// The index in `processing`, or [`NOT_PROCESSING`].
     processing_at: u32,
     flow: u32,
-    /// 16 bits are enough for any rate limiter and keep the entry small.
+    /// The number of rate-limited adds since the item was last forgotten. It saturates at 16 bits, which keeps the
+    /// entry small.
     requeues: u16,
     /// The item is ready, or is being processed and becomes ready when it is done.
     pending: bool,
@@ -166,8 +166,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Like [`add`](Self::add), for an item of a flow, for example of one tenant. [Flows](crate#flows) take turns, and
     /// each has its own rate limiter.
     ///
-    /// Any number identifies a flow. All methods without this parameter add to flow 0. An item that is already in
-    /// another flow moves to the end of `flow`, unless `flow` is 0. The last item of its old flow takes its place.
+    /// Any number identifies a flow. Methods without a `flow` parameter add to flow 0. An item that is already in
+    /// another flow moves to the end of `flow`, unless `flow` is 0. If the item was ready, the last item of its old
+    /// flow fills the gap.
     pub fn add_to_flow(&mut self, now: Duration, item: T, flow: u64) -> bool {
         let hash = Hash32::of(&self.hasher, &item);
         self.add_hashed(now, item, hash, flow)
@@ -218,7 +219,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.get_slot(now).map(|(_, item)| item)
     }
 
-    /// Ends the processing of an item. If it was added again in the meantime, it is requeued at the back of its flow.
+    /// Ends the processing of an item. If the item was added again while it was being processed, it is requeued at the
+    /// back of its flow.
     ///
     /// Returns false, and does nothing, if the item was not being processed.
     pub fn done(&mut self, now: Duration, item: &T) -> bool {
@@ -292,7 +294,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         to_duration(self.now)
     }
 
-    /// Sets the time, and makes due items ready. Every method that takes `now` does this first.
+    /// Moves the queue's time forward to `now`, and makes due items ready. Every method that takes `now` does this
+    /// first.
     pub fn advance(&mut self, now: Duration) {
         self.now = self.now.max(to_nanos(now));
         while let Some((slot, at)) = self.waiting.pop_due(self.now) {
@@ -301,8 +304,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    /// The time at which [`get`](Self::get) will return an item if nothing is added: now, the earliest due time, or
-    /// never. So the caller needs only one timer for all delayed items.
+    /// The time at which [`get`](Self::get) will return an item if nothing is added: now if an item is ready, otherwise
+    /// the earliest due time, or `None` if no item is delayed. So the caller needs only one timer for all delayed
+    /// items.
     pub fn next_ready(&mut self, now: Duration) -> Option<Duration> {
         self.advance(now);
         if !self.ready.is_empty() {
@@ -478,8 +482,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         false
     }
 
-    /// Sets the time, and finds or creates the item's entry. The caller then makes it pending or delayed. Returns
-    /// `None` if the add must be ignored.
+    /// Advances the time, finds or creates the item's entry, and returns its slot. The caller must then make the item
+    /// pending or delayed. Returns `None` if the queue is shutting down or has no slots left.
     fn admit(&mut self, now: Duration, item: T, hash: Hash32, flow: u64) -> Option<u32> {
         if self.shutting_down {
             return None;
@@ -559,7 +563,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         true
     }
 
-    /// Gives the item's token back, if it has one, because the item does not wait for it any more.
+    /// Gives the item's rate-limit token back to its flow's limiter. Returns whether the item held a token.
     fn release_token(&mut self, slot: u32) -> bool {
         let entry = &mut self.entries[slot as usize];
         let held = std::mem::take(&mut entry.reserved);
@@ -634,7 +638,8 @@ impl Hash32 {
     }
 }
 
-/// Converts an index into `processing`, which never has more elements than there are slots.
+/// Converts an index into `processing` or `entries` to `u32`. It always fits, because `admit` limits the number of
+/// slots.
 #[expect(clippy::cast_possible_truncation, reason = "see above")]
 fn index(len: usize) -> u32 {
     len as u32

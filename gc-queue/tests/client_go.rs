@@ -1,5 +1,5 @@
-//! The tests of client-go's work queue. Each comment names the original test. Tests with threads are in
-//! `src/queue/tests.rs`, and those of rate limiters in `src/rate_limiter.rs`.
+//! Ports of the tests of client-go's work queue. The comment on each test names the original. Tests that need threads
+//! are in `src/queue/tests.rs`, and the tests of the rate limiters are in `src/rate_limiter.rs`.
 
 use crate::script::check;
 use expect_test::expect;

@@ -46,7 +46,8 @@ fn limiter() -> RateLimiter {
 struct Item {
     pending: bool,
     processing: bool,
-    /// The due time, the number of the call that set it, and whether the item has a token.
+    /// Set while the item is delayed: its due time, a sequence number that orders items with the same due time, and
+    /// whether the item holds a rate-limit token.
     waiting: Option<(Duration, usize, bool)>,
     requeues: u32,
 }
@@ -241,7 +242,7 @@ fn compare(queue: &mut WorkQueue<u8>, model: &Model) -> Result<(), TestCaseError
 proptest! {
     #![proptest_config(ProptestConfig { cases: 600, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// All results and counts are equal after each step.
+    /// After each random operation, the queue and the model must have the same result, counts and metrics.
     #[test]
     fn q1_the_queue_agrees_with_the_model(steps in prop::collection::vec(step(), 1..120)) {
         let (mut queue, mut model) = (WorkQueue::new(limiter()), Model::new());

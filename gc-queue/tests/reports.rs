@@ -1,4 +1,5 @@
-//! Public bug reports about work queues. Each test is named after its report.
+//! Regression tests for public bug reports about work queues, and related edge cases. If a test has a report, its name
+//! starts with the project and the issue number.
 
 use std::time::Duration;
 
@@ -41,7 +42,8 @@ fn kubernetes_83895_many_distant_items_need_one_timer() {
     assert!(order.is_sorted_by_key(|item| (item % 7, *item)), "by moment, then in the order of the adds");
 }
 
-/// An immediate add cancels the delay. In client-go, the item is handed out twice.
+/// If a delayed item is added again without a delay, `get` returns it only once. client-go returns it a second time
+/// when the delay expires.
 #[test]
 fn immediate_add_cancels_the_delay() {
     check(&expect![[r#"
@@ -63,7 +65,8 @@ fn immediate_add_cancels_the_delay() {
     "#]]);
 }
 
-/// A delayed add can only make an item due sooner. When a TTL is increased, the item must be postponed instead.
+/// `add_after` can only make an item due sooner. `reschedule_after` can also postpone it, which is needed when a TTL is
+/// increased.
 #[test]
 fn client_go_1104_kubernetes_112328_reschedule_replaces_the_deadline() {
     check(&expect![[r#"
@@ -87,7 +90,8 @@ fn client_go_1104_kubernetes_112328_reschedule_replaces_the_deadline() {
     "#]]);
 }
 
-/// Upstream bug: no-op adds consumed rate-limit tokens, until the key was delayed by hours.
+/// Upstream bug: each rate-limited add took a token, even if the key was already waiting. Frequent adds therefore
+/// delayed the key by hours.
 #[test]
 fn controller_runtime_1594_frequent_adds_do_not_use_up_tokens() {
     let mut queue = WorkQueue::new(bucket(1, 1));
@@ -107,8 +111,8 @@ fn controller_runtime_1594_frequent_adds_do_not_use_up_tokens() {
     assert_eq!(handed_out_ms.len(), 60);
 }
 
-/// Upstream bug: each failure of an item took a token, which was wasted because an event added the item again at once
-/// (see also kubernetes#112325).
+/// Upstream bug: each failure of an item took a rate-limit token. If an event then added the item again without a
+/// delay, the token was wasted (see also kubernetes#112325).
 #[test]
 fn controller_runtime_1594_cancelled_delay_returns_its_token() {
     with(bucket(1, 1)).check(&expect![[r#"
@@ -132,7 +136,8 @@ fn controller_runtime_1594_cancelled_delay_returns_its_token() {
     "#]]);
 }
 
-/// After `forget`, the next failure has a shorter delay. The item then holds one token, not two.
+/// `forget` resets the back-off, so the next rate-limited add makes the waiting item due sooner. The item must then
+/// hold only one token, not one for each add.
 #[test]
 fn failure_after_forget_shortens_the_delay() {
     let limiter = RateLimiter::new(Limit::MaxOf(vec![
@@ -153,7 +158,7 @@ fn failure_after_forget_shortens_the_delay() {
     "#]]);
 }
 
-/// The first rate-limited add has the base delay. A plain add has none.
+/// Even the first rate-limited add of an item is delayed, by the base delay of the back-off. `add` is never delayed.
 #[test]
 fn kubernetes_108343_first_rate_limited_add_has_the_base_delay() {
     with(RateLimiter::default()).check(&expect![[r#"
@@ -162,7 +167,7 @@ fn kubernetes_108343_first_rate_limited_add_has_the_base_delay() {
     "#]]);
 }
 
-/// Upstream bug: two queues with the same limiter shared their counts.
+/// Upstream bug: two queues with the same rate limiter shared their failure counts.
 #[test]
 fn virtual_kubelet_953_queues_count_failures_separately() {
     let limiter = RateLimiter::default();
@@ -206,7 +211,8 @@ fn kubernetes_138743_waiting_items_keep_their_failure_counts() {
     assert_eq!(queue.metrics(month).remembered, 0);
 }
 
-/// The number of failures is kept if an item is neither retried nor forgotten.
+/// If an item leaves the queue without a call of `forget`, its failure count is kept. Its back-off therefore continues
+/// when it is added again.
 #[test]
 fn kubernetes_138743_returning_item_keeps_its_failure_count() {
     check(&expect![[r#"

@@ -1,4 +1,4 @@
-//! `cargo xtask play --browser`: uses gc-daemon's live page in Chromium, and saves a screenshot.
+//! `cargo xtask play --browser`: tests gc-daemon's live page in Chromium, and saves a screenshot.
 
 use std::error::Error;
 use std::io::{BufRead, BufReader, Write};
@@ -23,10 +23,11 @@ const WORLD: &str = "clusterrole/<b>role<b>
     svc/frontend @shop finalizers=[service.kubernetes.io/load-balancer-cleanup] deleting
     deploy/web @shop
 ";
-/// Each step takes a few seconds at most. The timeout leaves a margin for busy machines.
+/// How long `Tab::wait_for` waits for a text to appear on the page. That takes a few seconds at most; the rest is a
+/// margin for busy machines.
 const STEP_DEADLINE: Duration = Duration::from_secs(40);
 
-/// Runs the check. Succeeds with a message if Chromium is not installed.
+/// Tests the live page. If Chromium is not installed, prints a message and succeeds.
 pub fn run() -> Result<(), Box<dyn Error>> {
     if !env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(|it| it.join("chromium").is_file()) {
         println!("SKIPPED: chromium is not installed");
@@ -89,7 +90,8 @@ struct Tab {
 
 impl Tab {
     fn open(directory: &Path, url: &str) -> Result<Tab, Box<dyn Error>> {
-        // The protocol uses the file descriptors 3 and 4. `timeout` keeps a hung browser from blocking the check.
+        // Chromium reads DevTools commands from file descriptor 3 and replies on 4, so the shell connects these to our
+        // pipes. `timeout` keeps a hung browser from blocking the test.
         let mut command = Command::new("sh");
         command.args(["-c", r#"exec timeout 180 chromium "$@" 3<&0 4>&1 >/dev/null 2>&1"#, "sh"]);
         // Chromium's sandbox does not work in most containers, and only our own page is loaded.
@@ -156,7 +158,7 @@ impl Tab {
 
 impl Drop for Tab {
     fn drop(&mut self) {
-        // `wait` closes the pipe, and Chromium then ends.
+        // `wait` first closes the pipe for DevTools commands, which makes Chromium exit.
         self.chromium.wait().ok();
     }
 }

@@ -1,4 +1,5 @@
-//! `cargo xtask play --check`: runs the printed commands and a few more with the installed kubectl.
+//! `cargo xtask play --check`: tests that the installed kubectl works with the simulated API server. It runs the
+//! example commands that `cargo xtask play` prints, and a few more.
 
 use std::error::Error;
 use std::path::Path;
@@ -32,7 +33,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("kubectl delete namespace team", "deleted"),
 ];
 
-/// Runs the checks. Succeeds with a message if kubectl is not installed.
+/// Runs the kubectl commands and checks their output. If kubectl is not installed, prints a message and succeeds.
 pub fn run() -> Result<(), Box<dyn Error>> {
     let mut playground = Playground::start(Directory::new("play-check")?)?;
     let shell = |script: &str| run_script(script, playground.directory());
@@ -53,7 +54,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
             return Err(format!("{command}\nexpected {expected:?} in:\n{output}").into());
         }
     }
-    // gc-daemon must not keep running when the playground is killed.
+    // Check that gc-daemon exits when its standard input closes. Otherwise it would outlive a killed playground.
     playground.collector.stop()?;
     println!("kubectl works: {} commands", lesson.len() + COMMANDS.len());
     Ok(())

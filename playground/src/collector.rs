@@ -94,7 +94,7 @@ impl Collector {
         Ok(())
     }
 
-    /// What gc-daemon has logged.
+    /// Returns gc-daemon's log so far, or an empty string if the log file cannot be read.
     pub fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
     }
@@ -102,7 +102,7 @@ impl Collector {
 
 impl Drop for Collector {
     fn drop(&mut self) {
-        // Ignore errors: both calls fail only if the process has already exited.
+        // Ignore errors: `kill` and `wait` fail only if the process has already exited.
         self.child.kill().ok();
         self.child.wait().ok();
     }

@@ -1,6 +1,6 @@
 //! `cargo xtask demo`: shows what a garbage collector does, to readers who know little about Kubernetes.
 //!
-//! Standard output gets only the six lines of `gc_tests::experiment`. The explanations go to standard error.
+//! Only the six result lines of `gc_tests::experiment` go to standard output. The explanations go to standard error.
 
 use std::error::Error;
 use std::io;
@@ -17,7 +17,8 @@ use crate::directory::Directory;
 
 /// A fixed seed, so that every demo has the same objects with the same UIDs.
 const SEED: u64 = 1;
-/// The demo takes a few seconds. The timeout leaves a margin for busy machines.
+/// The timeout for each wait in the demo, and for the comparison of the propagation policies. The whole demo takes a
+/// few seconds; the rest is a margin for busy machines.
 const DEADLINE: Duration = Duration::from_secs(30);
 /// How long the demo waits to show that nothing happens without a garbage collector.
 const WITHOUT_COLLECTOR: Duration = Duration::from_secs(2);
@@ -150,7 +151,7 @@ fn finalizers(object: &Value) -> Vec<&str> {
     finalizers.into_iter().flatten().filter_map(Value::as_str).collect()
 }
 
-/// When the server deleted the object with this key.
+/// Returns the time at which the server deleted the object. `key` is `namespace/name`.
 fn time_of_deletion(front: &Front, key: &str) -> Result<Timestamp, String> {
     front.with(|server| {
         let write = server.writes().rev().find(|write| write.key == key && write.after.is_none());

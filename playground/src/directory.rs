@@ -1,4 +1,4 @@
-//! Directories for the files of one run.
+//! Temporary directories for the kubeconfigs, logs and other files of a demo or a playground.
 
 use std::fs;
 use std::io;
@@ -13,7 +13,7 @@ impl Directory {
         Directory::at(target()?.join(format!("{name}-{}", std::process::id())))
     }
 
-    /// Creates a directory, which may exist already.
+    /// Creates the directory `path`, or takes over an existing one. In both cases it is deleted on drop.
     pub fn at(path: PathBuf) -> io::Result<Directory> {
         fs::create_dir_all(&path).map_err(|error| {
             io::Error::new(error.kind(), format!("cannot create the directory {}: {error}", path.display()))

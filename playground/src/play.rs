@@ -1,7 +1,7 @@
-//! `cargo xtask play`: a simulated API server and gc-daemon, for kubectl.
+//! `cargo xtask play`: runs a simulated API server and gc-daemon, so that users can try them with kubectl.
 //!
-//! The directory `target/play` exists while they run. The file `kubeconfig` in it is written when both are ready.
-//! Deleting this file stops them, so `--stop` needs no PIDs, which might have been reused.
+//! The directory `target/play` exists while the playground runs. Its file `kubeconfig` is written when both servers are
+//! ready. Deleting this file stops the playground, so `--stop` needs no PIDs, which might have been reused.
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -23,7 +23,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use crate::collector::{Collector, kubeconfig};
 use crate::directory::{Directory, target};
 
-/// The commands that `play` prints. Lines indented by two spaces are commands; `--check` runs them.
+/// The tutorial that `cargo xtask play` prints. Lines indented by two spaces are commands, which `--check` runs.
 pub const LESSON: &str = r#"The Deployment "web" owns a ReplicaSet, which owns two Pods. Delete the Deployment, and the others follow:
 
   kubectl get deployments,replicasets,pods
@@ -53,7 +53,8 @@ const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
 /// A simulated API server with some objects, and gc-daemon.
 pub struct Playground {
-    // Fields are dropped in this order: gc-daemon ends before its server and its files.
+    // Fields are dropped in declaration order, so gc-daemon stops before the API server stops and the directory is
+    // deleted.
     pub collector: Collector,
     _server: Front,
     directory: Directory,
@@ -118,7 +119,7 @@ fn create_application(
     Ok(())
 }
 
-/// Runs until Ctrl-C, or until [`stop`] is called.
+/// Runs the playground until SIGINT (Ctrl-C), SIGTERM or SIGHUP arrives, or another process calls [`stop`].
 pub fn run() -> Result<(), Box<dyn Error>> {
     let is_interrupted = Arc::new(AtomicBool::new(false));
     for signal in [SIGHUP, SIGINT, SIGTERM] {
@@ -180,7 +181,7 @@ pub fn stop() -> Result<(), Box<dyn Error>> {
         }
         thread::sleep(CHECK_EVERY);
     }
-    // Remove the files here too, in case the process was killed before it could clean up.
+    // The playground normally removes its own directory, but not if it was killed.
     fs::remove_dir_all(&directory).ok();
     say("Stopped.");
     Ok(())

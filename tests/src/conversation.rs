@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 
 use crate::sim::{ApiServer, Body, Method, Request, Timestamp};
 
-/// The files of `tests/wire/` with their names, in the order in which the conversations take place.
+/// The name and content of each file in `tests/wire/`, in the order in which the conversations are replayed.
 pub const RECORDED: &[(&str, &str)] = &[
     ("cluster-custom", include_str!("../tests/wire/cluster-custom.txt")),
     ("create", include_str!("../tests/wire/create.txt")),
@@ -64,12 +64,13 @@ pub trait Server {
     /// Waits before a request is repeated.
     fn wait(&mut self);
 
-    /// Handles the directive `! compact`, after which earlier changes can no longer be watched. The default does
-    /// nothing. That suits a real server, because its history of a new custom resource begins when the CRD is created.
+    /// Handles the line `! compact` in a conversation: compacts the history, so that earlier changes can no longer be
+    /// watched. The default does nothing. A real server needs no compaction, because its history of a new custom
+    /// resource only begins when the CRD is created.
     fn forget_history(&mut self) {}
 }
 
-/// A response.
+/// An HTTP response from a [`Server`].
 #[derive(Clone, Debug)]
 pub struct Answer {
     /// The HTTP status code.
@@ -154,8 +155,8 @@ impl Server for Real {
     }
 }
 
-/// Replays all conversations, and returns the lines that differ from the recordings. `connect` is called for each
-/// conversation.
+/// Replays all conversations, and returns the lines that differ from the recordings. Each conversation runs against the
+/// server that a new call of `connect` returns.
 pub fn differences<S: Server>(connect: impl Fn() -> S) -> String {
     let mut all = String::new();
     for (name, recorded) in RECORDED {
@@ -174,7 +175,8 @@ pub fn differences<S: Server>(connect: impl Fn() -> S) -> String {
     all
 }
 
-/// The lines in which two conversations differ, with the request before them.
+/// Formats the lines that differ between the recorded and the replayed conversation, each with the request that it
+/// belongs to.
 fn difference(recorded: &str, now: &str) -> String {
     let (mut recorded, mut now) = (recorded.lines(), now.lines());
     let (mut request, mut text) = ("", String::new());
@@ -239,7 +241,7 @@ pub fn converse(script: &str, server: &mut dyn Server) -> Result<String, String>
     Ok(out)
 }
 
-/// Decodes a protobuf body and prints it as JSON, so that it can be compared.
+/// Converts a protobuf response to lines of JSON, so that it can be recorded and compared as text.
 fn decoded(request: &Request, body: &[u8]) -> String {
     let mut lines = Vec::new();
     let meta = |meta: MetaRef<'_>| object_meta(&meta.to_owned());
@@ -297,7 +299,7 @@ pub(crate) fn references_to_json(references: &[OwnerReference]) -> Value {
     references.iter().map(one).collect()
 }
 
-/// A parsed request line: `METHOD TARGET [as=…] [type=…] [only=…] [until=CODE]`.
+/// A parsed request of a conversation: `METHOD TARGET [as=…] [accept=…] [type=…] [only=…] [until=CODE]`.
 struct Step {
     request: Request,
     only: Vec<String>,
@@ -339,7 +341,8 @@ impl Step {
         Err(format!("no response had the code {:?}", self.until))
     }
 
-    /// Returns only the fields of the metadata that `only` names.
+    /// Reduces a response to the metadata fields that `only=` names. Changes nothing if the request has no `only=`, or
+    /// if the response is a `Status`.
     fn pick(&self, value: Value) -> Value {
         if self.only.is_empty() || value["kind"] == "Status" {
             return value;
@@ -359,8 +362,8 @@ struct Names {
 }
 
 impl Names {
-    /// Replaces placeholders with the values of this run. Higher numbers come first, so `$uid-1` cannot match in
-    /// `$uid-10`.
+    /// Replaces placeholders with the values of this run. Higher numbers are replaced first, because `$uid-1` is a
+    /// prefix of `$uid-10`.
     fn fill_in(&self, text: &str) -> Result<String, String> {
         let mut text = text.to_string();
         for (prefix, list) in [("$uid-", &self.uids), ("$rv-", &self.versions)] {
@@ -396,8 +399,8 @@ impl Names {
         self.replace(&value).to_string()
     }
 
-    /// Rounds the resourceVersion of a list down to the newest version seen in this conversation. On a real server,
-    /// unrelated writes also advance the version.
+    /// Rounds the resourceVersion of a list down to a version that this conversation has already seen. On a real
+    /// server, unrelated writes also advance the list's version, so it would differ between runs.
     fn settle_version(&self, version: &mut Value) {
         let number = |text: &str| text.parse::<u64>().unwrap_or(0);
         let Some(listed) = version.as_str().map(number) else { return };
@@ -448,7 +451,8 @@ impl Names {
         }
     }
 
-    /// Replaces whole words only, because a version can also be a part of another number.
+    /// Replaces known UIDs and resourceVersions with their placeholders. Matches only whole words, because the digits
+    /// of a resourceVersion can also occur inside another number.
     fn replace_text(&self, text: &str) -> String {
         let mut out = String::new();
         for word in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric() && c != '-') {
@@ -465,7 +469,8 @@ impl Names {
     }
 }
 
-/// Removes `managedFields`, which the simulator does not have, and error messages.
+/// Removes the fields that are not compared: `managedFields`, which the simulator does not have, and the `message` and
+/// `causes` of errors.
 fn leave_out(value: &mut Value) {
     match value {
         Value::Object(map) => {
@@ -483,7 +488,7 @@ fn is_list(value: &Value) -> bool {
     value.get("items").is_some() || value.get("rows").is_some()
 }
 
-/// Whether a text has the format of a UID.
+/// Whether `text` is a UUID in canonical form, like the UIDs that an API server generates.
 fn is_uid(text: &str) -> bool {
     let lengths: Vec<usize> = text.split('-').map(str::len).collect();
     lengths == [8, 4, 4, 4, 12] && text.chars().all(|c| c == '-' || c.is_ascii_hexdigit())

@@ -10,7 +10,7 @@
 //! ```
 //! use gc_tests::encode::{EncodeMeta, partial_object_metadata, watch_frame};
 //!
-//! let pod = EncodeMeta { name: "web-0", namespace: "shop", uid: "u-1", resource_version: "7", ..EncodeMeta::default() };
+//! let pod = EncodeMeta { name: "web-0", namespace: "shop", uid: "u", resource_version: "7", ..EncodeMeta::default() };
 //! let object = partial_object_metadata(&pod);
 //! assert_eq!(&object[..4], b"k8s\0");
 //! let frame = watch_frame("ADDED", &object);
@@ -19,7 +19,8 @@
 
 use gc_client::{OwnerReferenceRef, Status};
 
-/// The bytes before each envelope: `k8s` and the encoding style 0 (apimachinery `pkg/runtime/serializer/protobuf`).
+/// The prefix of every protobuf-encoded object: `k8s`, and a zero byte for the encoding style (apimachinery
+/// `pkg/runtime/serializer/protobuf`).
 const MAGIC: [u8; 4] = *b"k8s\0";
 
 /// The metadata of an object.
@@ -37,7 +38,7 @@ pub struct EncodeMeta<'a> {
     pub uid: &'a str,
     /// The object's resourceVersion.
     pub resource_version: &'a str,
-    /// Counts the changes of `spec`; 0 for kinds without one.
+    /// `generation`, which counts the changes of `spec`. It is 0 for kinds that do not track it.
     pub generation: i64,
     /// `creationTimestamp` in Unix seconds; 0 for the zero time, which bookmarks have.
     pub creation_unix_s: i64,
@@ -147,8 +148,8 @@ pub fn status(status: &Status) -> Vec<u8> {
 
 /// Encodes one event of a watch: a 4-byte big-endian length and a `WatchEvent`.
 ///
-/// `event_type` is `ADDED`, `MODIFIED`, `DELETED`, `BOOKMARK` or `ERROR`. `object` is the result of one of the other
-/// functions and shorter than 4 GiB.
+/// `event_type` is `ADDED`, `MODIFIED`, `DELETED`, `BOOKMARK` or `ERROR`. `object` is an encoded object, for example
+/// from [`partial_object_metadata`] or [`status`], and must be shorter than 4 GiB.
 pub fn watch_frame(event_type: &str, object: &[u8]) -> Vec<u8> {
     let mut w = Writer(vec![0; 4]);
     w.string(1, event_type);
@@ -255,7 +256,8 @@ impl Writer {
         self.varint(value.cast_unsigned());
     }
 
-    /// Writes the content first, and then inserts its length.
+    /// Writes a nested message. Its length prefix is inserted last, because the length is known only after `content`
+    /// has run.
     fn message(&mut self, field: u64, content: impl FnOnce(&mut Writer)) {
         self.varint(field << 3 | 2);
         let start = self.0.len();

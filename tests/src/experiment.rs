@@ -14,8 +14,8 @@
 //! orphan: child ownerReferences removed
 //! ```
 //!
-//! Then it removes the finalizers, and checks that the children of the first two owners are deleted and the orphan
-//! stays.
+//! Finally, the scenario removes the children's finalizers. It checks that the foreground and background children are
+//! deleted, and that the orphaned child stays.
 
 use std::fmt;
 use std::io::{self, Write};
@@ -56,11 +56,12 @@ impl From<io::Error> for ExperimentError {
 /// Runs the scenario. The namespace is created if necessary. The six ConfigMaps must not exist before, and are deleted
 /// at the end.
 ///
-/// `deadline` applies to the whole scenario. `out` receives exactly the six lines, each as soon as it is true.
+/// `deadline` is the timeout for the whole scenario. Each of the six lines in the module's documentation is written to
+/// `out` as soon as its check has passed.
 ///
 /// # Errors
 ///
-/// The first check or request that failed. The objects stay, so that you can look at them.
+/// Returns the first check or request that failed. The ConfigMaps are then left in place for inspection.
 pub fn run(
     client: &Client,
     namespace: &str,
@@ -111,7 +112,7 @@ fn orphan(world: &World<'_>, out: &mut dyn Write) -> Result<(), ExperimentError>
     Ok(())
 }
 
-/// Removes the finalizers, and checks that only the orphaned child stays.
+/// Removes the children's finalizers, and checks that only the orphaned child stays. Then deletes that child too.
 fn release(world: &World<'_>) -> Result<(), ExperimentError> {
     for policy in ["foreground", "background", "orphan"] {
         world.release(&format!("{policy}-child"))?;
@@ -227,7 +228,8 @@ impl World<'_> {
         }
     }
 
-    /// Checks that the state holds now and for the next half second. A wrong deletion or patch usually follows at once.
+    /// Checks that `holds` is true for the object now and for the next half second. That is long enough, because a
+    /// garbage collector that wrongly deletes or patches an object usually does so at once.
     fn check_lasting(
         &self,
         name: &str,

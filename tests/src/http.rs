@@ -27,15 +27,17 @@ use jiff::Timestamp;
 
 use crate::sim::{ApiServer, Body, Method, Request, Response, WatchId};
 
-/// More connections than this get a 503 response. gc-daemon needs one for each watch and a few more.
+/// The maximum number of open connections; further ones get a 503 response. gc-daemon needs one for each watch and a
+/// few more.
 pub const MAX_CONNECTIONS: usize = 1_024;
 /// The maximum size of the request line and headers. kube-apiserver allows 1 MiB, but clients in tests need a few KiB.
 const MAX_HEAD_BYTES: usize = 64 * 1024;
-/// Larger bodies get a 413 response, as from kube-apiserver.
+/// The maximum size of a request body. Larger bodies get a 413 response, as from kube-apiserver.
 const MAX_BODY_BYTES: usize = 3 * 1024 * 1024;
 /// The maximum number of headers. kubectl sends about ten.
 const MAX_HEADERS: usize = 64;
-/// How often the thread of an idle watch checks whether the client has disconnected.
+/// How often the thread of an idle watch wakes up to send a due bookmark, to end the watch after its timeout, and to
+/// check whether the client has disconnected.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The stack size of each connection's thread. It can be small, because serde_json accepts at most 128 levels of
 /// nesting.
@@ -50,7 +52,8 @@ pub struct Front {
 
 struct Shared {
     inner: Mutex<Inner>,
-    /// Notified after every change of the server, so that watches send their events.
+    /// Notified when the server's state may have changed, so that watches send their events. Also notified on shutdown,
+    /// so that waiting threads exit.
     changed: Condvar,
 }
 
@@ -120,7 +123,8 @@ impl Drop for Front {
         self.shared.lock().stopping = true;
         self.cut_connections();
         self.shared.changed.notify_all();
-        // Wakes the accepting thread. If this fails, the thread is not waiting.
+        // Connect once, so that the thread blocked in `accept` wakes up and sees `stopping`. If connecting fails, that
+        // thread has already exited.
         let _ = TcpStream::connect(self.address);
         if let Some(acceptor) = self.acceptor.take() {
             // Ignore the result: if the thread panicked, the message was already printed.
@@ -193,7 +197,7 @@ struct Connection<'a> {
     pending: Vec<u8>,
 }
 
-/// The parts of the request line and headers that are used here.
+/// The parts of the request line and headers that the simulator needs.
 struct Head {
     method: Option<Method>,
     target: String,
@@ -297,7 +301,7 @@ impl Connection<'_> {
         }
     }
 
-    /// Waits without holding the lock. Returns early if the server is stopping.
+    /// Delays a response by `delay`, without blocking other connections. Returns early if the server is stopping.
     fn hold_back(&self, delay: Duration) {
         let until = Instant::now() + delay;
         let mut inner = self.shared.lock();
@@ -380,7 +384,8 @@ impl Connection<'_> {
     }
 }
 
-/// Returns the parsed head and its length, or `None` if it is still incomplete.
+/// Parses the request line and headers, and returns them with their length in bytes. Returns `None` if more bytes are
+/// needed.
 fn parse_head(bytes: &[u8]) -> io::Result<Option<(Head, usize)>> {
     let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
     let mut parsed = httparse::Request::new(&mut headers);
@@ -426,6 +431,6 @@ fn head(response: &Response, length: Option<usize>, keep_alive: bool) -> String 
     let retry = response.retry_after_s.map(|s| format!("Retry-After: {s}\r\n")).unwrap_or_default();
     let date = if response.date.is_empty() { String::new() } else { format!("Date: {}\r\n", response.date) };
     let connection = if keep_alive { "" } else { "Connection: close\r\n" };
-    // The reason phrase may be empty, and clients ignore it.
+    // Omit the reason phrase after the status code (such as "OK"). It is optional, and clients ignore it.
     format!("HTTP/1.1 {code} \r\nContent-Type: {content_type}\r\n{date}{retry}{connection}{body}\r\n\r\n")
 }

@@ -1,6 +1,6 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
-// The simulation uses parts of the simulated API server that nothing else needs.
+// Some parts of the simulated API server are used only with the `simulation` feature.
 #![cfg_attr(not(feature = "simulation"), allow(dead_code, unused_imports))]
 
 #[cfg(feature = "simulation")]

@@ -16,7 +16,7 @@ fn read(path: impl AsRef<Path>) -> String {
     fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
-/// All Rust files in a folder, with their path from the root of the repository.
+/// The path (relative to the repository root) and the contents of every Rust file in `folder` and its subfolders.
 fn rust_files(folder: &str) -> Vec<(String, String)> {
     let mut files = Vec::new();
     let mut folders = vec![root().join(folder)];
@@ -195,7 +195,8 @@ fn no_test_is_ignored_and_no_todo_left() {
     }
 }
 
-/// Crates set `autotests = false` to link their tests into one binary, so Cargo silently skips undeclared test files.
+/// Most crates set `autotests = false` to link their tests into one binary. Cargo then silently skips test files that
+/// are not declared as a module or a test target.
 #[test]
 fn every_test_file_is_compiled() {
     for name in CRATES {
@@ -217,7 +218,7 @@ fn every_test_file_is_compiled() {
     }
 }
 
-/// The texts between backticks.
+/// The parts of `text` that are enclosed in backticks.
 fn quoted(text: &str) -> impl Iterator<Item = &str> {
     text.split('`').skip(1).step_by(2)
 }
@@ -421,7 +422,7 @@ fn r10c_chart_and_manifests_have_the_current_version() {
     }
 }
 
-/// The names of all time series, from the snapshot of gc-daemon's metrics.
+/// The names of all time series in the snapshot of gc-daemon's metrics, including the series of each histogram.
 fn time_series() -> BTreeSet<String> {
     let page = read("gc-daemon/tests/metrics.prometheus.txt");
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));

@@ -3,7 +3,7 @@
 use gc_graph::OwnerReferenceRef;
 use gc_tests::encode::{EncodeManagedFields, EncodeMeta, partial_object_metadata};
 
-/// The expected bytes were written by apimachinery v0.36.3 itself.
+/// The expected bytes are the output of apimachinery v0.36.3 for the same object.
 #[test]
 fn objects_are_encoded_as_by_apimachinery() {
     let owners = [

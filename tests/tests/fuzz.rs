@@ -1,4 +1,5 @@
-//! Runs a few hundred cases of each fuzz target. `cargo xtask fuzz` runs this test for longer, with `GC_TESTS_FUZZ`.
+//! Runs a few hundred cases of each fuzz target. `cargo xtask fuzz` runs this test for longer by setting the
+//! environment variable `GC_TESTS_FUZZ`.
 
 use gc_tests::fuzz::{self, Plan, TARGETS};
 

@@ -1,5 +1,5 @@
-//! Tests that the work of a cascade grows linearly with the number of dependents. It counts the work for 2,500 and for
-//! 25,000 dependents, so the speed of the machine does not matter.
+//! Tests that the work of a cascade grows linearly with the number of dependents. The tests count operations for 2,500
+//! and for 25,000 dependents instead of measuring time, so the speed of the machine does not matter.
 
 mod world;
 
@@ -10,13 +10,15 @@ use gc_core::Propagation;
 const FEW: usize = 2_500;
 const MANY: usize = 25_000;
 
-/// Asserts that the work grows linearly from `FEW` to `MANY` dependents. The limits are per dependent.
+/// Asserts that the work grows linearly from `FEW` to `MANY` dependents. `edges_max`, `bytes_max` and `requests_max`
+/// are limits per dependent.
 #[track_caller]
 fn is_linear(run: impl Fn(usize) -> Work, edges_max: u64, bytes_max: u64, requests_max: f64) {
     let (few, many) = (run(FEW), run(MANY));
     println!("{FEW}: {few:?}\n{MANY}: {many:?}");
     let times = |few: u64, many: u64| many as f64 / few.max(1) as f64;
-    // Allow a factor of 12 instead of 10, because hash tables grow by doubling and their load factors can differ.
+    // Ten times the dependents may cost up to 12 times the work, because hash tables grow by doubling and their load
+    // factors can differ.
     assert!(times(few.edges_read, many.edges_read) < 12.0, "{few:?}\n{many:?}");
     assert!(times(few.allocations, many.allocations) < 12.0, "{few:?}\n{many:?}");
     assert!(many.edges_read <= edges_max * MANY as u64, "{many:?}");

@@ -1,8 +1,9 @@
-//! Tests what happens when an API server is restored from a backup (S7): what gc-client's list-and-watch reports, and
-//! what the graph builder does with it.
+//! Tests what happens when an API server is restored from a backup (S7): which events gc-client's `ListWatch` reports,
+//! and how the graph builder reacts to them.
 //!
-//! Each line of a script is a response of the server, followed by its results and the next request (`>`). Lines such as
-//! `shows child#c owned by o#o` (name and UID) add objects to the next list.
+//! In each line of a script, the text before the colon is a response of the server. After the colon come the
+//! collector's reactions and its next request (`>`). A line such as `shows child#c owned by owner#o` adds an object to
+//! the current list; each name is followed by `#` and the UID.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -21,7 +22,7 @@ struct World {
     state: State,
     builder: GraphBuilder,
     reader: Option<(MonitorId, ListWatch)>,
-    /// The results of the last response, and the next request.
+    /// The collector's reactions to the last response, and its next request.
     log: Vec<String>,
 }
 
@@ -144,7 +145,7 @@ impl World {
                 let _ = self.reader(|reader, sink| reader.failed(&error, Duration::ZERO, sink));
             }
         }
-        // A reader that was replaced sends no requests.
+        // If the response caused the reader to be replaced, the new reader has already sent its first request.
         if !self.log.iter().any(|event| event.starts_with('>')) {
             self.ask();
         }
@@ -173,7 +174,8 @@ impl World {
     }
 }
 
-/// Replays the responses in the expected trace (the text before each colon), and compares the resulting trace.
+/// Replays the server responses in `expected` (the text before each colon), and asserts that the resulting trace equals
+/// `expected`.
 fn check(expected: &Expect) {
     let (mut world, mut trace) = (World::new(), String::new());
     for line in expected.data().lines().filter_map(|line| Some(line.trim().split_once(':')?.0)) {
@@ -186,8 +188,9 @@ fn check(expected: &Expect) {
     expected.assert_eq(&trace);
 }
 
-/// Found by simulation. A restore must be reported as soon as a probe request detects it. By the next list, gc-daemon's
-/// own writes may have raised the resourceVersion above its pre-restore value, which hides the restore.
+/// Found by simulation. A restore must be reported as soon as a probe (a list with `limit=1`) detects it. By the next
+/// full list, gc-daemon's own writes may have raised the resourceVersion above its pre-restore value (here 61 > 60),
+/// which hides the restore.
 #[test]
 fn s7_probe_reveals_a_restore_before_the_list() {
     check(&expect![[r#"
@@ -231,8 +234,9 @@ fn s7_list_never_spans_a_restore() {
     "#]]);
 }
 
-/// Found by simulation (seed 5,562). `child` has a wrong owner name, so a worker removed the reference. A restore undid
-/// this patch before its watch event arrived. The relisted object looks unchanged, but must be requeued.
+/// Found by simulation (seed 5,562). The owner reference of `child` has a wrong name, so a worker removed the
+/// reference. A restore undid this patch before its watch event arrived. In the relist, `child` looks unchanged, so the
+/// restore itself must requeue it.
 #[test]
 fn s7_restore_rechecks_objects_changed_by_workers() {
     check(&expect![[r#"
@@ -252,7 +256,7 @@ fn s7_restore_rechecks_objects_changed_by_workers() {
 }
 
 /// If API server replicas have independent resourceVersion counters, the version decreases repeatedly. Only the first
-/// three decreases may count as restores; each later decrease causes only a relist.
+/// three decreases may count as restores and pause collection; each later decrease causes only a relist.
 #[test]
 fn s3_s7_repeated_version_decreases_are_reported_three_times() {
     let round = "the connection is cut\nlist 10\nlist 20\nlist 30\n";

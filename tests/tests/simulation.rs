@@ -1,8 +1,9 @@
-//! Runs the first seeds of the simulation, and checks that it finds known mistakes.
+//! Runs the first seeds of the simulation, and checks that the simulation detects known bugs that are injected on
+//! purpose ("mistakes").
 //!
 //! Seeds that found a bug are not kept here, because every change to gc-daemon or the simulation changes what a seed
-//! does. Instead, each bug has a regression test next to the fixed code, with the comment "found by simulation". In
-//! gc-graph, the comparison with a model (`gc-graph/src/tests/properties.rs`) finds such bugs.
+//! does. Instead, each bug has a regression test next to the fixed code, with the comment "found by simulation". Bugs
+//! in gc-graph are covered by its property tests (`gc-graph/src/tests/properties.rs`).
 
 use std::path::Path;
 
@@ -26,7 +27,8 @@ fn same_seed_repeats_the_same_run() {
                 run_traced(seed, &Options::default(), Some(&mut |line| lines.push(line.to_owned()))).unwrap();
             (lines, report)
         };
-        // Run the first trace on a new thread, so that it starts with an empty discovery cache.
+        // Discovery results are cached per thread. Run the first trace on a new thread, so that its cache is empty: a
+        // run must not depend on what is cached.
         let first = std::thread::scope(|scope| scope.spawn(trace).join().unwrap());
         let second = trace();
         assert!(first.0.len() > 100);
@@ -34,7 +36,8 @@ fn same_seed_repeats_the_same_run() {
     }
 }
 
-/// Covers only client mistakes. `cargo xtask simulate --mistakes` covers the mistakes that need edits to gc-core.
+/// Covers only the bugs that are injected into the simulation's client. The other bugs need changes to the source of
+/// gc-core, and `cargo xtask simulate --mistakes` covers them.
 #[test]
 fn historical_mistakes_are_found() {
     let soon = KNOWN.iter().filter(|known| known.edits.is_empty());
@@ -42,7 +45,8 @@ fn historical_mistakes_are_found() {
     assert_eq!(missed, []);
 }
 
-/// If this fails, update the quoted code in `tests/src/simulation/known.rs`.
+/// Known bugs are injected by replacing pieces of source code, which `tests/src/simulation/known.rs` quotes. If this
+/// test fails, one of these pieces has changed: update its quote.
 #[test]
 fn known_mistakes_match_the_code() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();

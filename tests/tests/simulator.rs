@@ -1,5 +1,5 @@
-//! Tests features of the simulated API server that a real server does not have, or that depend on time. `wire` compares
-//! the other responses with those of a real server.
+//! Tests features of the simulated API server that a real server does not have, or that depend on time. `wire.rs`
+//! compares the simulator's other responses with those of a real server.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -38,7 +38,7 @@ impl World {
         response.watch().unwrap_or_else(|| panic!("no watch: {}", response.value()))
     }
 
-    /// Prints the new events of a watch, one per line.
+    /// Returns the new events of a watch as text, one per line, followed by `END` if the watch has ended.
     fn poll(&mut self, watch: WatchId) -> String {
         let poll = self.server.poll_watch(self.now, watch);
         let mut out = String::new();

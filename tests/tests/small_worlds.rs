@@ -1,7 +1,7 @@
 //! Runs the exhaustive search of `gc_tests::simulation::small_worlds` with its smallest bounds.
 //!
-//! If a change to gc-core alters the expected counts, find out why. Then copy the new counts from the test output to
-//! `bounds.rs` and to the documentation.
+//! If a change to gc-core alters the number of states that the search visits, find out why. Then copy the new counts
+//! from the test output to `bounds.rs` and to the documentation of `small_worlds`.
 
 use gc_tests::simulation::small_worlds::{BOUNDS, LARGE_BOUNDS, MORE_BOUNDS, check};
 

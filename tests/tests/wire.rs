@@ -1,5 +1,6 @@
-//! Replays recorded requests to the simulated API server, which must give the same responses as the real
-//! kube-apiserver. The end-to-end tests repeat them with a real server. `gc_tests::conversation` describes the format.
+//! Checks that the simulated API server gives the same responses as a real kube-apiserver, by replaying the recorded
+//! requests in `tests/wire/`. The end-to-end tests replay the same requests against a real server.
+//! `gc_tests::conversation` describes the format of the recordings.
 //!
 //! To record the responses again, start an API server without controllers (`cargo xtask rig --run`), and run
 //! `GC_TESTS_RECORD=KUBECONFIG cargo test -p gc-tests wire`.

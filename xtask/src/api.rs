@@ -57,7 +57,8 @@ impl Api {
         self.call(&Method::GET, path, "", None)
     }
 
-    /// Polls once for the deletion of an object: `Done` if it no longer exists.
+    /// Checks once whether an object is deleted, for use in a polling loop. Returns `Done` if the object no longer
+    /// exists.
     pub fn is_gone(&self, path: &str) -> Result<Poll<()>, Failure> {
         Ok(self.get(path)?.map_or(Poll::Done(()), |object| Poll::NotYet(object["metadata"].to_string())))
     }
@@ -113,8 +114,8 @@ impl Api {
         Ok(self.call(&Method::DELETE, path, "application/json", Some(options))?.is_some())
     }
 
-    /// Creates the objects of a manifest in `deploy/`, and returns their paths. The server refuses unknown fields.
-    /// Objects that exist already are not changed.
+    /// Creates the objects in the YAML text `manifests`, and returns the paths of the new objects. Objects that exist
+    /// already are skipped. An unknown field is an error.
     pub fn create_manifests(&self, manifests: &str) -> Result<Vec<String>, Failure> {
         let objects: Vec<Value> =
             serde_saphyr::from_multiple(manifests).doing(|| "cannot read the manifests".into())?;
@@ -166,7 +167,7 @@ impl Api {
         self.wait_until_served(resource)
     }
 
-    /// Waits until a defined resource is served.
+    /// Waits until the API server serves a custom resource whose CRD has been created.
     pub fn wait_until_served(&self, resource: &ApiResource) -> Result<(), Failure> {
         let path = resource.path("", "");
         eventually(&format!("{path} is served"), DEFINITION_DEADLINE, || {

@@ -17,8 +17,8 @@ pub fn cargo(arguments: &[&str]) -> Command {
     command
 }
 
-/// A command without the `CARGO_PKG_*` and `CARGO_MANIFEST_*` variables that cargo sets for xtask. ring's build script
-/// depends on them, so a nested cargo would rebuild ring and its dependents.
+/// A command without the `CARGO_PKG_*` and `CARGO_MANIFEST_*` variables that cargo sets for xtask. The build script of
+/// the crate ring tracks these variables, so a nested cargo that inherited them would rebuild ring and its dependents.
 pub fn without_package_variables(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     for (name, _) in std::env::vars_os() {

@@ -14,12 +14,12 @@ use crate::poll::{Poll, eventually, eventually_to};
 use crate::process::{Process, tied};
 use crate::rig::free_ports;
 
-/// The readiness timeout, with a margin for slow machines. Collection starts after at most 30 s, even if some initial
-/// lists are incomplete.
+/// The readiness timeout, with a margin for slow machines. A collector starts collecting after at most 30 s, even if
+/// some of its initial lists are incomplete.
 const READY_DEADLINE: Duration = Duration::from_secs(75);
 /// The longest interval between readiness checks. It is short, because the benchmark measures the startup time.
 const READY_PRECISION: Duration = Duration::from_millis(10);
-/// The number of workers of each collector. It is the default of both programs.
+/// The default number of workers of a launched collector. It is also the default of both programs.
 pub const WORKERS: u32 = 20;
 
 /// Starts collectors with the same settings.
@@ -29,7 +29,8 @@ pub struct Launcher {
     dir: PathBuf,
     flags: Vec<String>,
     duty: Duty,
-    /// Options for the shell's `ulimit`, used for the next gc-daemon. If empty, the limits of this process apply.
+    /// Options for the shell's `ulimit`, applied whenever gc-daemon is started. If empty, the limits of this process
+    /// apply.
     ulimit: String,
     /// The flag `-v` of gc-daemon.
     verbosity: u8,
@@ -109,8 +110,8 @@ pub enum Program {
     Reference(Reference),
 }
 
-/// The files that kube-controller-manager needs. It serves only HTTPS. It uses the certificate of the API server, which
-/// is valid for this address, and asks the API server who may read its metrics.
+/// The files that kube-controller-manager needs. Its health and metrics endpoints require HTTPS, so it reuses the API
+/// server's certificate, which is valid for 127.0.0.1.
 pub struct Reference {
     /// The program kube-controller-manager.
     pub binary: PathBuf,
@@ -118,8 +119,8 @@ pub struct Reference {
     pub certificate: PathBuf,
     /// The key of the certificate, in PEM.
     pub private_key: PathBuf,
-    /// The kubeconfig for delegated authentication and authorization only. The controllers do not use it: they have the
-    /// same permissions as gc-daemon.
+    /// The kubeconfig for delegated authentication and authorization. The controllers use another kubeconfig, so that
+    /// they have the same permissions as gc-daemon.
     pub admin_kubeconfig: PathBuf,
 }
 
@@ -172,7 +173,7 @@ impl Launcher {
         self
     }
 
-    /// Sets a limit for later starts of gc-daemon, for example `-n 256` for open files.
+    /// Sets the `ulimit` options for later starts of gc-daemon, for example `-n 256` to limit open files.
     pub fn set_ulimit(&mut self, ulimit: &str) {
         self.ulimit = ulimit.to_owned();
     }

@@ -1,4 +1,4 @@
-//! The workspace, and temporary directories.
+//! Finds the root of the workspace, and manages temporary directories.
 
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -14,8 +14,8 @@ pub fn workspace() -> PathBuf {
     xtask.parent().unwrap_or(xtask).to_owned()
 }
 
-/// Keeps the directories of this run, so that their logs can be read. Called if `--keep` is set, and after each
-/// failure.
+/// Prevents the deletion of every [`RunDir`], so that the logs can be read after the run. Called if `--keep` is set,
+/// and after a failure.
 pub fn keep() {
     IS_KEPT.store(true, Ordering::Relaxed);
 }

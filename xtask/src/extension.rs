@@ -33,7 +33,7 @@ pub struct Response {
     pub body: String,
     /// The header `Date`. If it is `None`, kube-apiserver fills in its own time.
     pub date: Option<&'static str>,
-    /// How long the response stays open after its body, like a watch.
+    /// How long the connection stays open after the body is sent, to imitate a watch.
     pub open_for: Duration,
 }
 
@@ -43,7 +43,8 @@ impl Response {
     }
 }
 
-/// Starts a server that runs until the process ends. Returns its port and certificate.
+/// Starts an HTTPS server that answers each request with `handle` and runs until the process ends. Returns its port,
+/// and its certificate in PEM format.
 pub fn listen(
     handle: impl Fn(&Request<'_>) -> Response + Send + Sync + 'static,
 ) -> Result<(u16, String), Failure> {

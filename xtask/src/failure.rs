@@ -12,7 +12,7 @@ impl Failure {
         Failure(words.into())
     }
 
-    /// Whether the API server has answered with a conflict.
+    /// Whether the message reports a 409 Conflict from the API server.
     pub fn is_conflict(&self) -> bool {
         self.0.contains(": 409: ")
     }
@@ -41,7 +41,7 @@ impl From<gc_client::ConfigError> for Failure {
     }
 }
 
-/// Converts errors of other libraries.
+/// An extension trait that adds context to the error of a `Result`.
 pub trait Doing<T> {
     /// Converts any error into a [`Failure`], prefixed with a description of what failed.
     fn doing(self, words: impl FnOnce() -> String) -> Result<T, Failure>;

@@ -1,7 +1,7 @@
-//! `cargo xtask fuzz`: runs the fuzz tests of `cargo test` for longer than a second.
+//! `cargo xtask fuzz`: runs the fuzz tests for longer than a normal `cargo test` does.
 //!
-//! The parsers are in several crates, and the tests count their memory with a special allocator, which xtask should not
-//! have. So this command runs the tests with `cargo test`.
+//! This command starts `cargo test` instead of calling the parsers itself. The parsers are in several crates, and the
+//! tests measure memory with a special allocator that xtask should not use.
 
 use gc_tests::fuzz::TARGETS;
 

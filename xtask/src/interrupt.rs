@@ -16,7 +16,8 @@ static INTERRUPTED: OnceLock<Arc<AtomicBool>> = OnceLock::new();
 pub fn install() -> Result<(), Failure> {
     let flag = INTERRUPTED.get_or_init(Arc::default);
     for signal in [signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM] {
-        // The order matters: the conditional shutdown must read the flag before this signal sets it.
+        // Register the shutdown handler first. It exits if the flag is set, so in the opposite order the first signal
+        // would already end the process.
         signal_hook::flag::register_conditional_shutdown(signal, 130, Arc::clone(flag))
             .doing(|| "cannot install a signal handler".into())?;
         signal_hook::flag::register(signal, Arc::clone(flag))
@@ -25,7 +26,8 @@ pub fn install() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns an error after a signal. Every loop that waits calls this function.
+/// Returns an error if SIGINT or SIGTERM has arrived. Loops that wait should call this function, so that Ctrl-C ends
+/// them.
 pub fn check() -> Result<(), Failure> {
     if is_set() { Err(Failure::new("interrupted")) } else { Ok(()) }
 }
@@ -42,7 +44,7 @@ pub fn sleep(time: Duration) -> Result<(), Failure> {
     }
 }
 
-/// Whether a signal has arrived.
+/// Whether SIGINT or SIGTERM has arrived.
 pub fn is_set() -> bool {
     INTERRUPTED.get().is_some_and(|flag| flag.load(Ordering::Relaxed))
 }

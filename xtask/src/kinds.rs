@@ -1,9 +1,10 @@
-//! The resources that the tests and the rig use.
+//! The Kubernetes resources that xtask uses, and builders for owner references and CustomResourceDefinitions.
 
 use gc_client::ApiResource;
 use serde_json::{Value, json};
 
-/// Defines a function for each resource: its name, scope, group, plural and kind. The version is `v1`.
+/// Defines one function per row, which returns an `ApiResource` with the version `v1`. A row contains the function's
+/// name, and the resource's scope, group, plural name and kind.
 macro_rules! resources {
     ($($name:ident: $scope:ident $group:literal $resource:literal $kind:literal,)*) => {
         $(pub fn $name() -> ApiResource {
@@ -52,7 +53,7 @@ fn cluster_scoped(group: &str, version: &str, resource: &str, kind: &str) -> Api
     ApiResource { namespaced: false, ..namespaced(group, version, resource, kind) }
 }
 
-/// The resource of an object in a manifest of `deploy/`.
+/// Finds the resource for an object in a manifest. Supports only the kinds that the tests and `deploy/` need.
 pub fn of_manifest(api_version: &str, kind: &str) -> Option<ApiResource> {
     let all = [
         namespace(),
@@ -85,7 +86,7 @@ pub fn reference_to(resource: &ApiResource, owner: &Value, blocks: bool) -> Valu
     owner_reference(resource, text("name"), text("uid"), blocks)
 }
 
-/// The path of a resource's CustomResourceDefinition.
+/// The URL path of a resource's CustomResourceDefinition.
 pub fn definition_path(resource: &ApiResource) -> String {
     custom_resource_definition().path("", &format!("{}.{}", resource.resource, resource.group))
 }

@@ -31,7 +31,8 @@ pub fn write(
     fs::write(path, config.to_string()).doing(|| format!("cannot write {}", path.display()))
 }
 
-/// Writes a changed copy of a kubeconfig that [`write()`] has written.
+/// Copies the kubeconfig `from` to `to`, and applies `change` to the copy. `from` must be JSON, as written by
+/// [`write()`].
 pub fn change(from: &Path, to: &Path, change: impl FnOnce(&mut Value)) -> Result<(), Failure> {
     let usual = fs::read_to_string(from).doing(|| format!("cannot read {}", from.display()))?;
     let mut kubeconfig = serde_json::from_str(&usual).doing(|| from.display().to_string())?;

@@ -1,7 +1,8 @@
-//! `cargo xtask simulate --mistakes`: checks that the simulation finds each known mistake.
+//! `cargo xtask simulate --mistakes`: checks that the simulation finds each known *mistake*, a bug that is injected on
+//! purpose.
 //!
-//! All mistakes are injected into a copy of the workspace, which is built once. For each mistake, a separate process
-//! then enables it and checks that the simulation detects it.
+//! All mistakes are injected into a copy of the workspace, which is built once. Each mistake is then tested in a
+//! separate process, where an environment variable enables only that mistake.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -62,8 +63,8 @@ fn build() -> Result<PathBuf, Failure> {
     Ok(target.join("simulation/examples/find-mistake"))
 }
 
-/// Mirrors `from` to `to`, substituting the contents in `edited`. Up-to-date files are not rewritten, so that cargo
-/// rebuilds only what has changed.
+/// Mirrors the directory `from` to `to`. Files that have an entry in `edited` get the contents of that entry.
+/// Up-to-date files are not rewritten, so that cargo rebuilds only what has changed.
 fn copy_tree(from: &Path, to: &Path, edited: &BTreeMap<PathBuf, Vec<u8>>) -> Result<(), Failure> {
     fs::create_dir_all(to).doing(|| format!("cannot create {}", to.display()))?;
     for old in entries(to)? {

@@ -2,8 +2,8 @@
 //! mutants with the list in `tests/mutants.md`.
 //!
 //! Each mutant is first tested with the fast tests of its own crate, built without optimization
-//! (`.cargo/mutants.toml`), which takes a second or two. The surviving mutants are tested once more with the slow tests
-//! of the crate, the small worlds and the simulation.
+//! (`.cargo/mutants.toml`), which takes a second or two. The surviving mutants are tested again with all tests of the
+//! crate and of gc-tests, which include the simulation.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,13 +17,14 @@ use crate::flags::Mutants;
 
 /// The crates in which a mistake can delete a wrong object, or leave garbage.
 const CRATES: [&str; 3] = ["gc-queue", "gc-core", "gc-graph"];
-/// The known surviving mutants, each with a reason.
+/// The file that lists the known surviving mutants, each with a reason.
 const LIST: &str = "tests/mutants.md";
-/// The minimum share of viable mutants that the tests must catch.
+/// The minimum share of a crate's mutants that the tests must catch. Mutants that do not compile are not counted.
 const CAUGHT_MIN: f64 = 0.95;
 /// The timeout of a crate's fast tests. They take a second or two, unless a mutant causes an endless loop.
 const FAST_TIMEOUT_S: &str = "20";
-/// The timeout of all tests together. The simulation takes about half a minute.
+/// The timeout of the full test run for a mutant that has survived the fast tests. The simulation takes about half a
+/// minute.
 const SLOW_TIMEOUT_S: &str = "300";
 /// The number of proptest cases in the fast tests. A few are enough, because most mutants are easy to detect.
 const FAST_PROPTEST_CASES: &str = "32";
@@ -91,7 +92,7 @@ fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), Failure> {
     Ok((viable, missed))
 }
 
-/// The name of the package in a directory.
+/// The Cargo package name of the crate in `directory`.
 fn package(directory: &str) -> &str {
     if directory == "gc-core" { "gc-decisions" } else { directory }
 }
@@ -106,7 +107,8 @@ fn mutants(name: &str, out: &Path) -> Result<Command, Failure> {
 
 fn finish(command: Command) -> Result<(), Failure> {
     let status = cargo::run(command)?;
-    // Status 2: some mutants survived. Status 3: some tests timed out.
+    // cargo-mutants exits with 2 if some mutants survived, and with 3 if some tests timed out. Both are normal results
+    // here.
     match status.code() {
         Some(0 | 2 | 3) => Ok(()),
         _ => Err(Failure::new(format!("cargo mutants ended with {status}"))),

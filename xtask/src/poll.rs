@@ -19,7 +19,8 @@ pub enum Poll<T> {
     NotYet(String),
 }
 
-/// Polls with exponential back-off until a condition is true. Fails after `deadline`.
+/// Calls `look` with exponential back-off until it returns `Poll::Done`. Fails if `look` fails, or after `deadline`.
+/// `what` describes the condition in the timeout error.
 pub fn eventually<T>(
     what: &str,
     deadline: Duration,

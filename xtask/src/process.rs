@@ -1,8 +1,8 @@
 //! Child processes that do not outlive this process.
 //!
-//! Dropping a [`Process`] kills the child, also after Ctrl-C and SIGTERM (see [`crate::interrupt`]). To cover SIGKILL
-//! too, children are started with util-linux's `setpriv --pdeathsig`, if it is installed. The kernel then kills a child
-//! when the *thread* that started it exits, so servers must be started on the main thread.
+//! Dropping a [`Process`] kills the child, also after Ctrl-C and SIGTERM (see [`crate::interrupt`]). In case xtask gets
+//! SIGKILL, children are started with util-linux's `setpriv --pdeathsig`, if it is installed. The kernel then kills a
+//! child when the *thread* that started it exits, so servers must be started on the main thread.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::File;

@@ -15,7 +15,7 @@ pub fn dist(flags: &Dist) -> Failure {
     Failure::new(format!("cannot start xtask/scripts/dist: {error}"))
 }
 
-/// Starts the rig and runs `scripts/deploy`. Returns whether no test has failed.
+/// Starts a real API server and runs the tests in `scripts/deploy` against it. Returns whether no test has failed.
 pub fn deploy(flags: &Deploy) -> Result<bool, Failure> {
     let rig = Rig::start(binaries_of(&flags.servers, &[])?)?;
     let mut tests = script("deploy");

@@ -18,10 +18,12 @@ use crate::{interrupt, mistakes};
 
 /// The time between two progress lines.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
-/// The maximum number of seeds that run without an optimized build. With more seeds, rebuilding saves time.
+/// The maximum number of seeds that run in a debug build. For more seeds, xtask reruns itself as an optimized build,
+/// which is faster even with the time to compile.
 const FEW: u64 = 500;
 
-/// Runs the seeds. By default, stops at the first seed that fails, and prints the command that reproduces it.
+/// Runs the simulation in the mode that `flags` selects, and returns whether it passed. By default, stops at the first
+/// seed that fails, and prints the command that reproduces the failure.
 pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     if flags.mistakes {
         return mistakes::run();
@@ -55,7 +57,7 @@ struct Runs<'a> {
     options: &'a Options,
     deadline: Option<Instant>,
     next: AtomicU64,
-    /// The last seed to run.
+    /// The last seed to run. A failure lowers it to the failed seed, unless `--keep-going` is set.
     last: AtomicU64,
     progress: Mutex<Progress>,
     failures: Mutex<BTreeMap<u64, Failed>>,
@@ -96,13 +98,14 @@ impl<'a> Runs<'a> {
 
     fn run(&self, seed: u64) -> Result<Report, Box<Failed>> {
         let mut print = |line: &str| {
-            // If the reader has closed the pipe, the run continues without output.
+            // Ignore write errors, so that the run continues if stdout is a closed pipe.
             let _ = writeln!(io::stdout(), "{line}");
         };
         run_traced(seed, self.options, if self.flags.trace { Some(&mut print) } else { None })
     }
 
-    /// Prints the failures, lowest seed first, with the commands that reproduce them. Returns whether all seeds passed.
+    /// Prints the failure with the lowest seed, or all failures with `--keep-going`, and the commands that reproduce
+    /// them. Returns whether all seeds passed.
     fn report(&self) -> Result<bool, Failure> {
         lock(&self.progress).print();
         let failures = lock(&self.failures);
@@ -123,7 +126,8 @@ impl<'a> Runs<'a> {
     }
 }
 
-/// Ignores poisoning: each update adds one complete seed, so the data is still valid after a panic.
+/// Locks `mutex` even if it is poisoned. Each update adds the result of one complete seed, so the data is still valid
+/// after a panic.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

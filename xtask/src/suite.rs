@@ -36,7 +36,8 @@ impl Tally {
     }
 }
 
-/// Runs a test, and prints its result with its remark or error. Returns whether it passed.
+/// Runs a test and prints its result. A test that passes returns a remark to print, which may be empty. Returns whether
+/// the test passed.
 pub fn run(name: &str, test: impl FnOnce() -> Result<String, Failure>) -> bool {
     let start = Instant::now();
     let result = test();

@@ -11,12 +11,12 @@ use crate::kinds;
 /// An abridged CRD of Volcano's Job.
 const VOLCANO: &str = include_str!("e2e/volcano-job.yaml");
 
-/// The TTL profile of the tests' own kind, whose definition is created after the collector has started. The profile
-/// uses every option that is off by default: a minimum TTL, a default TTL for failed objects, another propagation
-/// policy, and an annotation that protects objects.
+/// The TTL profile of [`TtlKind::custom_kind`], whose CRD is created after the collector has started. The profile uses
+/// every option that is off by default: a minimum TTL, a default TTL for failed objects, the Background policy, and an
+/// annotation that protects objects from deletion.
 pub const TTL_CONFIG: &str = include_str!("e2e/ttl-config.yaml");
 
-/// The annotation in [`TTL_CONFIG`] that protects objects.
+/// The annotation that protects an object from deletion after its TTL, as configured in [`TTL_CONFIG`].
 pub const PROTECT: &str = "gc-e2e-ttl.example/keep";
 
 /// How an object finished.
@@ -70,7 +70,7 @@ impl TtlKind {
         json!({ "spec": { self.ttl: ttl_s } })
     }
 
-    /// An unfinished object, without metadata.
+    /// The body of a job that has not finished yet: only its spec, with the TTL `ttl_s` if there is one.
     pub fn body(&self, ttl_s: Option<i64>) -> Value {
         let mut spec = (self.rest)();
         if let Some(ttl_s) = ttl_s {

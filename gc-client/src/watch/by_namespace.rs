@@ -1,4 +1,5 @@
-//! Lists a resource one namespace at a time, while the API server cannot read one of its objects (S11).
+//! Lists a resource one namespace at a time. This is the fallback when the API server cannot read one of the resource's
+//! objects (S11).
 //!
 //! A tenant can store such an object, for example a custom resource that is nested too deeply. All watches of the
 //! resource then fail, and so do all lists that would contain the object.
@@ -17,8 +18,8 @@ use crate::{ApiResource, Error, WatchEvent};
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
 /// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(10);
-/// After all namespaces were listed, the back-off is capped at this value or at the time that the lists took, whichever
-/// is longer. The normal back-off is too long, because owners in foreground deletion wait for the next lists.
+/// The back-off between two rounds of per-namespace lists is capped at this value or at the duration of the last round,
+/// whichever is longer. The normal back-off is too long, because owners in foreground deletion wait for the next round.
 const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
@@ -87,7 +88,8 @@ impl Reflector {
 }
 
 /// Whether a single unreadable object could have caused `error`. Such an object makes lists fail with 500, 504 or an
-/// undecodable response. The message of a 500 or 504 is not trusted, because it can quote the object.
+/// undecodable response, and can make the server's watch cache answer 429. A 500 or 504 needs no particular message,
+/// because the message can quote the object, which a tenant controls.
 fn may_be_unreadable_object(error: &Error) -> bool {
     match error {
         // This message means that the server's watch cache cannot list the resource. If the wording changes, the

@@ -1,7 +1,7 @@
 //! The state machine of a reflector, without I/O or a clock.
 //!
-//! The caller executes each [`Call`] and reports what the server answered. [`Reflector`](crate::Reflector) does this on
-//! a thread, and the simulation in virtual time.
+//! The caller executes each [`Call`] and reports what the server answered. [`Reflector`](crate::Reflector) is the
+//! caller in production, and the simulation is the caller in tests.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -15,29 +15,32 @@ use crate::list::{PAGES_MAX, can_continue, is_cache_behind, page_path};
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};
 
-/// The maximum back-off. A resource that is served again is listed within this time.
+/// The limit for the exponential back-off. It bounds how long a reflector takes to notice that its resource is served
+/// again.
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
 
-/// The maximum `Retry-After` that is respected.
+/// A longer `Retry-After` from the server is capped at this value, before jitter adds up to a quarter.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 
-/// When an outage has ended, all reflectors try again within this time.
+/// When an outage has ended, each reflector retries after a random delay below this value, so that they do not all
+/// retry at once.
 const RETURN_SPREAD: Duration = Duration::from_secs(2);
 
 /// A watch that ends sooner than this without an event counts as a failure (client-go's `VeryShortWatchError`).
 const WATCH_MIN: Duration = Duration::from_secs(1);
 
-/// How much earlier or later than requested a watch may end normally.
+/// A watch counts as ending on time if its duration is this close to the requested `timeoutSeconds`.
 const WATCH_END_TOLERANCE: Duration = Duration::from_secs(2);
 
-/// A watch that lasted this long was successful, even without an event.
+/// A watch that stays open this long counts as successful and resets the back-off, even if it had no event.
 const WATCH_STABLE: Duration = Duration::from_secs(10);
 
-/// After this many watches in a row without a bookmark, the server is assumed to send none.
+/// After this many watches have timed out or failed without a bookmark, the reflector assumes that the server sends
+/// none. Any bookmark resets the count.
 const WATCHES_WITHOUT_BOOKMARK_MAX: u32 = 2;
 
-/// After this many server errors in a row, the reflector relists, since the server may be unable to serve this
-/// resourceVersion.
+/// After this many failures in a row, the cause is assumed to be permanent. A non-transient watch error then triggers a
+/// relist, since the server may be unable to serve the watch's resourceVersion. See also `ListWatch::keeps_failing`.
 const FAILURES_BEFORE_LIST: u32 = 3;
 
 /// After this many watches in a row have failed to open, each failure triggers a relist. A proxy may buffer the
@@ -45,14 +48,15 @@ const FAILURES_BEFORE_LIST: u32 = 3;
 /// objects.
 const UNOPENED_WATCHES_MAX: u32 = 3;
 
-/// After this many short watches in a row, each short watch triggers a relist. kube-apiserver ends a watch without an
-/// error if it cannot encode an event, and resuming from the same resourceVersion would hit that event again.
+/// After this many watches in a row have ended early without an event, each further one triggers a relist.
+/// kube-apiserver ends a watch without an error if it cannot encode an event, and resuming from the same
+/// resourceVersion would hit that event again.
 const SHORT_WATCHES_MAX: u32 = 3;
 
 /// Receives the events. `Break` ends the reflector.
 pub type Sink<'s> = &'s mut dyn FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()>;
 
-/// The request that the caller must send next. The caller reports a failure to [`ListWatch::failed`].
+/// What the caller must do next: wait or send a request. The caller reports a failed request to [`ListWatch::failed`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
     /// Back off for this duration.
@@ -94,13 +98,14 @@ pub enum Close {
 enum Phase {
     /// Read a page of a list.
     List(Listing),
-    /// After a failed page, read the server's resourceVersion before the next page. If the server was restored from a
-    /// backup in between, the list would mix two states (S7).
+    /// A page has failed: check the server's resourceVersion before retrying the page. If the server was restored from
+    /// a backup since the previous page, the list would mix objects from before and after the restore (S7).
     ProbeList(Listing),
     /// Watch from `ListWatch::resource_version`.
     Watch,
-    /// After a watch that failed, ended early or had no event, read the server's resourceVersion. If the server was
-    /// restored from a backup, a watch would receive nothing until the server has passed our resourceVersion (S7).
+    /// Check the server's resourceVersion with a list of one object (a probe), after a watch that failed, did not end
+    /// on time or had no event. If the server was restored from a backup, a resumed watch would receive nothing until
+    /// the server has passed the watch's resourceVersion (S7).
     Probe,
 }
 
@@ -110,7 +115,8 @@ struct Listing {
     /// Empty before the first page.
     continue_token: String,
     pages: u32,
-    /// Whether all objects are requested at once.
+    /// True if the list is requested without pagination, because a continue token was unsafe or the server's watch
+    /// cache is behind.
     is_unpaged: bool,
     /// The resourceVersion of the list; empty before the first page.
     resource_version: String,
@@ -131,7 +137,8 @@ pub struct ListWatch {
     options: ReflectorOptions,
     random: Random,
     phase: Phase,
-    /// The latest resourceVersion of a watch or a complete list; empty before the first list is complete.
+    /// The resourceVersion from which the next watch starts; empty before the first list is complete. A lower
+    /// resourceVersion from the server reveals a restore from a backup.
     resource_version: String,
     watch: Option<OpenWatch>,
     /// The requested duration of the current watch.
@@ -143,9 +150,9 @@ pub struct ListWatch {
     plain_accept: bool,
     /// The number of failures in a row.
     failures: u32,
-    /// The number of consecutive 410 (expired resourceVersion) errors.
+    /// 1 if a watch has failed with 410 (expired resourceVersion) since the last successful watch, and otherwise 0.
     expiries: u32,
-    /// The number of watches in a row that failed or timed out without a bookmark.
+    /// The number of watches that timed out or failed without a bookmark. Any bookmark resets it.
     watches_without_bookmark: u32,
     /// The number of watches in a row that failed before their response headers.
     unopened_watches: u32,
@@ -180,7 +187,7 @@ impl ListWatch {
         }
     }
 
-    /// Returns the next request. The previous one must have ended.
+    /// Returns what the caller must do next. The previous call must have ended.
     pub fn next_call(&mut self, sink: Sink<'_>) -> ControlFlow<(), Call> {
         self.watch = None;
         if std::mem::take(&mut self.has_ended) {
@@ -216,7 +223,8 @@ impl ListWatch {
         ControlFlow::Continue(Call::List { path, accept: accept(ACCEPT_METADATA_LIST) })
     }
 
-    /// Handles an object of a list. Objects returned by a probe are ignored.
+    /// Passes an object of a list to the sink. Ignores the object if the list was sent only to read the server's
+    /// resourceVersion.
     pub fn item(&self, meta: MetaRef<'_>, sink: Sink<'_>) -> ControlFlow<()> {
         if matches!(self.phase, Phase::List(_)) {
             sink(WatchEvent::Listed(meta))
@@ -225,7 +233,7 @@ impl ListWatch {
         }
     }
 
-    /// Handles the end of a page.
+    /// Handles the metadata at the end of a [`Call::List`] response, and decides which request follows.
     pub fn page(&mut self, end: ListEnd, sink: Sink<'_>) -> ControlFlow<()> {
         self.is_unanswered = false;
         let ListEnd { resource_version, continue_token } = end;
@@ -284,8 +292,9 @@ impl ListWatch {
         sink(WatchEvent::Resumed)
     }
 
-    /// Reports that the server was restored from a backup, and starts a relist. The report cannot wait for the list,
-    /// whose resourceVersion may have caught up and would hide the restore (S7).
+    /// Reports that the server was restored from a backup, and starts a relist. The restore must be reported now: by
+    /// the time the relist is complete, the server's resourceVersion may have caught up, which would hide the restore
+    /// (S7).
     fn version_decreased(&mut self, resource_version: String, sink: Sink<'_>) -> ControlFlow<()> {
         // Use the lower resourceVersion as the new baseline, so that the restore is reported only once.
         self.resource_version.clone_from(&resource_version);
@@ -457,7 +466,7 @@ impl ListWatch {
         self.short_watches = 0;
     }
 
-    /// Whether requests have failed so often that the cause is unlikely to be transient.
+    /// Whether requests have failed so often in a row that the cause is unlikely to be transient.
     pub(super) fn keeps_failing(&self) -> bool {
         FAILURES_BEFORE_LIST <= self.failures
     }
@@ -498,8 +507,8 @@ impl ListWatch {
         self.watches_without_bookmark < WATCHES_WITHOUT_BOOKMARK_MAX
     }
 
-    /// Whether the resourceVersion is lower than one seen earlier, which means that the server was restored from a
-    /// backup.
+    /// Whether `resource_version` is lower than one that this reflector has seen before, which means that the server
+    /// was restored from a backup.
     pub fn is_behind(&self, resource_version: &str) -> bool {
         let is_behind_list = match &self.phase {
             Phase::List(list) | Phase::ProbeList(list) => is_older(resource_version, &list.resource_version),
@@ -520,7 +529,7 @@ fn is_temporary(error: &Error) -> bool {
     }
 }
 
-/// Compares two resourceVersions numerically. Returns false if either is not a number.
+/// Whether `resource_version` is numerically lower than `than`. Returns false if either is not a number.
 fn is_older(resource_version: &str, than: &str) -> bool {
     match (resource_version.parse::<u64>(), than.parse::<u64>()) {
         (Ok(this), Ok(than)) => this < than,

@@ -27,8 +27,8 @@ const WATCH_GRACE: Duration = Duration::from_secs(30);
 /// s, so that a slow but working server can answer with 504.
 const LIST_WITHIN: Duration = Duration::from_secs(65);
 
-/// The timeout for one page of a list. A server stops after one minute (its `--request-timeout`), but a slow network
-/// may need longer to deliver the data.
+/// The timeout for reading one page of a list. The API server times out a request after one minute by default
+/// (`--request-timeout`), but a slow network may need longer to deliver the data.
 const LIST_MAX: Duration = Duration::from_secs(600);
 
 /// The options of a [`Reflector`].
@@ -40,17 +40,19 @@ pub struct ReflectorOptions {
     /// The range from which the `timeoutSeconds` of each watch is picked at random. Load balancers drop idle
     /// connections after four minutes (Azure/kars#456), so the range should stay below that.
     pub watch_timeout_s: RangeInclusive<u64>,
-    /// The timeout for the response headers of a watch. This is also how long it may take to stop a watch, unless the
-    /// whole client is shut down.
+    /// The timeout for the response headers of a watch. An idle watch also checks at this interval whether the caller
+    /// has asked it to stop. Shutting down the client ends the watch at once.
     pub watch_within: Duration,
     /// The idle timeout of a watch. When it expires, the connection may be dead, so the reflector reads the server's
     /// current resourceVersion and opens the watch again. kube-apiserver sends a bookmark about once a minute, but none
-    /// for a resource that has not changed since the watch began. After two watches in a row without a bookmark, the
-    /// server is assumed to send none, and this timeout does not apply until one arrives.
+    /// for a resource that has not changed since the watch began. If two watches time out or fail without a bookmark,
+    /// the reflector assumes that the server sends none, and disables this timeout until a bookmark arrives.
     pub bookmark_within: Duration,
-    /// The back-off after the first failure. It doubles with each further failure, up to 30 s.
+    /// The back-off after the first failure. It doubles with each further failure, up to 30 s. Jitter shortens each
+    /// wait by up to half.
     pub backoff_base: Duration,
-    /// The seed for the jitter. Reflectors of different resources can share it.
+    /// The seed for the jitter and the watch timeouts. It is combined with the resource's path, so reflectors of
+    /// different resources can use the same seed.
     pub seed: u64,
     /// The fields to read from each object in addition to its metadata ([`MetaRef::fields`]). The server then sends
     /// full objects in JSON, which are many times as large.
@@ -77,13 +79,14 @@ impl Default for ReflectorOptions {
 ///
 /// Lists are consistent reads. If a list has a lower resourceVersion than an earlier response, the server was restored
 /// from a backup. After a failure the reflector waits with an exponential, jittered back-off of at most 30 s, or for
-/// the server's `Retry-After` of at most 60 s. It then resumes from the last resourceVersion, unless that has expired.
-/// It detects a dead connection by a missing bookmark or, if the server sends none, 30 s after the requested end of the
-/// watch. When the server answers again after an outage, all reflectors of a client try again within three seconds.
+/// the server's `Retry-After` (capped at 60 s, plus jitter). It then resumes from the last resourceVersion, unless that
+/// has expired. It detects a dead connection by a missing bookmark or, if the server sends none, 30 s after the
+/// requested end of the watch. When the server answers again after an outage, all reflectors of a client try again
+/// within three seconds.
 ///
-/// Any number of reflectors can share a client. Normally only sixteen can be listing or opening their first watch at
-/// once, since a server answers 429 to requests that it cannot queue. If all sixteen are slow, another reflector starts
-/// every six milliseconds, so that one slow resource does not delay the others (S3).
+/// Any number of reflectors can share a client. The client limits concurrent lists to sixteen, since a server answers
+/// 429 to requests that it cannot queue. If all sixteen lists are slow, the client admits one more every six
+/// milliseconds, so that slow resources do not delay the others (S3).
 ///
 /// # Example
 ///
@@ -138,7 +141,8 @@ impl Reflector {
     /// therefore applies backpressure to the server.
     pub fn run(mut self, stop: &Receiver<()>, sink: Sink<'_>) {
         let client = self.client.clone();
-        // The permit is held from a list or probe until the next watch is open, so that the watch starts without delay.
+        // The permit counts against the client's limit on concurrent lists. Keep it until the watch that follows the
+        // list is open.
         let mut permit = None;
         while !is_stopped(stop) {
             let ControlFlow::Continue(call) = self.list_watch.next_call(sink) else { return };
@@ -250,12 +254,13 @@ impl Reflector {
     }
 }
 
-/// Whether the call needs a list permit. A resumed watch needs none, because waiting would delay its events.
+/// Whether the call counts against the client's limit on concurrent lists. A watch never waits for a permit, because
+/// that would delay its events.
 fn needs_permit(call: &Call) -> bool {
     matches!(call, Call::List { .. })
 }
 
-/// If the sink returns `Break`, the reflector ends as if the client had been shut down.
+/// Converts the sink's `Break` into `Error::ShutDown`, which ends the reflector.
 fn or_stop(flow: ControlFlow<()>) -> Result<(), Error> {
     if flow.is_break() { Err(Error::ShutDown) } else { Ok(()) }
 }

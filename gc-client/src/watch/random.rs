@@ -8,7 +8,8 @@ use std::time::Duration;
 pub struct Random(u64);
 
 impl Random {
-    /// Starts a sequence. The text is hashed into the seed (FNV-1a), so that each resource has its own sequence.
+    /// Creates a generator from `seed` and a hash (FNV-1a) of `text`. A reflector passes its resource's path as `text`,
+    /// so that each resource has its own sequence.
     pub fn new(seed: u64, text: &str) -> Random {
         let hash = text.bytes().fold(seed ^ 0xcbf2_9ce4_8422_2325, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)

@@ -6,21 +6,22 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, TryRecvError};
 
-/// Whether the caller has asked to stop, by dropping the sender.
+/// Whether the caller has asked to stop, by dropping the sender of `stop`.
 pub(super) fn is_stopped(stop: &Receiver<()>) -> bool {
     matches!(stop.try_recv(), Err(TryRecvError::Disconnected))
 }
 
 /// Retries reads of the inner stream that time out, until the idle or total timeout expires or the caller asks to stop.
 ///
-/// Only the time spent reading counts, so a sink that blocks on a full channel causes no timeout.
+/// Only the time spent in reads counts towards the timeouts. A slow consumer, such as a sink that blocks on a full
+/// channel, therefore causes no timeout.
 #[derive(Debug)]
 pub(crate) struct TimeoutReader<'s, R> {
     reader: R,
     stop: &'s Receiver<()>,
     /// The remaining time for all reads together.
     left: Duration,
-    /// The time since the last byte.
+    /// The time spent waiting for data since the last successful read.
     silence: Duration,
     /// The limit for `silence`, which the caller may change between two reads.
     silence_max: &'s Cell<Duration>,
@@ -74,7 +75,7 @@ mod tests {
 
     use super::*;
 
-    /// Times out `ticks` times, each after a millisecond, and then returns its bytes.
+    /// A reader that times out `ticks` times, each after a millisecond, and then returns the bytes of `then`.
     struct Quiet {
         ticks: u32,
         then: &'static [u8],

@@ -48,7 +48,8 @@ pub(super) fn read_list<R: Read>(
     fields: Option<&Fields>,
     sink: ItemSink<'_>,
 ) -> Result<(), WireError> {
-    // All members except the items are collected, and parsed together at the end.
+    // The items are decoded as they arrive. The list's other members, such as `kind` and `metadata`, are collected in
+    // `rest` and parsed together at the end.
     let mut rest = b"{".to_vec();
     let (mut has_items, mut is_first) = (false, true);
     expect(source, b'{', "a list")?;
@@ -122,7 +123,7 @@ fn invalid<R: Read>(source: &Source<R>, error: &serde_json::Error) -> WireError 
 }
 
 /// Replaces each invalid UTF-8 sequence with an escaped unpaired surrogate, so that serde_json can parse the document.
-/// The affected string is still detected as invalid later.
+/// After unescaping, the affected string is again invalid UTF-8, so the damage is still detected.
 fn valid_text(json: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = std::str::from_utf8(json) {
         return Cow::Borrowed(text);
@@ -183,7 +184,8 @@ fn read_field(value: Raw<'_>, path: &[String]) -> Field {
     }
 }
 
-/// Parses the metadata of an object or of a list, which have different fields.
+/// Parses the `metadata` member of an object or of a list. It looks for the keys of both, so the caller need not say
+/// which one it is.
 fn parse_metadata(json: &str, buffer: &mut MetaBuffer) -> serde_json::Result<()> {
     let keys = [
         "name",
@@ -313,7 +315,8 @@ fn for_each(array: Raw<'_>, buffer: &mut MetaBuffer, read: impl FnMut(&RawValue,
     }
 }
 
-/// Visits the elements without collecting them, since a malformed object may have half a million.
+/// Visits the elements of an array without collecting them, since a tenant can store an object with half a million
+/// finalizers.
 struct ElementsVisitor<'b, F> {
     buffer: &'b mut MetaBuffer,
     read: F,

@@ -16,12 +16,12 @@ pub const METADATA_BYTES_MAX: usize = 10 << 20;
 // Finalizers and owner references are cut off at lower limits, so that a huge number of them cannot use up the space
 // for the object's own name and UID.
 
-/// In an object above this size, further finalizers are skipped, except `POLICY_FINALIZERS`.
+/// Once the buffered metadata exceeds this size, further finalizers are skipped, except `POLICY_FINALIZERS`.
 const FINALIZERS_LIMIT: usize = 2 << 20;
-/// In an object above this size, owner references are skipped unless their UID is as long as a UUID.
+/// Once the buffered metadata exceeds this size, only owner references whose UID is as long as a UUID are kept.
 const OWNERS_LIMIT: usize = 4 << 20;
-/// In an object above this size, all further owner references are skipped. References with real UIDs cannot reach this
-/// limit in an object that fits into etcd.
+/// Once the buffered metadata exceeds this size, all further owner references are skipped. References with real UIDs
+/// cannot reach this limit in an object that fits into etcd.
 const UUID_OWNERS_LIMIT: usize = 6 << 20;
 
 /// The length limit for a UID, kind or apiVersion in an owner reference; real values have at most 317 bytes. This
@@ -30,7 +30,7 @@ const IDENTIFIER_BYTES_MAX: usize = 512;
 /// An overlong name is truncated to this length, which is enough to recognize the object.
 const NAME_PREFIX_BYTES: usize = 100;
 
-/// The size of a finalizer or owner reference without its text.
+/// How many bytes each finalizer or owner reference counts towards the size limits, in addition to its text.
 const ENTRY_BYTES: usize = 64;
 
 /// The capacity to which the buffers shrink after a large object.
@@ -58,7 +58,7 @@ impl Span {
     }
 }
 
-/// The strings and flags of an owner reference.
+/// An owner reference whose strings are stored in `MetaBuffer::text`.
 pub(super) type OwnerSpans = OwnerReference<Span>;
 
 /// The metadata of an object or of a list, or a Status.
@@ -105,7 +105,8 @@ impl MetaBuffer {
         *self = MetaBuffer { text, finalizers, owners, ..MetaBuffer::default() };
     }
 
-    /// Adds a finalizer whose text begins at `start`.
+    /// Adds a finalizer whose text begins at `start`. Above `FINALIZERS_LIMIT`, marks the object as malformed and keeps
+    /// only `POLICY_FINALIZERS`.
     pub(super) fn push_finalizer(&mut self, finalizer: Span, start: usize) {
         if self.size() <= FINALIZERS_LIMIT {
             return self.finalizers.push(finalizer);
@@ -121,7 +122,8 @@ impl MetaBuffer {
         }
     }
 
-    /// Adds an owner reference whose text begins at `start`.
+    /// Adds an owner reference whose text begins at `start`. If the reference exceeds a size limit, marks the object as
+    /// malformed and drops all or part of the reference.
     pub(super) fn push_owner(&mut self, mut owner: OwnerSpans, start: usize) {
         for (text, bytes_max) in [
             (&mut owner.uid, IDENTIFIER_BYTES_MAX),
@@ -192,7 +194,7 @@ impl MetaBuffer {
         length <= METADATA_BYTES_MAX as u64 && self.size() + length as usize <= METADATA_BYTES_MAX
     }
 
-    /// The size to which the limits apply.
+    /// The size of the buffered metadata, as `METADATA_BYTES_MAX` and the limits for finalizers and owners count it.
     fn size(&self) -> usize {
         self.text.len() + (self.finalizers.len() + self.owners.len()) * ENTRY_BYTES
     }
@@ -230,7 +232,7 @@ impl MetaBuffer {
         Ok(())
     }
 
-    /// Checks an item of a list that ends at `offset`, and passes it to `sink`.
+    /// Checks the identity of the buffered list item, and passes the item to `sink`. `offset` is used in errors.
     pub(super) fn send_item(&self, offset: u64, sink: ItemSink<'_>) -> Result<(), WireError> {
         self.check_identity(offset)?;
         self.with_meta(sink).continue_value().ok_or(WireError::Stopped)
@@ -243,7 +245,8 @@ impl MetaBuffer {
     /// matches another owner (S9).
     pub(super) fn with_meta<T>(&self, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
         const FEW: usize = 4;
-        // UTF-8 is checked once for the whole text. Each string is checked only if that fails.
+        // For speed, validate the whole text as UTF-8 once. A string is validated separately only if it cannot be
+        // sliced from the validated text.
         let whole = str::from_utf8(&self.text).unwrap_or_default();
         let mut malformed = self.malformed;
         let mut text = |span: Span| {
@@ -278,8 +281,8 @@ impl MetaBuffer {
         if is_valid { call(meta) } else { self.with_safe_identity(meta, call) }
     }
 
-    /// Passes a malformed object to `call`. Invalid bytes in its own name, namespace, UID and resourceVersion are
-    /// escaped, so that it cannot be confused with another object. If its name is too long, it is shortened.
+    /// Passes a malformed object to `call`. Invalid bytes in the object's name, namespace, UID and resourceVersion are
+    /// escaped instead of dropped, so that it cannot be confused with another object. An overlong name is truncated.
     #[cold]
     fn with_safe_identity<T>(&self, mut meta: MetaRef<'_>, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
         let spans = [self.name, self.namespace, self.uid, self.resource_version];

@@ -1,11 +1,12 @@
 //! Reads objects, lists and watches from a stream, in protobuf and in JSON.
 //!
-//! Only the metadata is buffered, whether the server sends full objects or metadata only. Protobuf is read field by
-//! field, and skipped fields take no memory. JSON is read object by object, and an object may have up to 64 MiB.
+//! The decoders keep only the metadata and any requested fields, even if the server sends full objects. Protobuf is
+//! read field by field, and skipped fields take no memory. JSON is buffered one object at a time, and an object may
+//! have up to 64 MiB.
 //!
-//! No input causes a panic or takes more memory than one such object and a few times [`METADATA_BYTES_MAX`]. A body
+//! No input causes a panic, or takes more memory than one JSON object plus a few times [`METADATA_BYTES_MAX`]. A body
 //! that ends early, continues after its end, or is not a list where one was requested is an error: if half of a list
-//! were missing unnoticed, a thousand objects would look deleted.
+//! went missing unnoticed, the missing objects would look deleted.
 //!
 //! # Malformed objects
 //!
@@ -17,11 +18,12 @@
 //! Corruption that a tenant cannot cause fails the whole response. It comes from a broken server or a damaged
 //! connection and may hide an object, which would then look deleted. So these rules are strict:
 //!
-//! - A list in protobuf has metadata and items and nothing else. If a newer server adds a field to its lists, they are
-//!   refused with an error that names the field.
-//! - An item in protobuf has metadata, and nothing else if only metadata was requested. Unknown fields inside the
-//!   metadata are skipped, since newer servers add some.
-//! - The UID of each object is readable or certainly empty, as for some objects of aggregated API servers.
+//! - A list in protobuf may contain only metadata and items. If a newer server adds a field to its lists, they are
+//!   refused with an error that gives the field's number.
+//! - An item in protobuf must have metadata. In a metadata-only list, it must have nothing else. Unknown fields inside
+//!   the metadata are skipped, since newer servers add some.
+//! - The UID of each object must be readable. An empty UID is accepted unless corruption could be the cause, because
+//!   aggregated API servers return some objects without a UID.
 //!
 //! # Fields
 //!
@@ -62,8 +64,8 @@ pub use meta_buffer::METADATA_BYTES_MAX;
 use meta_buffer::MetaBuffer;
 use source::Source;
 
-/// The error for a string that is longer than any object, and for a list whose own metadata exceeds
-/// [`METADATA_BYTES_MAX`].
+/// The error for a protobuf string of [`METADATA_BYTES_MAX`] or more, and for a list whose own metadata is too large or
+/// malformed.
 const OVER_LIMIT: &str = "more metadata than any server stores";
 
 /// The error if the server sends metadata only, although fields were requested.
@@ -128,7 +130,7 @@ pub struct ListEnd {
 /// One event of a watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WireEvent<'a> {
-    /// The object is new, or belongs to the initial state.
+    /// The object was created, or it already existed and the watch began without a resourceVersion.
     Added(MetaRef<'a>),
     /// The object has changed.
     Modified(MetaRef<'a>),

@@ -12,7 +12,8 @@ use super::{ItemSink, WireError};
 use crate::error::fit_to_show;
 use crate::{Malformed, Status};
 
-/// The bytes before each envelope: `k8s` and the encoding style 0 (apimachinery `pkg/runtime/serializer/protobuf`).
+/// The prefix of each envelope (the `runtime.Unknown` message that wraps an object): `k8s` and the encoding style 0.
+/// See apimachinery `pkg/runtime/serializer/protobuf`.
 const MAGIC: [u8; 4] = *b"k8s\0";
 
 /// The end offset of a message that extends to the end of the stream.
@@ -78,7 +79,7 @@ struct Decoder<'d, R> {
 }
 
 impl<R: Read> Decoder<'_, R> {
-    /// `RawExtension{raw 1}`, where `raw` is an envelope. Returns false if it is empty.
+    /// Reads `RawExtension{raw 1}`, where `raw` is an enveloped object. Returns false if `raw` is missing.
     fn raw_extension(&mut self, message: Value) -> Result<bool, WireError> {
         let (end, mut has_object) = (self.end(message)?, false);
         while let Some((field, value)) = self.field(end)? {
@@ -99,8 +100,8 @@ impl<R: Read> Decoder<'_, R> {
     }
 
     /// Reads the magic bytes and `Unknown{typeMeta 1, raw 2, contentEncoding 3, contentType 4}`. The closure `raw`
-    /// decodes the content, unless it is a Status. This depends on the kind, so `typeMeta` must come first, which is
-    /// how servers encode it.
+    /// decodes the content, unless the content is a Status. Only `typeMeta` tells the two apart, so it must come first,
+    /// as it does in the responses of API servers.
     fn envelope(
         &mut self,
         end: u64,
@@ -210,7 +211,8 @@ impl<R: Read> Decoder<'_, R> {
             match field {
                 1 => self.buffer.name = self.text(value)?,
                 3 => self.buffer.namespace = self.text(value)?,
-                // Servers write this field even for an empty UID, so an object without it is corrupted.
+                // Servers write this field even for an empty UID. Without the field, the UID stays unknown and the
+                // object counts as corrupted.
                 5 => {
                     let uid = self.text(value)?;
                     self.buffer.set_uid(uid);

@@ -6,7 +6,8 @@ use gc_core::api::append;
 
 use super::WireError;
 
-/// The buffer size for a list. It holds a whole TLS record, which is affordable because few lists run at once.
+/// The buffer size for a list or a single object. It holds a whole TLS record, which is affordable because few of these
+/// responses are read at once.
 const LIST_BYTES: usize = 16 << 10;
 /// The buffer size for a watch. It is small, since there is one watch for each resource, and most are idle.
 const WATCH_BYTES: usize = 1 << 10;
@@ -16,7 +17,8 @@ const WATCH_BYTES: usize = 1 << 10;
 pub(super) struct Source<R> {
     reader: R,
     buffer: Vec<u8>,
-    /// The size of the buffer unless a single value needs more.
+    /// The normal size of `buffer`. The buffer grows for a larger JSON value, and shrinks back to this size once it is
+    /// empty.
     buffer_bytes: usize,
     start: usize,
     end: usize,
@@ -69,7 +71,8 @@ impl<R: Read> Source<R> {
         self.consume_pieces(count, |_| ())
     }
 
-    /// Appends the next `count` bytes to the vector. The caller has checked the count against its limit.
+    /// Consumes the next `count` bytes and appends them to `into`. The caller must limit `count`, which determines how
+    /// much memory is allocated.
     pub(super) fn take(&mut self, count: usize, into: &mut Vec<u8>) -> Result<(), WireError> {
         self.consume_pieces(count as u64, |piece| append(into, piece))
     }

@@ -43,9 +43,9 @@ pub fn server_version(client: &Client) -> Result<String, Error> {
 /// A received request.
 #[derive(Clone, Debug)]
 pub struct Seen {
-    /// For example `GET /version`.
+    /// The method and the path, for example `GET /version`.
     pub line: String,
-    /// Names in lower case.
+    /// The headers as (name, value), with names in lower case.
     pub headers: Vec<(String, String)>,
     pub body: String,
     /// The index of the connection on which the request arrived.
@@ -301,7 +301,7 @@ impl Drop for Scratch {
     }
 }
 
-/// The configuration for a server at `url` that expects a bearer token.
+/// A client configuration for the server at `url`, with `token` as the bearer token.
 pub fn config_with_token(url: &str, token: &str) -> gc_client::Config {
     let kubeconfig = format!(
         "current-context: a\ncontexts: [{{name: a, context: {{cluster: a, user: a}}}}]\n\

@@ -67,7 +67,8 @@ impl Authority {
         Authority::config(&self.issue_in(Some(year), names, ExtendedKeyUsagePurpose::ServerAuth), None)
     }
 
-    /// A server with a certificate for these names. With `clients`, it requires client certificates from that CA.
+    /// A server configuration with a certificate for `names`. If `clients` is set, the server requires a client
+    /// certificate from that CA.
     pub fn server_config(&self, names: &[&str], clients: Option<&Authority>) -> ServerConfig {
         Authority::config(&self.server(names), clients)
     }

@@ -80,7 +80,7 @@ impl MetaBatch {
         self.objects.is_empty()
     }
 
-    /// The approximate size, so that a batch of large objects can be sent early.
+    /// The approximate memory that the objects use, in bytes. Callers use it to limit the size of batches.
     pub fn bytes(&self) -> usize {
         self.text.len() + self.lengths.len() * size_of::<usize>() + self.objects.len() * size_of::<Object>()
     }
@@ -153,8 +153,9 @@ impl<'de> Deserialize<'de> for MetaBatch {
     }
 }
 
-/// Appends a string that is usually short. musl's `memcpy` has an overhead of 30 ns per call, and each object has ten
-/// names and UIDs. Fixed-size chunks avoid the call, because each compiles to a single instruction.
+/// Appends `piece` to `text`, faster than `extend_from_slice` if `piece` is short. With musl, each `memcpy` call has an
+/// overhead of 30 ns, and each object has about ten short strings. Copies of a fixed size avoid the call, because each
+/// compiles to a single instruction.
 #[inline]
 pub fn append(text: &mut Vec<u8>, piece: &[u8]) {
     const SHORT: usize = 128;

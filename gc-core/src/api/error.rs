@@ -49,7 +49,7 @@ pub enum Error {
 /// An error answer of an API server, or of a proxy in front of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
-    /// The HTTP status code.
+    /// The HTTP status code. For an error in a watch event or in a successful response, the `code` field of the Status.
     pub code: u16,
     /// For example `NotFound`. Empty if the body was not a Status.
     pub reason: String,

@@ -33,7 +33,8 @@ pub enum WatchEvent<O> {
     /// All changes up to this resourceVersion have been delivered. The value is never empty.
     Bookmark(String),
     /// The server's resourceVersion has decreased to this value: the server was restored from a backup, and earlier
-    /// deletions may be undone (S7). A relist follows, by which time the decrease may no longer be visible.
+    /// deletions may be undone (S7). The relist that follows may not show the decrease, because the server's
+    /// resourceVersion keeps growing.
     VersionDecreased(String),
     /// The watch has ended normally, after all of its events. No changes arrive until the next
     /// [`Watching`](WatchEvent::Watching).
@@ -45,10 +46,10 @@ pub enum WatchEvent<O> {
     Watching,
     /// A probe found that the server's resourceVersion has not decreased, so the watch resumes without a relist.
     Resumed,
-    /// A list or a watch has failed and will be tried again. This proves nothing about any object. If the resource is
-    /// no longer served, the error is a 404.
+    /// A list or a watch has failed and will be tried again. A failure does not show whether any object exists. If the
+    /// resource is no longer served, the error is a 404.
     Failed(Error),
-    /// The reflector's thread has panicked. The code that started the thread reports this. No event follows.
+    /// The reflector's thread has panicked. The code that started the thread sends this event, and no event follows.
     Died,
 }
 

@@ -32,7 +32,7 @@ impl fmt::Display for Malformed {
     }
 }
 
-/// The value of a field that was requested besides the metadata.
+/// The value of an object's field that the caller requested in addition to the metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Field {
     /// The field is missing or null, or its path leads through a value that is not an object.
@@ -121,8 +121,8 @@ pub struct ObjectFields {
     pub meta: ObjectMeta,
     /// The fields, in the order of the request.
     pub values: Vec<Field>,
-    /// The server's time when it answered, in Unix milliseconds, if the answer contains it. It has a resolution of one
-    /// second.
+    /// The server's time when it responded, in Unix milliseconds, with a resolution of one second. `None` if the
+    /// response does not contain the time.
     pub server_time_ms: Option<i64>,
 }
 

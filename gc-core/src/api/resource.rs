@@ -81,8 +81,9 @@ pub struct Discovery {
     pub resources: Vec<ApiResource>,
     /// The singular and short names of resources, such as `po` for `pods`, each with an index in `resources`.
     pub names: Vec<(String, usize)>,
-    /// The versions for which discovery failed, with the reason, for example that an aggregated API is down. They have
-    /// the form `group/version`, or `v1` for the core group. Earlier information about them remains valid (S3).
+    /// The API versions for which discovery failed, each with the reason, for example that an aggregated API is down. A
+    /// version has the form `group/version`, or `v1` for the core group. Earlier discovery results for these versions
+    /// remain valid (S3).
     ///
     /// A resource of a failed version can still be in [`resources`](Discovery::resources) with another version, which
     /// is then marked as preferred.
@@ -91,8 +92,8 @@ pub struct Discovery {
     pub without_resources: Vec<String>,
 }
 
-/// Percent-encodes all bytes that are not unreserved (RFC 3986). A segment that consists only of dots is encoded too,
-/// because servers and proxies would resolve it.
+/// Appends `segment` to `path`, percent-encoding all bytes that are not unreserved (RFC 3986). A segment that consists
+/// only of dots is encoded too, because servers and proxies would treat `.` and `..` as relative paths.
 pub fn escape_into(path: &mut String, segment: &str) {
     let only_dots = segment.bytes().all(|b| b == b'.');
     for byte in segment.bytes() {

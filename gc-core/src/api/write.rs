@@ -35,9 +35,11 @@ impl fmt::Display for Propagation {
 /// The format of a patch (D12, D13).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PatchType {
-    /// Leaves the rest of the object as it is stored. Servers answer 415 for custom resources.
+    /// A strategic merge patch, which leaves all other fields as they are stored. Custom resources do not support it:
+    /// the server responds with 415.
     StrategicMerge,
-    /// RFC 6902. The API server converts the object to JSON and back, which replaces text that is not valid UTF-8.
+    /// A JSON Patch (RFC 6902). The API server converts the object to JSON and back, which replaces any text in the
+    /// object that is not valid UTF-8.
     Json,
 }
 

@@ -1,6 +1,6 @@
-//! Owners of one kind that are deleted together (R5f), because their CustomResourceDefinition was deleted, or
-//! because they are missing from a relist. All their dependents count as one cascade. Counted per owner, a mass
-//! deletion could stay below the limit.
+//! Owners of one kind that are deleted together (R5f): their CustomResourceDefinition was deleted, their resource is no
+//! longer served, or they are missing from a relist. All their dependents count as one cascade. If each owner had its
+//! own cascade, a mass deletion could stay below the limit.
 
 use std::fmt;
 use std::time::Duration;
@@ -81,7 +81,8 @@ impl State {
         }
     }
 
-    /// Groups the owners that are missing from a relist. `effects` are the effects of completing that list.
+    /// Groups the owners that are missing from a relist, if there are at least two. `effects` are the effects that the
+    /// graph returned when the relist completed.
     pub(crate) fn group_missing_owners(&mut self, effects: &[Effect]) {
         let missing = effects.iter().filter_map(|effect| match effect {
             Effect::Absent(owner) => Some(owner),
@@ -114,8 +115,8 @@ impl State {
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
             return Some(kind);
         }
-        // After a restart, a dependent can be listed after the held cascade was inherited. Its owner was then never
-        // observed, but must still become part of that cascade.
+        // After a restart, a dependent can be listed after its held cascade was inherited from the previous leader. The
+        // dependent's owner was then never observed and is not in the group, so it must be added here.
         let is_late = self.graph.was_never_observed(&owner.uid);
         let is_inherited =
             self.cascades.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
@@ -130,7 +131,7 @@ impl State {
         Some(kind)
     }
 
-    /// Groups all owners of this kind that are gone, or that the API server is about to delete.
+    /// Groups all owners of this kind that are gone, or that the API server is about to delete together with their CRD.
     pub(super) fn search_group(&mut self, kind: &GroupKind) {
         let owners = self.graph.owners_of_kind(&kind.group, &kind.kind).collect();
         self.extend_group(kind, owners);
@@ -141,7 +142,7 @@ impl State {
         let group = self.cascades.groups.groups.entry(kind.clone()).or_default();
         group.owners.extend(owners);
         group.next_search_at = next_search_at;
-        // An earlier count does not cover the new owners.
+        // Force a recount of the cascade, because the last count does not include the dependents of the new owners.
         self.cascades.admitted.remove(&Root::Kind(kind.clone()));
         self.prune_groups();
     }

@@ -16,8 +16,8 @@ pub enum Cause {
     InUse(&'static str),
     /// The object waits until a controller removes this finalizer.
     Finalizer(String),
-    /// The object is not terminating yet, but its owner, namespace or CRD is. The value is the finalizer of that
-    /// parent, whose controller has to delete the object first.
+    /// The object is not terminating yet, but its owner, namespace or CRD is. The value is the finalizer on that
+    /// parent. The controller for that finalizer has to delete the object first.
     NotDeleted(&'static str),
     /// The object is a pod without finalizers whose containers have not stopped yet.
     Containers,
@@ -80,7 +80,8 @@ impl Inventory {
         steps
     }
 
-    /// Why this object itself is still there. Empty if it only waits for other objects.
+    /// Why this object itself still exists. Empty if it only waits for other objects, or is a target that is not being
+    /// deleted.
     fn causes_of(&self, node: Node<'_>, step: &Step) -> Vec<Cause> {
         if !node.is_being_deleted() {
             return match step.holds {

@@ -23,11 +23,11 @@ pub struct KnownFinalizer {
 /// How to find out whether a controller runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FoundBy {
-    /// It runs within the API server.
+    /// The controller runs inside the API server.
     ApiServer,
-    /// It holds one of these Leases: a comma-separated list of `NAMESPACE/NAME`.
+    /// The controller holds one of these Leases: a comma-separated list of `NAMESPACE/NAME`.
     Leases(&'static str),
-    /// The names of its pods contain one of these comma-separated words.
+    /// The names of the controller's pods, or of its Lease, contain one of these comma-separated words.
     Pods(&'static str),
     /// There is no reliable way to detect the controller.
     Nothing,

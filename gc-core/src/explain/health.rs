@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{FoundBy, KnownFinalizer};
 
-/// A controller that has changed the object within this time counts as working on it.
+/// A controller counts as working on a terminating object if it has changed the object within this many seconds.
 const RECENT_S: i64 = 10 * 60;
 /// A deletion is in progress if one of its objects was removed within this time.
 const PROGRESS_S: u64 = 2 * 60;
@@ -31,7 +31,7 @@ pub enum Health {
 /// Whether a deletion is likely to finish without intervention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Outlook {
-    /// Some of the blocking objects were removed within the last two minutes, or none are left.
+    /// Some of the objects that block the deletion were removed within the last two minutes, or none are left.
     InProgress,
     /// The controller runs, and has changed the object a short time ago.
     Waiting,
@@ -42,7 +42,8 @@ pub enum Outlook {
 }
 
 impl Outlook {
-    /// Combines the outlooks of a deletion's causes with the time since its last progress.
+    /// The outlook of a whole deletion: the worst outlook among its causes. If no cause is stuck and a blocking object
+    /// was removed recently (`last_gone_seconds` ago), the deletion counts as in progress instead.
     pub fn of_deletion(causes: impl Iterator<Item = Outlook>, last_gone_seconds: Option<u64>) -> Outlook {
         match causes.max() {
             Some(Outlook::Stuck) => Outlook::Stuck,
@@ -79,9 +80,9 @@ impl Health {
 pub struct Lease {
     /// `NAMESPACE/NAME`.
     pub name: String,
-    /// Empty if the last holder has released it.
+    /// The identity of the holder. Empty if the last holder has released the Lease.
     pub holder: String,
-    /// When it was renewed, in seconds since the Unix epoch.
+    /// When the Lease was last renewed, in seconds since the Unix epoch.
     pub renewed_s: Option<i64>,
 }
 
@@ -144,7 +145,8 @@ impl ControllerEvidence {
         let lease = self.newest(|lease| belongs(&lease.name)).map(|lease| self.holder_of(lease));
         if let Some(pod) = self.pods.iter().flatten().find(|pod| belongs(pod)) {
             return match lease {
-                // A pod that does not renew its Lease may be in a crash loop, so it does not count as running.
+                // A pod that does not renew its Lease may be in a crash loop, so the pod alone does not show that the
+                // controller is running.
                 Some(Health::Stopped(evidence)) => {
                     Health::Unknown(format!("there is a pod {pod}, but {evidence}"))
                 }
@@ -188,15 +190,16 @@ impl ControllerEvidence {
 /// What an object's metadata says about its deletion and about who has changed it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ObjectHistory {
-    /// When it was created, in seconds since the Unix epoch.
+    /// When the object was created, in seconds since the Unix epoch.
     pub created_s: Option<i64>,
-    /// When its deletion began.
+    /// When the object's deletion began, in seconds since the Unix epoch.
     pub deleted_s: Option<i64>,
-    /// When the grace period of its deletion ends, which is `metadata.deletionTimestamp`.
+    /// When the deletion's grace period ends (`metadata.deletionTimestamp`), in seconds since the Unix epoch.
     pub grace_ends_s: Option<i64>,
-    /// Who has changed it, from `metadata.managedFields`.
+    /// The clients that have changed the object, from `metadata.managedFields`.
     pub writers: Vec<FieldManager>,
-    /// The messages in its status that were written since its deletion began.
+    /// The messages of status conditions that have changed since the deletion began, and the detach error of a
+    /// VolumeAttachment.
     pub messages: Vec<String>,
 }
 
@@ -207,7 +210,7 @@ pub struct FieldManager {
     pub name: String,
     /// When the manager last changed its fields, in seconds since the Unix epoch.
     pub written_s: Option<i64>,
-    /// The finalizers that it has added.
+    /// The finalizers that this manager has added.
     pub finalizers: Vec<String>,
 }
 

@@ -20,7 +20,7 @@ pub struct Inventory {
     users: HashMap<Uid, Vec<Uid>>,
 }
 
-/// Objects that must be listed to find out what blocks a deletion.
+/// A set of objects that must be listed to find what blocks a deletion, or to find an object's relatives.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scope {
     /// Everything in all namespaces, and all cluster-scoped objects.

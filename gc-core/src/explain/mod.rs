@@ -1,4 +1,5 @@
-//! Why an object still exists: what blocks its deletion, which controller has to act, and whether it is running.
+//! Explains why an object still exists: what blocks its deletion, which controller has to act, and whether that
+//! controller is running. Also previews deletions, and finds an object's owners and dependents.
 //!
 //! [`Inventory::scopes`] says which objects are relevant, and the caller lists them into the [`Inventory`]. Then
 //! [`Inventory::causes`] finds the objects that block the target, and [`ControllerEvidence::health`] assesses the
@@ -43,5 +44,6 @@ pub const DEFINITION_FINALIZER: &str = "customresourcecleanup.apiextensions.k8s.
 pub const CLAIM_FINALIZER: &str = "kubernetes.io/pvc-protection";
 /// Blocks the deletion of a PersistentVolume while a claim is bound to it.
 pub const VOLUME_FINALIZER: &str = "kubernetes.io/pv-protection";
-/// A namespace has this finalizer in its `spec`, until everything in it is gone.
+/// Blocks the deletion of a namespace until everything in it is gone. It is in the namespace's `spec.finalizers`, not
+/// in its metadata.
 pub const NAMESPACE_FINALIZER: &str = "kubernetes";

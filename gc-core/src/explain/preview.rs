@@ -25,8 +25,9 @@ pub struct Preview {
 }
 
 impl Inventory {
-    /// Applies the rules of the garbage collector until nothing changes. `kinds` are all kinds that are served. An
-    /// owner that was not listed is unknown, unless [`Inventory::record_absent`] was called for it.
+    /// Predicts the result of deleting `targets`, by applying the garbage collector's rules until nothing changes.
+    /// `kinds` are all kinds that are served. An owner that was not listed is unknown, unless
+    /// [`Inventory::record_absent`] was called for it.
     pub fn preview(&self, kinds: &Kinds, targets: &[Uid], policy: Propagation) -> Preview {
         let mut cascade = Cascade {
             inventory: self,
@@ -46,9 +47,9 @@ impl Inventory {
 /// The progress of an object's deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// It is in foreground deletion.
+    /// The object is in foreground deletion.
     Waiting,
-    /// It is gone, and its dependents have lost their references to it.
+    /// The object is gone, and its dependents have lost their references to it.
     Orphaned,
     Gone,
 }
@@ -190,7 +191,7 @@ impl<'a> Cascade<'a> {
         let mut blocked = Vec::new();
         let waiting = std::mem::take(&mut self.waiting);
         let count = waiting.len();
-        // Dependents come after their owners, so one pass is usually enough.
+        // Iterate in reverse, so that dependents are removed before their owners. Then one pass is usually enough.
         let inventory = self.inventory;
         for node in waiting.iter().rev().filter_map(|uid| inventory.graph().get(uid)) {
             if node.blocking_dependents().any(|dependent| self.blocks(dependent)) {
@@ -270,7 +271,8 @@ impl<'a> Cascade<'a> {
         })
     }
 
-    /// Classifies an owner. `None` if the garbage collector cannot resolve the reference.
+    /// Classifies an owner. An owner that was neither listed nor recorded as absent counts as existing. `None` if the
+    /// garbage collector cannot resolve the reference.
     fn class(&self, item: Node<'_>, reference: &OwnerReference, owner: OwnerState<'_>) -> Option<Class> {
         let coordinate = reference.coordinate_in(item.namespace());
         self.kinds.resource_at(&coordinate)?;

@@ -12,7 +12,8 @@ const OBJECTS_MAX: usize = 50;
 const OWNERS_MAX: usize = 20;
 /// The maximum number of dependents that are shown per owner. The rest are only counted.
 const DEPENDENTS_MAX: usize = 10;
-/// The maximum number of owner references that a search reads. It holds the state lock for a few milliseconds.
+/// The maximum number of owner references that [`Relatives::new`] reads. This limits the time under the state lock to a
+/// few milliseconds.
 const REFERENCES_MAX: usize = 20_000;
 /// A search by name returns this many objects at most.
 pub const FOUND_MAX: usize = 20;
@@ -36,7 +37,7 @@ pub struct Relative {
     /// The object.
     #[serde(flatten)]
     pub object: Coordinate,
-    /// Whether it exists.
+    /// Whether the object exists or is being deleted.
     pub state: RelativeState,
     /// The depth relative to the requested object: positive for dependents, negative for owners.
     pub level: i32,
@@ -52,9 +53,9 @@ pub struct Relative {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RelativeState {
-    /// It exists and is not being deleted.
+    /// The object exists and is not being deleted.
     Exists,
-    /// It is being deleted.
+    /// The object is being deleted.
     Terminating,
     /// The object is referenced as an owner, but does not exist.
     Absent,

@@ -1,4 +1,5 @@
-//! The objects that block a deletion, from the graph of gc-daemon, so that `kubectl gc why` need not list them (X1c).
+//! Finds the objects that block a deletion in gc-daemon's graph, so that `kubectl gc why` need not list them from the
+//! API server (X1c).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -23,9 +24,10 @@ const EXAMPLES_MAX: usize = 3;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Remaining {
-    /// The resources whose watches are caught up. The caller has to list all others.
+    /// The resources whose watches are caught up. The result covers only these, so the caller has to list all other
+    /// resources itself.
     pub watched: BTreeSet<String>,
-    /// By resource: all objects that are being deleted, and some examples of the others.
+    /// The blocking objects by resource: all that are being deleted, and a few examples of those that are not.
     pub objects: BTreeMap<String, Vec<ObjectMeta>>,
     /// The number of objects that are not being deleted yet, by the finalizer that waits for them.
     pub not_deleted: BTreeMap<String, usize>,

@@ -43,12 +43,12 @@ const UID_BYTES_MAX: usize = 64;
 /// The approximate overhead of the allocator and the hash tables for each entry or owner.
 const OVERHEAD_BYTES: usize = 100;
 
-/// How an attempt knows whether an owner exists.
+/// The source and time of an attempt's knowledge about whether an owner exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OwnerFact {
     /// Where the fact comes from.
     pub source: FactSource,
-    /// When it was known to be true.
+    /// When the fact was known to be true.
     pub since: Duration,
 }
 
@@ -75,7 +75,7 @@ pub enum Reason<'a> {
     DependentsDone,
     /// The object has finished, and its time to live has passed (T2).
     Expired,
-    /// Its namespace is being deleted (N1).
+    /// The object's namespace is being deleted (N1).
     NamespaceDeleted,
 }
 
@@ -105,7 +105,7 @@ struct Entry {
     name: Box<str>,
     uid: Uid,
     action: ActionName,
-    /// The propagation policy of a deletion; empty for other actions.
+    /// The propagation policy of a delete request; empty for patches and observed deletions.
     policy: &'static str,
     reason: ReasonName,
     owners: Box<[OwnerEntry]>,
@@ -134,7 +134,7 @@ struct Owner {
     is_name_known: bool,
     /// When the owner was deleted, or first known to be absent. The time in its deletion entry takes precedence.
     deleted_at: Option<Duration>,
-    /// Whether there was an entry for its deletion.
+    /// Whether the journal had an entry for the owner's deletion. Set when that entry is evicted.
     was_observed: bool,
     /// The chain of deletions that caused the owner's deletion, ending with the root of the cascade.
     causes: Box<[Deletion]>,
@@ -190,7 +190,8 @@ impl Journal {
         Journal { instance, started, bytes_max, first: 1, ..Journal::default() }
     }
 
-    /// Corrects all times if the system's clock has been set, for example by NTP after a boot.
+    /// Corrects the wall-clock times of all entries if the system clock was changed, for example by NTP after a boot.
+    /// `time` is the wall-clock time at `now`.
     pub fn set_system_time(&mut self, now: Duration, time: Timestamp) {
         let started = time.checked_sub(now).unwrap_or(self.started);
         if started.duration_since(self.started).as_secs() != 0 {
@@ -274,7 +275,8 @@ impl Journal {
             }
         };
         let after = entry.bytes();
-        // Another garbage collector won the race, and its deletion was mistaken for the result of this request.
+        // If the object is gone although this request had no effect, another client has deleted it, for example another
+        // garbage collector. That deletion was attributed to this request, so it now needs its own entry.
         let lost_race =
             ((entry.is_refused || *reply == Reply::DryRun) && entry.gone_at.is_some()).then(|| entry.clone());
         self.bytes = self.bytes + after - before;
@@ -503,7 +505,8 @@ impl Journal {
         causes
     }
 
-    /// The object whose deletion has caused this entry: the owner that was deleted last, or the namespace.
+    /// The object whose deletion caused this entry. For a deletion, this is the owner that was deleted last, or else
+    /// the namespace. For a patch of owner references, it is the first owner that was gone or being deleted.
     fn cause<'a>(&'a self, entry: &'a Entry) -> Option<&'a Uid> {
         if entry.action == ActionName::PatchOwnerReferences {
             return entry.owners.iter().find(|it| it.class != Some(Class::Solid)).map(|it| &it.uid);
@@ -529,7 +532,7 @@ impl Journal {
                 }
             };
             if !is_gone {
-                // The object still had an owner, so it was not garbage collected.
+                // The object still had an existing owner, so its owners did not cause its deletion.
                 last = None;
                 break;
             }

@@ -12,7 +12,7 @@ use crate::{Class, OwnerReference};
 /// A query returns this many entries at most.
 pub const RECORDS_MAX: usize = 100;
 
-/// Selects entries. Empty fields select all.
+/// A filter for journal entries. An empty field matches every entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Query {
     /// The UID of the object.
@@ -52,9 +52,9 @@ pub struct Record {
     pub uid: String,
     /// What happened.
     pub action: ActionName,
-    /// The propagation policy of a deletion; empty if another client deleted the object.
+    /// The propagation policy of a delete request; empty for a patch, or if another client deleted the object.
     pub policy: String,
-    /// Why it happened.
+    /// Why the object was deleted or changed.
     pub reason: ReasonName,
     /// The object's owners, as they were known at the time of the decision.
     pub owners: Vec<OwnerRecord>,
@@ -116,7 +116,7 @@ pub struct DeletionRecord {
     pub name: String,
     /// The object's UID.
     pub uid: String,
-    /// When it was deleted, or when it was first known to be absent.
+    /// When the object was deleted, or when it was first known to be absent.
     pub time: String,
     /// Whether the deletion was observed. Otherwise the object may never have existed.
     pub was_observed: bool,

@@ -11,7 +11,8 @@ use super::{Deletion, Journal};
 
 /// How long the size of a cascade is kept.
 pub const SIZES_KEPT: Duration = Duration::from_secs(7 * 86_400);
-/// The maximum number of cascades. When it is reached, the smaller half is dropped.
+/// The maximum number of cascades whose sizes are stored. When it is reached, the half with the fewest objects is
+/// dropped.
 const SIZES_MAX: usize = 512;
 
 /// The objects that were deleted because of one owner.

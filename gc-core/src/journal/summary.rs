@@ -36,9 +36,9 @@ pub struct RootCause {
     /// The object that was deleted first.
     #[serde(flatten)]
     pub object: Coordinate,
-    /// When it was deleted, or when it was first known to be absent.
+    /// When the object was deleted, or when it was first known to be absent.
     pub time: String,
-    /// Why it was deleted.
+    /// Why the object was deleted.
     pub reason: ReasonName,
     /// Whether the deletion was observed. Otherwise the object may never have existed.
     pub was_observed: bool,
@@ -48,7 +48,7 @@ pub struct RootCause {
     pub minutes: Vec<usize>,
 }
 
-/// The deletions with the same cause.
+/// The deletions with the same root cause.
 #[derive(Default)]
 struct Group<'a> {
     example: Option<&'a Entry>,
@@ -64,7 +64,8 @@ impl Journal {
             let minutes_ago = now.saturating_sub(entry.at).as_secs() as usize / 60;
             (MINUTES - 1).saturating_sub(minutes_ago)
         };
-        // Many objects have the same cause, so each chain of causes is followed only once.
+        // Maps each direct cause to its root cause. Many objects have the same direct cause, so this avoids following
+        // the same chain again.
         let mut roots: HashMap<&Uid, Uid> = HashMap::new();
         let mut groups: HashMap<Uid, Group<'_>> = HashMap::new();
         let numbered = self.entries.iter().enumerate().rev().take_while(|(_, entry)| begin <= entry.at);

@@ -1,4 +1,4 @@
-//! The conditions of a terminating namespace. They say why it still exists (N4).
+//! The status conditions of a terminating namespace, which explain why the namespace still exists (N4).
 
 use std::collections::BTreeMap;
 use std::time::Duration;

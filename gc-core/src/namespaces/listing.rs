@@ -10,7 +10,7 @@ use crate::api::MetaRef;
 use crate::patch::remove_finalizer;
 use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target, policy_of_finalizers};
 
-/// The maximum number of deletions per list. The next list finds the remaining objects.
+/// The maximum number of requests that are created from one list. The remaining objects are deleted after a later list.
 const DELETIONS_MAX: usize = 10_000;
 /// The maximum number of distinct finalizers that are counted, since users can create any number of them.
 const FINALIZERS_MAX: usize = 50;
@@ -23,7 +23,8 @@ pub struct Listing {
     pub(crate) count: usize,
     /// The number of objects with each finalizer.
     pub(crate) finalizers: BTreeMap<String, usize>,
-    /// Deletions, and patches that remove a finalizer of the garbage collector from a terminating object.
+    /// The requests to send: deletions, and patches that remove `orphan` or `foregroundDeletion` from a terminating
+    /// object.
     pub(crate) deletions: Vec<Request>,
     /// Why the list is incomplete, or why an object cannot be deleted.
     pub(crate) failure: Option<String>,
@@ -63,8 +64,8 @@ impl Listing {
             name: object.name.to_owned(),
         };
         self.deletions.push(match finalizer {
-            // Do not wait for the garbage collector, which may be disabled or ignore this resource. The object's
-            // dependents are deleted with the namespace anyway.
+            // Remove the finalizer here, because the garbage collector may be disabled or ignore this resource. The
+            // object's dependents are deleted with the namespace anyway.
             Some(finalizer) if object.being_deleted => {
                 remove_finalizer(&target, &object.to_owned(), finalizer)
             }
@@ -77,7 +78,7 @@ impl Listing {
         });
     }
 
-    /// Marks the list as incomplete. Only the first reason is kept.
+    /// Records that the list is incomplete, or that an object cannot be deleted. Only the first reason is kept.
     pub fn fail(&mut self, reason: String) {
         self.failure.get_or_insert(reason);
     }

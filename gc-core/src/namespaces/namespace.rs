@@ -11,7 +11,7 @@ use crate::explain::NAMESPACE_FINALIZER;
 pub struct Namespace(Value);
 
 impl Namespace {
-    /// Returns `None` if this is not a namespace with a name, a UID and a resourceVersion.
+    /// Wraps a JSON object. Returns `None` if it is not a namespace with a name, a UID and a resourceVersion.
     pub fn new(object: Value) -> Option<Namespace> {
         let namespace = Namespace(object);
         let is_complete =

@@ -11,8 +11,8 @@ use super::conditions::{conditions, merge};
 use super::{Listing, Namespace, NamespacedKinds};
 use crate::{ApiResource, Request};
 
-/// The maximum age of the last namespace read when a deletion is sent. It is shorter than a restore from a backup,
-/// which could undo the deletion of the namespace (S7).
+/// The maximum age of the last read of the namespace when its objects are deleted or it is finalized. Restoring a
+/// backup, which could undo the deletion of the namespace, takes longer than this (S7).
 const READ_AGE_MAX: Duration = Duration::from_secs(5);
 /// The namespace is read again before more deletions if the last read is older than this.
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
@@ -25,10 +25,12 @@ const ROUNDS_MAX: u32 = 10;
 /// comparison, kube-controller-manager waits up to a minute.
 const DELAY_MIN: Duration = Duration::from_millis(100);
 const DELAY_MAX: Duration = Duration::from_secs(30);
-/// A single 404 can be wrong (kubernetes#98471), so a second read confirms it after this delay.
+/// The delay before the namespace is read again after a 404. A single 404 can be wrong (kubernetes#98471), so a second
+/// read must confirm it.
 const ABSENCE_CONFIRMED_AFTER: Duration = Duration::from_secs(2);
-/// The minimum interval between relists of all kinds while objects remain. It grows to an eighth of the time since the
-/// deletion. The relists find objects that were created late, for example because of a slow webhook.
+/// The minimum interval between relists of all kinds while objects remain. The interval grows to an eighth of the time
+/// that the namespace has been terminating. The relists find objects that were created after the namespace was deleted,
+/// for example because of a slow webhook.
 const LIST_ALL_AFTER: Duration = Duration::from_secs(60);
 
 /// The next step of an attempt.
@@ -42,9 +44,9 @@ pub enum Step {
     List(Vec<Arc<ApiResource>>),
     /// Send these deletions and patches in any order, but none after this deadline. The reply is [`Reply::Deleted`].
     Delete(Vec<Request>, Duration),
-    /// Replace the status. The reply is [`Reply::Namespace`].
+    /// Update the namespace's `status` subresource with this object. The reply is [`Reply::Namespace`].
     UpdateStatus(Namespace),
-    /// Replace the subresource `finalize`. The reply is [`Reply::Namespace`].
+    /// Update the namespace's `finalize` subresource with this object. The reply is [`Reply::Namespace`].
     Finalize(Namespace),
     /// The attempt has ended.
     Done(Outcome),
@@ -63,7 +65,7 @@ pub enum Reply {
     Deleted(Vec<(Request, crate::Reply)>),
     /// 404 with a Status that names the namespace.
     NotFound,
-    /// Any other error. It proves nothing.
+    /// Any other error. It does not show whether the namespace exists.
     Failed(String),
 }
 
@@ -101,7 +103,8 @@ enum Stage {
 }
 
 /// The deletion of one namespace, in one or more attempts. Call [`Termination::step`] with `None` to begin an attempt,
-/// and then with the reply to each step, until it returns [`Step::Done`]. It can be serialized between two attempts.
+/// and then with the reply to each step, until it returns [`Step::Done`]. A `Termination` can be serialized between two
+/// attempts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Termination {
     name: String,
@@ -112,7 +115,8 @@ pub struct Termination {
     /// The lists of the last attempt that still had objects, if only these objects block the deletion. The next
     /// attempts usually relist only these resources, because new objects are rare in a terminating namespace.
     leftover: Vec<Listing>,
-    /// When the kinds were last requested. Objects are listed after that.
+    /// When [`Step::FindKinds`] was last returned. The lists that allow finalizing the namespace all began after this
+    /// time.
     began_at: Duration,
     #[serde(skip)]
     stage: Stage,
@@ -141,7 +145,8 @@ struct Attempt {
 
 impl Termination {
     /// Creates the state machine that deletes the namespace `name`. The namespace is not finalized before
-    /// `finalize_delay` has passed, because another API server can create objects in it until it has seen the deletion.
+    /// `finalize_delay` has passed, because an API server that has not seen the deletion yet can still create objects
+    /// in the namespace.
     pub fn new(name: &str, uid: Uid, finalize_delay: Duration) -> Termination {
         Termination { name: name.to_owned(), uid, finalize_delay, ..Termination::default() }
     }
@@ -180,7 +185,7 @@ impl Termination {
         };
         self.requested_at = now;
         if let Step::Done(_) = step {
-            // Frees memory, because many namespaces can wait for a long time.
+            // Free the attempt's memory, because many namespaces can wait a long time for their next attempt.
             (self.read, self.attempt) = (None, Attempt::default());
         }
         step
@@ -282,7 +287,8 @@ impl Termination {
         let can_delete = self.attempt.failures.is_empty() && self.attempt.rounds < ROUNDS_MAX;
         if !self.attempt.deletions.is_empty() && can_delete {
             self.attempt.rounds += 1;
-            // The second read proves that the listed objects do not belong to a recreated namespace (N3).
+            // Read the namespace again before deleting. This proves that the listed objects do not belong to a new
+            // namespace with the same name (N3).
             return self.read_again(AfterRead::Delete);
         }
         self.attempt.deletions.clear();

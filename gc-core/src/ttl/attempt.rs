@@ -10,11 +10,11 @@ use crate::api::{ApiResource, ObjectFields, ObjectMeta, Propagation};
 use crate::ttl::{Job, Profile, Verdict};
 use crate::{Reply, Request, Step, Target, policy_of_finalizers};
 
-/// The maximum number of reads in one attempt. The object is read again if it has changed. If another client writes
-/// faster than we read, the attempt is repeated after a back-off.
+/// The maximum number of reads in one attempt. The job is read again if the DELETE gets a 409 or a 404, or if a read
+/// took too long. At the limit, the attempt fails and is repeated after a back-off.
 const DECISIONS_MAX: u32 = 4;
-/// A read that took longer than this is repeated, because the server may have been restored from a backup meanwhile. A
-/// restored server can reuse a resourceVersion for a different state of the object (S7). The value equals
+/// A read that took longer than this is repeated, because the server may have been restored from a backup during the
+/// read. A restored server can reuse a resourceVersion for a different state of the object (S7). The value equals
 /// `PROOF_AGE_MAX`.
 const READ_AGE_MAX_MS: i64 = 5_000;
 /// The maximum delay before rereading a job that is due by our clock but not by the server's (T6). The server's clock
@@ -22,7 +22,7 @@ const READ_AGE_MAX_MS: i64 = 5_000;
 const SKEWED_CLOCK_RECHECK_MS: i64 = 60_000;
 
 /// One attempt to delete a job. Call [`Attempt::step`] first with `None`, then with the reply to each request, until it
-/// is done. Read the fields of [`Profile::paths`] besides the metadata, and reply with [`Reply::Fields`].
+/// is done. For a read, fetch the metadata and the fields of [`Profile::paths`], and reply with [`Reply::Fields`].
 ///
 /// The documentation of the [module](crate::ttl) has a complete example.
 #[derive(Clone, Debug)]
@@ -56,7 +56,8 @@ pub enum Outcome {
         /// (kubernetes/enhancements#2246).
         lateness_ms: i64,
     },
-    /// The job is not due: its TTL was raised, or a clock was set back.
+    /// The job is not due, for example because its TTL was raised, a clock was set back, or our clock is ahead of the
+    /// server's.
     NotDue {
         /// When the job is due, in Unix milliseconds.
         due_ms: i64,
@@ -66,7 +67,8 @@ pub enum Outcome {
         /// How far our clock is ahead of the server's; `None` if it is not known to be ahead.
         ahead_ms: Option<i64>,
     },
-    /// The job will not be deleted for now: it has no valid TTL any more, runs again, or is protected.
+    /// The job will not be deleted for now: it no longer has a valid TTL, is running again, or is protected by an
+    /// annotation.
     NotWaiting(Verdict),
     /// The job is already being deleted.
     BeingDeleted,
@@ -76,7 +78,7 @@ pub enum Outcome {
     NoFinishTime(String),
     /// The server refused the request. The value is its message.
     Refused(String),
-    /// The attempt failed for this reason, and is repeated.
+    /// The attempt failed, and is repeated after a back-off. The value says why it failed.
     Failed(String),
     /// The server is overloaded.
     Busy {

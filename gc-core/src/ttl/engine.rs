@@ -17,22 +17,23 @@ use crate::ttl::{Profile, Reason, Report, Verdict};
 
 /// The initial back-off after a failure. It is short, but outlasts a transient error.
 const RETRY_FIRST_MS: i64 = 200;
-/// The maximum back-off after server errors. Even after a long outage, a job is retried within a minute.
+/// The maximum back-off after transient errors. Even after a long outage, a job is retried within a minute.
 const RETRY_MAX_MS: i64 = 60_000;
 /// The initial back-off after persistent errors: a missing permission, a webhook's denial, or a missing finish time. A
 /// change of the job's due time cancels the back-off.
 const REFUSED_FIRST_MS: i64 = 5_000;
-/// The maximum back-off after such persistent errors: 1,000 s, as in client-go.
+/// The maximum back-off after persistent errors, and the longest wait for a watch event that confirms a deletion.
+/// client-go has the same maximum back-off of 1,000 s.
 const REFUSED_MAX_MS: i64 = 1_000_000;
-/// If no watch event confirms an accepted deletion within this time, the job is read again: the server may have been
-/// restored from a backup.
+/// If no watch event confirms an accepted deletion or a 404 within this time, the job is read again: the server may
+/// have been restored from a backup. The wait doubles with each repetition.
 const CONFIRM_FIRST_MS: i64 = 60_000;
 /// After this many consecutive 404s, at least a minute apart, the engine forgets a job even without a `DELETED` event
 /// (kubernetes/kubernetes#98471).
 const NOT_FOUND_MAX: u8 = 2;
 /// Clocks that are synchronized by NTP differ by less than this. A larger difference is reported.
 const SKEW_MS: i64 = 1_000;
-/// If the clock is set back by more than this, it counts as a jump.
+/// If the clock is set back by more than this, the engine moves its back-offs back by the same amount.
 const JUMP_MS: i64 = 1_000;
 /// The capacity to which the job table shrinks when it becomes empty.
 const JOBS_KEPT: usize = 1_000;
@@ -43,8 +44,8 @@ pub struct Limits {
     /// The maximum number of jobs. The default is five million, which takes a gigabyte of memory and is more than etcd
     /// can store.
     pub jobs_max: usize,
-    /// The maximum number of concurrent attempts. The default is a thousand. Each stores a name and a UID, and waits
-    /// for a worker.
+    /// The maximum number of concurrent attempts, including those that still wait for a worker. Each stores a name and
+    /// a UID. The default is a thousand.
     pub in_flight_max: usize,
 }
 
@@ -59,9 +60,9 @@ impl Default for Limits {
 pub struct Job {
     /// Empty for a cluster-scoped object.
     pub namespace: String,
-    /// Its name.
+    /// The object's name.
     pub name: String,
-    /// Its UID. Another object with the same name is a different job.
+    /// The object's UID. Another object with the same name is a different job.
     pub uid: Uid,
     /// When the job is due as last observed, in Unix milliseconds, or `None` if the due time is unknown.
     pub due_ms: Option<i64>,
@@ -86,7 +87,7 @@ pub enum Stage {
     /// The due time is known. It is in the future, or has just passed.
     #[default]
     Waiting,
-    /// The job is backing off after an error.
+    /// The job is backing off after an error, or is due by our clock but not yet by the server's.
     Retrying,
     /// An attempt is running.
     InFlight,
@@ -109,10 +110,10 @@ pub struct Engine {
     jobs: HashMap<Uid, Entry>,
     /// All jobs that are not in flight.
     schedule: Schedule,
-    /// The jobs whose attempts are running, including jobs that were removed since.
+    /// The jobs whose attempts are running, including jobs that were removed from `jobs` during their attempt.
     in_flight: HashSet<Uid>,
     reported: ReportHistory,
-    /// The latest time that was passed to the engine.
+    /// The time that was most recently passed to the engine. It decreases if the clock is set back.
     now_ms: i64,
     /// No job is returned before this time, because the server is overloaded.
     paused_until_ms: i64,
@@ -125,9 +126,10 @@ struct Entry {
     key: Box<str>,
     /// Never zero, because finish times are after 1970. `NonZero` halves the size of the `Option`.
     due_ms: Option<NonZero<i64>>,
-    /// When the job is processed next, as in [`Engine::schedule`].
+    /// When the job is processed next. [`Engine::schedule`] stores the job under this time.
     at_ms: i64,
-    /// When the job finished, in Unix seconds. This resolution is enough to detect a changed finish time.
+    /// When the job finished, in Unix seconds, or 0 if this is unknown. Seconds are precise enough to detect a changed
+    /// finish time.
     finished_s: u32,
     stage: Stage,
     /// Whether a watch event for the job arrived during its attempt. The event may be older or newer than the attempt's
@@ -294,7 +296,8 @@ impl Engine {
         self.remove_all(|job| !job.is_listed);
     }
 
-    /// Ends a list that is complete only for `namespaces`, and forgets the unlisted jobs in those namespaces (S11).
+    /// Ends a list that is complete only for `namespaces`. Forgets the jobs in those namespaces that the list did not
+    /// contain (S11).
     pub fn end_list_by_namespace(&mut self, namespaces: &BTreeSet<String>) {
         self.remove_all(|job| !job.is_listed && namespaces.contains(job.namespace()));
     }
@@ -445,7 +448,7 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
             let observed = job.due_ms.filter(|_| job.was_observed);
             let due_ms = observed.map_or(*due_ms, |observed| observed.get().min(*due_ms));
             job.due_ms = NonZero::new(due_ms);
-            // The job is due by our clock but not by the server's, so wait until `again_ms`.
+            // If the job is due by our clock but not by the server's, wait until `again_ms`.
             let is_skewed = now_ms < *again_ms && due_ms <= now_ms;
             Some(if is_skewed { (Stage::Retrying, *again_ms) } else { (Stage::Waiting, due_ms) })
         }

@@ -1,4 +1,4 @@
-//! TTL after finished (T1 to T5): deletes objects some time after they have finished.
+//! The TTL-after-finished controller (T1 to T5): deletes objects some time after they have finished.
 //!
 //! The parts are plain data structures that the caller drives:
 //!

@@ -26,7 +26,8 @@ pub struct Profile {
     resource: ApiResource,
     pub(crate) spec: ProfileSpec,
     paths: Vec<Vec<String>>,
-    // The indexes of these fields in `paths`. The first path is always the conditions or the phase.
+    // The indexes in `paths` of the finish time, the TTL and the protecting annotation, if the profile has them. Index
+    // 0 is always the conditions or the phase.
     pub(crate) time_field: Option<usize>,
     pub(crate) ttl_field: Option<usize>,
     pub(crate) protection_field: Option<usize>,
@@ -37,7 +38,7 @@ impl Profile {
     ///
     /// # Errors
     ///
-    /// The first problem in the description, in one line that begins with the name of the key.
+    /// The first problem in `spec`, as one line that begins with the name of the invalid key.
     pub fn new(spec: &ProfileSpec) -> Result<Profile, String> {
         spec.check()?;
         Ok(Profile::build(spec))
@@ -68,7 +69,8 @@ impl Profile {
         }
     }
 
-    /// A copy of the profile without the default TTLs of namespaces other than `namespace`. There can be thousands.
+    /// A copy of the profile without the default TTLs of namespaces other than `namespace`. A profile can have
+    /// thousands of them, and a recording stores the profile with each decision.
     #[must_use]
     pub fn for_namespace(&self, namespace: &str) -> Profile {
         let spec = &self.spec;

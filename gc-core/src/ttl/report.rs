@@ -15,13 +15,13 @@ const REMEMBERED_MAX: usize = 10_000;
 pub struct Report {
     /// The object. Its due time may be missing.
     pub job: Job,
-    /// The reason of the event.
+    /// The `reason` of the Kubernetes Event for this report.
     pub reason: Reason,
     /// The message, in one line.
     pub message: String,
 }
 
-/// The reasons of events. All of them are warnings.
+/// Why a [`Report`] is sent. All reasons result in Kubernetes Events of type Warning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
     /// The TTL is negative or not a whole number of seconds, or a field cannot be read. The object is not deleted.
@@ -30,13 +30,14 @@ pub enum Reason {
     NoFinishTime,
     /// The finish time is in the future, because of clock skew (T3). The object waits.
     FinishedInFuture,
-    /// The finish time has changed, and the due time with it (volcano-sh/volcano#3715).
+    /// The finish time has moved to a later time, which postpones the deletion (volcano-sh/volcano#3715).
     FinishTimeMoved,
     /// The server does not allow the deletion.
     DeleteRefused,
     /// Our clock is ahead of the server's. Objects are deleted only when they are due by the server's clock.
     ClockSkew,
-    /// The maximum number of jobs is reached. The object is checked again at the next relist.
+    /// The engine already holds the maximum number of jobs, so it ignores this object. The object is checked again at
+    /// the next relist.
     TooManyJobs,
 }
 

@@ -14,13 +14,13 @@ pub(crate) struct Schedule {
     namespaces: HashMap<String, Namespace>,
     /// The namespaces in the order of their turns.
     turns: BTreeMap<Turn, String>,
-    /// The number of turns so far.
+    /// The sequence number of the most recently created turn.
     turns_given: u64,
     /// When `take` last returned a job.
     last_job_ms: Option<i64>,
 }
 
-/// The time of a turn, and a sequence number that breaks ties.
+/// The earliest time at which `take` returns a namespace's next job, and a sequence number that breaks ties.
 type Turn = (i64, u64);
 
 #[derive(Clone, Debug)]
@@ -34,7 +34,7 @@ struct Namespace {
 
 impl Schedule {
     pub(crate) fn insert(&mut self, namespace: &str, at_ms: i64, uid: Uid) {
-        // A new namespace joins at the end of the line, however old its job is.
+        // Queue a new namespace behind those that are already due, even if its job has been due for longer.
         let last_job_ms = self.last_job_ms.unwrap_or(i64::MIN);
         let new = || Namespace { jobs: BTreeSet::new(), next_turn: None, last_job_ms };
         self.namespaces.entry_ref(namespace).or_insert_with(new).jobs.insert((at_ms, uid));

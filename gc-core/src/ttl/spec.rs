@@ -12,14 +12,14 @@ const SECONDS_MAX: i64 = i32::MAX as i64;
 const PATH_KEYS_MAX: usize = 16;
 /// The longest name that Kubernetes allows.
 const NAME_BYTES_MAX: usize = 253;
-/// The maximum number of conditions or phases in a profile. Each is checked for every object, and real kinds have at
-/// most ten.
+/// The maximum number of entries in `finished.success`, and in `finished.failure`. Each entry is checked for every
+/// object, and real kinds have at most ten.
 const ENDS_MAX: usize = 64;
 /// The maximum number of default TTLs. It allows one per namespace in a very large cluster.
 const DEFAULTS_MAX: usize = 10_000;
 
-/// A profile as described in a configuration file, with keys in the spelling of Kubernetes (`protectAnnotation`).
-/// [`Profile::new`](crate::ttl::Profile::new) validates it.
+/// A profile as described in a configuration file. Keys are in camel case, as in Kubernetes (`protectAnnotation`).
+/// [`Profile::new`](crate::ttl::Profile::new) validates the description.
 ///
 /// A path consists of keys with dots between them, for example `status.state.phase`. A dot in a key is written `\.`, as
 /// in `kubectl get -o jsonpath`.
@@ -65,9 +65,10 @@ pub struct ProfileSpec {
     /// The minimum time for which a finished object is kept, whatever its TTL is, so that clients can read the result.
     /// There is none by default.
     pub min: SecondsSpec,
-    /// `Foreground` (the default), `Background` or `Orphan`.
+    /// The propagation policy for deleting expired objects: `Foreground` (the default), `Background` or `Orphan`.
     pub propagation: Option<String>,
-    /// `protectAnnotation`: objects with this annotation stay, unless its value is `false`. There is none by default.
+    /// `protectAnnotation`: the name of an annotation that protects objects from deletion, unless its value is `false`.
+    /// There is none by default.
     pub protect_annotation: Option<String>,
 }
 
@@ -75,10 +76,10 @@ pub struct ProfileSpec {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct FinishedSpec {
-    /// The path of a list of conditions, usually `status.conditions`. The object has finished when a condition with one
-    /// of the types below has the status `True`.
+    /// The path of a list of conditions, usually `status.conditions`. The object has finished when a condition whose
+    /// type is in `success` or `failure` has the status `True`.
     pub conditions: Option<String>,
-    /// The path of the phase field. The object has finished when its value is in `success` or `failure`.
+    /// The path of the phase field. The object has finished when its phase is in `success` or `failure`.
     pub phase: Option<String>,
     /// The condition types or phases of objects that succeeded.
     pub success: Vec<String>,
@@ -114,7 +115,8 @@ pub struct DefaultSpec {
     pub also_controlled: bool,
 }
 
-/// Seconds after a success and after a failure. `None` means unset. In a file, a single number sets both.
+/// A number of seconds, with separate values for objects that succeeded and objects that failed. In a configuration
+/// file, a single number sets both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Seconds")]
 pub struct SecondsSpec {

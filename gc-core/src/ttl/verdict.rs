@@ -6,7 +6,8 @@ use crate::api::{Field, MetaRef};
 use crate::ttl::Profile;
 use crate::ttl::spec::shorten;
 
-/// The values of annotations and labels are strings, so a TTL is accepted as text there.
+/// The path prefixes under which a TTL may be a string, because the values of annotations and labels are always
+/// strings.
 const TEXT_FIELDS: [&str; 2] = ["metadata.annotations.", "metadata.labels."];
 
 /// The decision about an object. Only [`Verdict::DueAt`] can lead to a deletion.
@@ -26,7 +27,7 @@ pub enum Verdict {
     NoFinishTime(String),
     /// The object expires at `due_ms`.
     DueAt {
-        /// Unix milliseconds.
+        /// The finish time plus the TTL, or plus the profile's minimum if that is longer, in Unix milliseconds.
         due_ms: i64,
         /// When it finished, in Unix milliseconds.
         finished_ms: i64,
@@ -192,8 +193,8 @@ impl Profile {
     }
 }
 
-/// Parses a finish time. Times at or before the Unix epoch are invalid, because some languages write them for an unset
-/// time.
+/// Parses a finish time. Times at or before the Unix epoch are invalid, because some programming languages serialize an
+/// unset time that way.
 fn finish_time(value: Option<&Value>, place: &str) -> Result<i64, String> {
     let text = match value {
         None | Some(Value::Null) => return Err(format!("{place} is missing")),

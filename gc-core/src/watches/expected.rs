@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 const WITHOUT_STORED_OBJECTS: [&str; 3] =
     ["metrics.k8s.io", "custom.metrics.k8s.io", "external.metrics.k8s.io"];
 
-/// Whether objects of this group version can have owners.
+/// Whether this group version may store objects, which could have owners. It is false only for the metrics APIs.
 pub(crate) fn may_have_stored_objects(group_version: &str) -> bool {
     let group = group_of(group_version);
     !WITHOUT_STORED_OBJECTS.contains(&group)
@@ -54,10 +54,11 @@ struct Definition {
     resource_version: String,
     /// Whether the object has been observed since the current list began.
     is_listed: bool,
-    /// A flag that needs a separate read, and the resourceVersion for which it is valid.
+    /// A flag that the watched metadata lacks, so that it needs a separate read, and the resourceVersion for which the
+    /// flag is valid. `None` before the first read.
     ///
     /// For a CustomResourceDefinition, the flag says whether its resource is served. It is false after a name conflict,
-    /// or if no version is marked as served. For an APIService, it says whether the API is aggregated.
+    /// or if no version is marked as served. For an APIService, the flag says whether the API is aggregated.
     status: Option<(bool, String)>,
 }
 
@@ -123,7 +124,8 @@ impl ExpectedKinds {
     /// Records whether an APIService is served by an aggregated API server.
     pub(crate) fn record_aggregated(&mut self, api_service: &str, is_aggregated: bool) {
         if let Some(api_service) = self.api_services.get_mut(api_service) {
-            // The flag may be stale. In that case a status update follows soon, and triggers another read.
+            // The APIService may have changed since `is_aggregated` was read. In that case a status update follows
+            // soon, and triggers another read.
             api_service.status = Some((is_aggregated, api_service.resource_version.clone()));
         }
     }
@@ -157,7 +159,7 @@ impl ExpectedKinds {
         self.api_services.get(&format!("{version}.{group}")).is_some_and(Definition::is_aggregated)
     }
 
-    /// The resource and group of each definition that may have objects.
+    /// The resource and group of each CRD that may have objects.
     pub(crate) fn defined(&self) -> impl Iterator<Item = (&str, &str)> {
         let definitions = self.definitions.iter().filter(|(_, definition)| definition.may_have_objects());
         definitions.filter_map(|(name, _)| name.split_once('.'))

@@ -12,7 +12,8 @@ use super::{DiscoveryTrigger, Notice, Output};
 use crate::State;
 use crate::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, WatchEvent};
 
-/// The timeout for the initial lists. When it expires, collection starts with the resources listed so far (S4).
+/// How long collection waits for all resources to be listed, at startup (S4) and after a restore, or for watches to
+/// reconnect after an outage (S7). After this timeout, collection runs with the resources that are available.
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
 /// The maximum number of CRDs that are read after each discovery response. When a server has just started, hundreds of
 /// kinds are missing for a few seconds, and most reads would be wasted.
@@ -42,7 +43,7 @@ pub struct GraphBuilder {
     phase: Phase,
     is_discovered: bool,
     first_lists_due: Option<Duration>,
-    /// When collection was paused because no API server responded. The next response resets it to `None`.
+    /// When collection was paused because no API server responded. `None` once a server has responded again.
     silent_since: Option<Duration>,
 }
 
@@ -86,9 +87,9 @@ impl GraphBuilder {
         state.set_now(now);
     }
 
-    /// Records that an API server has responded, even with an error status. If collection is paused because no server
-    /// responded, this starts the pause's timeout, so that the other watches have time to reconnect. An open watch
-    /// alone is not enough, because its connection may have died silently.
+    /// Checks whether `event` is a response from an API server, even an error status. If collection is paused because
+    /// no server responded, the first response restarts the pause's timeout, so that the other watches have time to
+    /// reconnect. A watch that merely stays open does not count, because its connection may have died silently.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,
@@ -209,7 +210,7 @@ impl GraphBuilder {
         }
     }
 
-    /// Compares the expected kinds with discovery again.
+    /// Recomputes which expected kinds are missing from discovery (S8).
     fn update_missing_kinds(&mut self, state: &mut State) {
         self.monitors.find_missing();
         state.watches.set_missing_kinds(self.monitors.missing());
@@ -276,10 +277,9 @@ impl GraphBuilder {
         }
     }
 
-    /// Handles a server that returned older data than before (S7), and restarts running attempts. For kube-apiserver,
-    /// all proofs of absence are discarded, and collection pauses until everything is relisted. An aggregated API has
-    /// separate storage and often resets its resourceVersions, so only that API's proofs are discarded and its
-    /// resources relisted, without a pause.
+    /// Handles a server that returned older data than before, as after a restore (S7). For kube-apiserver, all proofs
+    /// of absence are discarded, and collection pauses until everything is relisted. An aggregated API has separate
+    /// storage and often resets its resourceVersions, so only its own resources are relisted, without a pause.
     fn start_again(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
         let Some(resource) = self.monitors.get(id).map(|monitor| monitor.resource.clone()) else { return };
         let (first, version) = (out.notices.len(), version.to_owned());
@@ -318,7 +318,8 @@ impl GraphBuilder {
     fn resume_if_ready(&mut self, now: Duration, were_all_lost: bool, out: &mut Output) {
         let is_back = were_all_lost && !self.monitors.are_all_lost();
         if is_back && self.phase != Phase::Collecting {
-            // Restart the timeout. It equals the maximum back-off, so the other watches have time to reconnect.
+            // The first watch has reconnected after an outage, so restart the timeout. It equals the maximum back-off
+            // of a watch, so the other watches have time to reconnect too.
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
         }
         self.collect_if_all_listed(out);
@@ -351,7 +352,7 @@ impl GraphBuilder {
     }
 
     /// Call this at the time that [`GraphBuilder::due`] returns. Collection then starts with the resources that have
-    /// been listed (S4).
+    /// been listed (S4). If no server responds or nothing is listed yet, the timeout starts again instead.
     pub fn first_lists_due(&mut self, now: Duration, out: &mut Output) {
         if self.first_lists_due.is_none_or(|due| now < due) {
             return;
@@ -409,8 +410,8 @@ impl GraphBuilder {
     }
 }
 
-/// Registers and unregisters watches in `state`, according to `out.notices[first..]`. This happens before a watch
-/// opens, because owners must already wait for it (O3).
+/// Registers and unregisters watches in `state`, according to `out.notices[first..]`. A watch is registered before it
+/// opens, so that owners in foreground deletion already wait for it to catch up (O3).
 fn update_watches(state: &mut State, first: usize, out: &mut Output) {
     for notice in out.notices.iter().skip(first) {
         match notice {

@@ -12,17 +12,17 @@
 //!
 //! let (mut state, mut builder) = (State::new(Options::default()), GraphBuilder::default());
 //! let config_maps = ApiResource {
-//!     group: "".into(), version: "v1".into(), resource: "configmaps".into(), kind: "ConfigMap".into(), namespaced: true,
-//!     preferred: true, can_delete: true, can_list: true, can_watch: true,
+//!     group: "".into(), version: "v1".into(), resource: "configmaps".into(), kind: "ConfigMap".into(),
+//!     namespaced: true, preferred: true, can_delete: true, can_list: true, can_watch: true,
 //! };
 //! let discovery = Discovery { resources: vec![config_maps], ..Discovery::default() };
 //!
-//! // Discovery names a resource, so a reader is to be started.
+//! // Discovery returns a resource, so the builder asks the caller to start a reader.
 //! let (mut output, now) = (Output::default(), Duration::ZERO);
 //! builder.discovered(&mut state, now, &discovery, &mut output);
 //! let Notice::Start(monitor, _) = output.notices.remove(0) else { panic!() };
 //!
-//! // The objects that it lists are added to the graph. When the list is complete, collection starts.
+//! // The objects that the reader lists are added to the graph. When the list is complete, collection starts.
 //! let meta = MetaRef { uid: "u", name: "a", namespace: "ns", ..MetaRef::default() };
 //! let listed = WatchEvent::Listed(MetaBatch::from(&meta));
 //! for event in [WatchEvent::ListStarted, listed, WatchEvent::ListDone("7".into())] {
@@ -51,15 +51,15 @@ use crate::api::{ApiResource, Error, Malformed};
 pub struct Output {
     /// Objects to add to the queues.
     pub effects: Vec<Effect>,
-    /// Readers to start or stop, requests to send, and events to log, in order.
+    /// Readers to start or stop, requests to send, and messages to log. The caller must process them in order.
     pub notices: Vec<Notice>,
 }
 
-/// See [`Output::notices`].
+/// An action that the caller must take, or an occurrence that it may log. See [`Output::notices`].
 #[derive(Clone, Debug)]
 pub enum Notice {
-    /// Start a reader that lists and watches this resource, and reports its events with this ID. It replaces an
-    /// existing reader of the same source.
+    /// Start a reader that lists and watches this resource, and reports its events with this ID. The new reader
+    /// replaces an existing reader with the same [`MonitorId::source`].
     Start(MonitorId, ApiResource),
     /// The resource is no longer served. Stop its reader.
     End(MonitorId, ApiResource),
@@ -74,7 +74,7 @@ pub enum Notice {
     ListApiServices(ApiResource),
     /// A list is complete. The flag is true for the watch's initial list.
     Listed(MonitorId, bool),
-    /// A list or watch failed. The flag says whether the error differs from the last one.
+    /// A list or watch failed. The flag is true if the error differs from this watch's previous error.
     Failed(MonitorId, Error, bool),
     /// The resourceVersion of this watch has decreased too often. Further decreases are not treated as restores from a
     /// backup.
@@ -82,11 +82,11 @@ pub enum Notice {
     /// An object has become malformed (S9). Until it is repaired, it is neither deleted nor patched, and its owners
     /// wait for it.
     Malformed(Coordinate, Malformed),
-    /// Discovery returned no resources. This changes nothing.
+    /// Discovery returned no resources. The response is ignored, and the existing watches continue.
     NothingServed,
     /// The first discovery response has arrived. Collection now waits for the initial lists.
     Discovered,
-    /// Start no attempts until [`Notice::Collecting`], because no server answers.
+    /// Start no attempts until [`Notice::Collecting`], because a watch cannot reach the API server.
     PausedWithoutServer,
     /// Start no attempts until [`Notice::Collecting`], because the server was restored from a backup: the watch of this
     /// resource saw its resourceVersion decrease to this value. All resources are listed again.
@@ -94,9 +94,9 @@ pub enum Notice {
     /// An aggregated API was restored or restarted: the watch of this resource saw its resourceVersion decrease to this
     /// value. The resources of this API are listed again, and collection continues.
     ListingAgain(ApiResource, String),
-    /// The initial lists have timed out and none has completed, so there is nothing to collect. The text is the last
-    /// error of one of the watches.
+    /// The initial lists have timed out and none has completed, so there is nothing to collect. The string is the last
+    /// error of one of the watches, if any has failed.
     NothingListed(String),
-    /// Attempts may start, for this reason.
+    /// Attempts may start. The string gives the reason, for example "everything is listed".
     Collecting(&'static str),
 }

@@ -13,16 +13,15 @@ use super::stored_versions::StoredVersions;
 use crate::Kinds;
 use crate::api::{ApiResource, Discovery, Error, MetaRef};
 
-/// How long a resource without a CRD must be missing from discovery before its watch is stopped. It must also be
-/// missing from more than one response.
+/// How long a resource must be missing from discovery before its watch is stopped. The watch is kept for as long as a
+/// CRD or APIService says that the resource should exist.
 const MISSING_FOR: Duration = Duration::from_secs(3);
-/// Replaces [`MISSING_FOR`] if the definitions are unknown, because the server has no CustomResourceDefinitions (kcp)
-/// or they have not been listed yet. An API server that has just started needs several seconds to return its custom
-/// resources.
+/// Replaces [`MISSING_FOR`] while the CRDs and APIServices have not been listed, or if the server has neither (kcp). It
+/// is longer because an API server that has just started omits its custom resources from discovery for several seconds.
 const MISSING_FOR_WITHOUT_DEFINITIONS: Duration = Duration::from_secs(15);
-/// How many resourceVersion decreases of one watch count as restores. After that, its resourceVersions are assumed not
-/// to be monotonic, as on an aggregated server with a counter per replica; otherwise the resource would keep pausing
-/// collection. A real restore affects all resources, so another watch detects it.
+/// How many resourceVersion decreases of one watch count as restores from a backup. Further decreases are ignored, so
+/// that a server with one counter per replica cannot keep pausing collection. A real restore affects all resources, so
+/// another watch still detects it.
 const RESTORES_MAX: u32 = 3;
 /// A watch considers its server unreachable after this many consecutive connection errors. A single error is normal:
 /// proxies close idle connections, and servers close all connections during a failover.
@@ -35,7 +34,8 @@ const FAILING_MAX: Duration = Duration::from_secs(600);
 /// The group and the plural name of a resource.
 type GroupResource = (String, String);
 
-/// Identifies one run of a watch. Events of earlier runs are ignored.
+/// Identifies one reader of a watched resource. A replacement reader gets a new ID, so that late events of the old
+/// reader can be ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MonitorId {
     /// The ID of the watch in the graph.
@@ -61,18 +61,19 @@ pub struct Monitor {
     version: u64,
     /// How often the resourceVersion has decreased.
     restores: u32,
-    /// Number of connection errors in a row.
+    /// The number of connection errors since the watch last completed a list or reconnected.
     lost: u32,
     missing_since: Option<Duration>,
-    /// Whether the path is not served or the reader has died. If so, a new reader starts without back-off when
-    /// discovery next returns the resource.
+    /// True if the reader must be replaced: its URL returned 404, its thread died or did not start, or it was failing
+    /// when its resource reappeared in discovery. The next discovery response that contains the resource starts a new
+    /// reader, without back-off.
     is_unserved: bool,
     /// Whether an aggregated API server has ever served this version. Its APIService may be gone by now.
     is_aggregated: bool,
 }
 
 impl Monitor {
-    /// The current run of this watch.
+    /// The ID of this watch's current reader.
     pub fn id(&self) -> MonitorId {
         self.id
     }
@@ -112,15 +113,16 @@ impl Monitor {
         Defines::of(&self.resource)
     }
 
-    /// Records the resourceVersion of an event or a bookmark. If a later list has a lower resourceVersion, the server
-    /// was restored from a backup. Comparing only the lists could miss this.
+    /// Records the resourceVersion of an event or a bookmark, so that a later list with a lower one reveals a restore.
+    /// The previous list's version is not enough to detect a restore, because the backup may be newer than that list.
     pub(crate) fn record_version(&mut self, version: &str) {
         if let Some(version) = parse_version(version) {
             self.version = self.version.max(version);
         }
     }
 
-    /// Records the end of a list by namespace: a server answers, although the resource is still broken.
+    /// Records that the resource was listed namespace by namespace (S11). This shows that the server is reachable,
+    /// although the cluster-wide list still fails.
     pub(crate) fn listed_by_namespace(&mut self) {
         self.lost = 0;
         self.is_listed_by_namespace = true;
@@ -170,8 +172,8 @@ impl Monitor {
         self.restores <= RESTORES_MAX
     }
 
-    /// Records a failed list or watch. Returns whether `error` differs from the previous error, and whether the server
-    /// now counts as unreachable for the first time since it last responded.
+    /// Records a failed list or watch. Returns whether `error` differs from the previous error, and whether this
+    /// failure has made [`Monitor::is_lost`] true.
     pub(crate) fn failed(&mut self, error: &Error) -> (bool, bool) {
         let mut is_newly_lost = false;
         if matches!(error, Error::Transport { .. }) {
@@ -186,7 +188,7 @@ impl Monitor {
     }
 }
 
-/// The type of a complete list.
+/// How a complete list relates to the earlier lists of the same watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Listed {
     /// The first list of this watch.
@@ -211,8 +213,8 @@ pub struct Monitors {
     last: Discovery,
     /// When discovery began to fail, by group version.
     failing_since: BTreeMap<String, Duration>,
-    /// Group versions that had no watch and whose discovery has failed for longer than [`FAILING_MAX`]. They do not
-    /// count as missing, so owners do not wait for them.
+    /// Group versions that have no watch, and whose discovery has failed for longer than [`FAILING_MAX`]. They do not
+    /// count as missing, so owners that are deleted with the Orphan policy do not wait for them.
     unwatched: BTreeSet<String>,
     /// The resources of each group and version. If discovery fails for a version, its last known resources are kept for
     /// [`FAILING_MAX`].
@@ -229,7 +231,8 @@ pub struct Monitors {
 pub(crate) struct Updated {
     /// The new kinds, or `None` if they have not changed.
     pub kinds: Option<Kinds>,
-    /// Whether a resource is missing and its watch has not ended yet, so that discovery must run again soon.
+    /// True if discovery must run again soon, because the response lacks a watched resource, an expected kind, or the
+    /// group of an APIService.
     pub needs_discovery: bool,
 }
 
@@ -239,7 +242,7 @@ impl Monitors {
         Monitors { ignored, ..Monitors::default() }
     }
 
-    /// The watch with this ID, unless it has ended.
+    /// The watch with this ID, or `None` if the watch has ended or its reader has been replaced.
     pub fn get(&self, id: MonitorId) -> Option<&Monitor> {
         self.by_source.get(&id.source).filter(|monitor| monitor.id == id)
     }
@@ -253,8 +256,8 @@ impl Monitors {
         self.by_source.get_mut(&id.source).filter(|monitor| monitor.id == id)
     }
 
-    /// Records the error of a watch. Returns whether the next discovery should switch the watch to the storage version
-    /// (S10).
+    /// Records the error of a watch. Returns whether the next discovery should switch the watch to another version: to
+    /// the storage version, or back to the preferred one (S10).
     pub(crate) fn record_stored_version(&mut self, id: MonitorId, error: &Error, now: Duration) -> bool {
         let monitor = self.by_source.get(&id.source).filter(|it| !it.is_aggregated);
         monitor.is_some_and(|it| self.stored_versions.record_error(&it.resource, error, now))
@@ -276,8 +279,8 @@ impl Monitors {
         }
     }
 
-    /// The expected kinds that discovery does not return, as `resource.group` (S8). Without them, the view of the
-    /// cluster is incomplete.
+    /// The expected kinds that discovery does not return (S8), as `resource.group` or as `all kinds of …`. While any is
+    /// missing, the view of the cluster is incomplete.
     pub fn missing(&self) -> &[String] {
         &self.missing
     }
@@ -325,7 +328,8 @@ impl Monitors {
         self.failing_since.get(api_version).is_some_and(is_long) && !self.iter().any(works)
     }
 
-    /// `failed` contains the group versions for which the response is not reliable.
+    /// Updates the kinds and the watches from `discovery`. The group versions in `failed` keep their previous kinds and
+    /// watches, because the response is not reliable for them.
     fn apply_discovery(
         &mut self,
         discovery: &Discovery,
@@ -339,8 +343,8 @@ impl Monitors {
             discovery.resources.iter().filter(|r| self.is_wanted(r)).cloned().collect();
         self.end_missing(&wanted, failed, now, updated, notices);
         for resource in wanted {
-            // When discovery fails for the preferred version, the response prefers another version. Keep the existing
-            // watch for now.
+            // If discovery fails for the watched version, the response marks another version as preferred. Keep the
+            // existing watch, because the failure may be temporary.
             let is_kept = |it: &Monitor| failed.contains(&*it.api_version);
             if self.monitor_of(&resource).is_some_and(is_kept) {
                 continue;
@@ -375,7 +379,7 @@ impl Monitors {
         }
     }
 
-    /// Compares the expected kinds with the last discovery response (S8).
+    /// Recomputes [`Monitors::missing`] by comparing the expected kinds with the last discovery response (S8).
     pub(crate) fn find_missing(&mut self) {
         let named: HashSet<(&str, &str)> =
             self.last.resources.iter().map(|r| (r.resource.as_str(), r.group.as_str())).collect();
@@ -398,7 +402,8 @@ impl Monitors {
         self.missing = missing;
     }
 
-    /// Counts a new or changed definition as missing until discovery returns its resource.
+    /// Counts the resource of a new or changed CRD as missing until discovery returns it, unless it is already watched
+    /// or is ignored.
     pub(crate) fn add_missing(&mut self, definition: &str) {
         let Some((resource, group)) = definition.split_once('.') else { return };
         let name = (group.to_owned(), resource.to_owned());
@@ -436,8 +441,8 @@ impl Monitors {
         defining.peek().is_some() && defining.all(Monitor::is_synced)
     }
 
-    /// An owner reference is resolved to the first resource of its kind. So resources that can be listed, watched and
-    /// deleted come first (D18).
+    /// Builds the table that resolves kinds to resources. A kind resolves to its first resource, so resources that can
+    /// be listed, watched and deleted come first (D18).
     fn to_kinds(&self) -> Kinds {
         let is_complete = |r: &&ApiResource| r.can_list && r.can_watch && r.can_delete;
         let (complete, partial): (Vec<_>, Vec<_>) = self.kinds.values().flatten().partition(is_complete);
@@ -483,8 +488,8 @@ impl Monitors {
             let is_expected = !is_named && self.is_expected(&monitor.resource);
             let Some(monitor) = self.by_source.get_mut(&source) else { continue };
             if is_named {
-                // The resource is served again. If the reader has failed in the meantime, replace it, instead of
-                // waiting for its back-off.
+                // If the resource has just reappeared in discovery and its reader is failing, replace the reader
+                // instead of waiting for its back-off.
                 let was_missing = monitor.missing_since.take().is_some();
                 monitor.is_unserved |= was_missing && monitor.last_error.is_some();
                 continue;

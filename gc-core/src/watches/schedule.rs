@@ -6,9 +6,9 @@ use crate::api::{Discovery, Error};
 
 /// The normal interval between discoveries, as in kube-controller-manager.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// The delays between discoveries after a definition has changed. A new resource is served a moment after its
-/// definition was created. A deleted one is served until its objects are gone. The last discovery runs late enough to
-/// end the watch of a missing resource.
+/// The delays between discoveries after a CRD or APIService has changed. Discovery is repeated because it reflects a
+/// change late: a new resource appears after a moment, and a deleted one stays until its objects are gone. The last
+/// discovery runs late enough to end the watch of a missing resource.
 const AFTER_CHANGE: [Duration; 5] = [
     Duration::from_millis(50),
     Duration::from_millis(250),
@@ -16,10 +16,11 @@ const AFTER_CHANGE: [Duration; 5] = [
     Duration::from_secs(2),
     Duration::from_secs(4),
 ];
-/// The initial back-off after a failure. It doubles with each failure, so a starting server is found quickly and an
-/// unavailable server gets few requests.
+/// The initial back-off after a failed or partial discovery. It doubles each time, so a starting server is found
+/// quickly and an unavailable server gets few requests.
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
-/// The maximum delay after failures. A longer one would delay the start of collection.
+/// The maximum back-off while discovery fails completely. A longer one would delay the start of collection. After
+/// partial responses, the back-off grows up to `INTERVAL` instead.
 const AFTER_FAILURES_MAX: Duration = Duration::from_secs(8);
 /// The initial back-off while a resource is missing from discovery. It doubles each time, up to `INTERVAL`.
 const WHILE_MISSING: Duration = Duration::from_secs(1);
@@ -58,9 +59,9 @@ impl DiscoveryResult {
 /// Calculates when discovery runs next.
 #[derive(Clone, Debug)]
 pub struct Schedule {
-    /// Number of discoveries since the last change, up to the length of [`AFTER_CHANGE`].
+    /// The index of the next delay in [`AFTER_CHANGE`]. It equals the array's length if there was no recent change.
     since_change: usize,
-    /// Number of failures in a row.
+    /// Number of failed or partial discoveries in a row.
     failures: u32,
     /// Number of discoveries in a row in which a resource was missing.
     missing: u32,

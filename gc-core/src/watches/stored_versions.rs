@@ -11,10 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery, Error};
 
-/// How long to stay on the preferred version after the storage version has also failed. Meanwhile, the resource is
-/// listed per namespace (S11), and each version switch would interrupt those lists.
+/// How long a namespaced resource stays on the preferred version after the storage version has also failed. The wait is
+/// long because the resource can still be listed per namespace (S11), and each version switch would interrupt those
+/// lists.
 const NAMESPACED_INTERVAL: Duration = Duration::from_secs(600);
-/// Like `NAMESPACED_INTERVAL`, but shorter, because a cluster-scoped resource cannot be listed at all meanwhile.
+/// Like `NAMESPACED_INTERVAL`, for cluster-scoped resources. It is shorter, because such a resource cannot be listed at
+/// all while its watched version fails.
 const CLUSTER_SCOPED_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The version to watch and the time of this choice, by `resource.group`. An empty version means the preferred one.

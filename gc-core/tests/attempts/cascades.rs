@@ -329,8 +329,8 @@ fn r5e_a_release_does_not_apply_to_the_next_restore() {
     "#]]);
 }
 
-/// When a CRD is deleted, the dependents of all its objects count as one cascade. This includes the dependents of the
-/// second owner, which still exists at the first check.
+/// When a CRD is deleted, the dependents of all its objects count as one cascade. This includes the dependents of owner
+/// `b`, which still exists when the cascade is first counted.
 #[test]
 fn r5f_deleted_definition_is_one_cascade() {
     check_with_cascade_limits(expect![[r#"
@@ -375,8 +375,8 @@ fn r5f_owners_deleted_by_users_are_not_grouped() {
     "#]]);
 }
 
-/// An aggregated API temporarily omits objects from its list, so their dependents are held as one cascade. The
-/// dependents of an owner that a user deletes meanwhile are still collected.
+/// An aggregated API temporarily omits owners `a` and `b` from its list, so their dependents are held as one cascade.
+/// The dependent of `c`, which a user deletes while that cascade is held, is still collected.
 #[test]
 fn r5f_owners_missing_in_a_list_are_one_cascade() {
     check_with_cascade_limits(expect![[r#"
@@ -710,7 +710,8 @@ fn r5e_cluster_scoped_owner_keeps_its_own_limit() {
     "#]]);
 }
 
-/// The script line for an object of a forest, given its index and its owner's index.
+/// Builds the script line for one object, given its index and its owner's index. The object has no owner unless the
+/// owner's index is lower than its own.
 fn line(verb: &str, (object, owner): (usize, usize)) -> Vec<String> {
     let owners = if owner < object { format!("owners=[cm/{owner}#{owner}]") } else { "owners=[]".into() };
     [verb, &format!("cm/{object}"), "@ns", &format!("uid={object}"), &owners].map(str::to_owned).into()

@@ -25,7 +25,7 @@ fn next_coordinate(dependents: &str) -> String {
 #[test]
 fn g9_reference_alternate_owner() {
     let cases = [
-        // Another version, kind, namespace or name.
+        // The second dependent refers to the owner by another version, kind, namespace or name.
         "pod/1 @ns1 owners=[cm/p#u]\npod/2 @ns1 owners=[configmap/xx/p#u]",
         "pod/1 @ns1 owners=[cm/p#u]\npod/2 @ns1 owners=[xxx/v1/p#u]",
         "pod/1 @ns1 owners=[cm/p#u]\npod/2 @ns2 owners=[cm/p#u]",

@@ -257,7 +257,8 @@ fn d9_item_with_dependents_is_deleted_in_foreground() {
     "#]]);
 }
 
-/// A second DELETE changes the policy of the first owner to Background while the second owner is read.
+/// Owner `a` is read in foreground deletion. While the attempt reads the other owner, a second DELETE changes the
+/// policy of `a` to Background. The dependent must stay, because `a` still exists and no longer waits for it.
 #[test]
 fn d5_owner_that_stops_waiting_keeps_its_dependent() {
     check(expect![[r#"
@@ -271,8 +272,8 @@ fn d5_owner_that_stops_waiting_keeps_its_dependent() {
     "#]]);
 }
 
-/// An object in another namespace must not cause references to be made non-blocking. Otherwise a tenant could make
-/// somebody else's owner disappear before its dependents.
+/// `bait` is in another namespace, so it must not cause the owner references of `middle` to be made non-blocking.
+/// Otherwise a tenant could make somebody else's owner disappear before its dependents.
 #[test]
 fn d9_dependent_in_another_namespace_unblocks_nothing() {
     check(expect![[r#"
@@ -492,7 +493,7 @@ fn d3_cycle_of_blocking_references_is_broken() {
         > patch ns/c {"metadata":{"ownerReferences":[{"blockOwnerDeletion":false,"uid":"b"}],"resourceVersion":"3","uid":"c"}} -> c v3'
         > = was in a blocking cycle; 1 owner references made non-blocking
         ---
-        // The live object's reference has been made non-blocking in the meantime.
+        // On the server, the reference from `c` to `b` is already non-blocking, so no patch is needed.
         both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting owners=[cm/c#c!]
         both cm/b @ns uid=b finalizers=[foregroundDeletion] deleting owners=[cm/a#a!]
         both cm/c @ns uid=c rv=3 finalizers=[foregroundDeletion] deleting owners=[cm/x#x! cm/b#b!]
@@ -501,7 +502,7 @@ fn d3_cycle_of_blocking_references_is_broken() {
         attempt c
         > read ns/c -> c v4; = waits for blocking dependents that are being deleted
         ---
-        // The object was deleted a second time, with the policy Orphan.
+        // On the server, `c` was deleted again with the Orphan policy, so it no longer waits for dependents.
         both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting owners=[cm/c#c!]
         both cm/b @ns uid=b finalizers=[foregroundDeletion] deleting owners=[cm/a#a!]
         both cm/c @ns uid=c rv=3 finalizers=[foregroundDeletion] deleting owners=[cm/x#x! cm/b#b!]
@@ -852,7 +853,7 @@ fn d17_item_waits_while_a_reference_needs_the_kind() {
 #[test]
 fn s7_owner_found_by_a_read_is_not_absent() {
     check(expect![[r#"
-        // The server was restored from a backup without going back in its resourceVersions (etcd's `--bump-revision`).
+        // The server was restored from a backup, but its resourceVersions did not decrease (etcd's `--bump-revision`).
         graph cm/owner @ns uid=o
         graph cm/first @ns uid=f owners=[cm/owner#o]
         gone cm/owner @ns uid=o
@@ -1110,7 +1111,7 @@ fn d6_d17_impossible_coordinates_are_skipped() {
         > AttemptToDelete(Uid("c"))
         counts
         > absent owners 1, unconfirmed reads 0, virtual nodes 1, waiting items 0, awaited kinds 0
-        // A later dependent must be checked, too.
+        // A dependent that appears after the owner was found absent must be queued too.
         graph cm/e @ns uid=e owners=[cm/q#o]
         effects
         > AttemptToDelete(Uid("e"))
@@ -1148,8 +1149,9 @@ fn owner_with_unserved_and_served_kind() -> (World, Coordinate) {
     (world, late)
 }
 
-/// Found by simulation. The only dependent that refers to the owner by a served kind is deleted before the finding is
-/// applied. The virtual owner must then wait for the unserved kind.
+/// Found by simulation. An attempt finds that a virtual owner cannot be read under an unserved kind. Before this
+/// finding is applied, the only dependent that uses a served kind is deleted, so the owner must wait for the unserved
+/// kind.
 #[test]
 fn d7_g9_unserved_kind_is_awaited_if_alternative_disappears() {
     let (mut world, late) = owner_with_unserved_and_served_kind();
@@ -1164,8 +1166,8 @@ fn d7_g9_unserved_kind_is_awaited_if_alternative_disappears() {
     assert_eq!(world.effects(), r#"AttemptToDelete(Uid("o"))"#);
 }
 
-/// If the owner is absent under the served kind, there is nothing to read until the other kind is served. The node must
-/// not be requeued in a loop.
+/// Two dependents refer to one owner, by a served and by an unserved kind. Once the owner is found absent under the
+/// served kind, its virtual node must wait for the unserved kind instead of being requeued in a loop.
 #[test]
 fn d7_g9_unserved_kind_is_awaited_if_alternatives_are_absent() {
     let (mut world, late) = owner_with_unserved_and_served_kind();

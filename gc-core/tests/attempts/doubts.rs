@@ -69,7 +69,8 @@ fn d16_o2_kubernetes_98471_one_404_for_a_dependent_keeps_its_owner() {
     "#]]);
 }
 
-/// The owner is the same object, whichever API version the reference uses.
+/// The reference uses another API version than the watch. The owner in the graph still proves that the owner exists, so
+/// the attempt sends no read that could get a wrong 404.
 #[test]
 fn d16_kubernetes_98471_owner_in_another_version_needs_no_read() {
     check(expect![[r#"

@@ -1,4 +1,5 @@
-//! The graph's proofs replace reads (D15): one request instead of three, with the same result.
+//! Attempts that decide from the graph instead of reading the object and its owner (D15). A deletion then takes one
+//! request instead of three.
 
 use expect_test::expect;
 use gc_graph::{Observation, OwnerReferenceRef, SourceId};
@@ -164,8 +165,8 @@ fn d15_earlier_reads_survive_a_shared_read() {
     "#]]);
 }
 
-/// An attempt waits for another attempt's read. Meanwhile, its proof that the first owner is absent expires, and a
-/// restore brings that owner back. The attempt must retry instead of deleting.
+/// The attempt for `c` waits for another attempt's read of its second owner. During this wait, the proof that its first
+/// owner is absent expires, and a restore brings that owner back. The attempt must retry instead of deleting.
 #[test]
 fn d15_s7_proofs_expire_while_waiting_for_shared_reads() {
     check_from_graph(expect![[r#"
@@ -181,8 +182,9 @@ fn d15_s7_proofs_expire_while_waiting_for_shared_reads() {
     "#]]);
 }
 
-/// The deletion of the first owner was observed three seconds earlier. Another attempt needs three more seconds to read
-/// the second owner. By then, the proof for the first owner has expired, but the proof for the second has not.
+/// The proof that the first owner of `c` is absent is three seconds old, and a shared read of the second owner takes
+/// three more. The first proof is then over the limit of five seconds, so the attempt must retry, although the second
+/// proof is still valid.
 #[test]
 fn d15_s7_older_proof_expires_during_a_shared_read() {
     check_from_graph(expect![[r#"
@@ -272,8 +274,9 @@ fn s7_d15_proof_in_the_graph_expires() {
     "#]]);
 }
 
-/// Found by simulation. The process was suspended after a watch had received an event, but before the graph had
-/// processed it. In the meantime, the server was restored from a backup, so the event must count as stale.
+/// Found by simulation. The process was suspended after a watch had received an owner's deletion, but before the graph
+/// had processed it. A restore during the suspension brought the owner back, so the proof's age must count from the
+/// event's arrival.
 #[test]
 fn s7_d15_proof_age_counts_from_the_events_arrival() {
     check_from_graph(expect![[r#"
@@ -359,8 +362,9 @@ fn d15_object_listed_under_two_kinds_is_read() {
     .assert_eq(&world.transcript());
 }
 
-/// Found by simulation (seed 13,835). A slow response says that the owner is in foreground deletion, but its policy has
-/// changed to Orphan meanwhile. The stale response must not be reused to delete a second dependent.
+/// Found by simulation (seed 13,835). A slow response says that the owner is in foreground deletion, but the policy
+/// changed to Orphan while the response was in flight. The stale response must not be reused to delete a second
+/// dependent.
 #[test]
 fn d15_s7_foreground_state_is_as_old_as_its_request() {
     check_from_graph(expect![[r#"
@@ -376,7 +380,8 @@ fn d15_s7_foreground_state_is_as_old_as_its_request() {
     "#]]);
 }
 
-/// The owner's 404 arrives so late that the proof has already expired.
+/// The owner's 404 takes six seconds, and a proof's age counts from the request. The attempt that sent the read may use
+/// the result, but the next attempt must read the owner again.
 #[test]
 fn d15_s7_absence_is_as_old_as_its_request() {
     check_from_graph(expect![[r#"

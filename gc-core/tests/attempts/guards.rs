@@ -60,8 +60,8 @@ fn d12_patches_keep_text_that_is_not_utf8() {
     }
 }
 
-/// Runs an attempt until it sends a patch, or returns its outcome. The attempt gets `refused` as the answer to its last
-/// request.
+/// Runs an attempt until it sends a patch (returns `None`) or ends (returns the outcome). `refused` is the reply to the
+/// patch at which the previous call stopped.
 fn next_patch(world: &mut World, attempt: &mut DeleteAttempt, refused: Option<Reply>) -> Option<Outcome> {
     let mut reply = refused;
     loop {
@@ -314,8 +314,8 @@ fn g9_d17_absent_cluster_scoped_owner_is_not_read_again() {
     assert!(!effects.contains("RateLimited"), "p has been read, from another namespace: {effects}");
 }
 
-/// After a 429, the server has not processed the request. The attempt ends, because its reads may be stale by the time
-/// of the retry.
+/// A 429 for any request must end the attempt. Repeating only that request would be unsafe, because the attempt's
+/// earlier reads may be stale after the delay.
 #[test]
 fn d14_too_many_requests_ends_the_attempt() {
     let worlds = [
@@ -350,7 +350,7 @@ fn d14_s7_delete_after_429_is_decided_again() {
         #1 429
         attempt c
         > delete ns/c c v7 Background -> 429; = will be tried again in 7000 ms: the server answered 429
-        // The server asked for a delay of seven seconds. In the meantime, it was restored from a backup.
+        // A restore during the seven-second delay may have brought the owner back, so the retry must read it.
         later 7
         attempt c
         > read ns/o -> o v1; = has an existing owner
@@ -378,7 +378,8 @@ fn s7_proofs_expire_while_waiting_for_responses() {
         = deleted (Background)
     "#]]
     .assert_eq(&transcript_at(2_500, ""));
-    // In the meantime, the server was restored from a backup and has the first owner again.
+    // With 2,501 ms per read, the first owner's proof is just over five seconds old after the second read. The retry
+    // reads that owner again, and finds that a restore has brought it back.
     expect![[r#"
         read ns/g -> 404
         read ns/h -> 404
@@ -392,9 +393,9 @@ fn s7_proofs_expire_while_waiting_for_responses() {
     .assert_eq(&transcript_at(2_501, "after #2 live cm/g @ns uid=g"));
 }
 
-/// The deletion of the first owner was observed three seconds ago, and the second owner has to be read. During this
-/// read, the server was restored from a backup and has the first owner again. If the read is slow, the proof for the
-/// first owner must expire.
+/// The deletion of the first owner was observed three seconds ago. While the second owner is read, a restore brings the
+/// first one back. If that read takes more than two seconds, the first proof exceeds its limit of five seconds and must
+/// not be used.
 #[test]
 fn s7_proof_from_the_graph_expires_during_reads() {
     let transcript_at = |slow_by_ms: u64| {
@@ -444,8 +445,8 @@ fn s7_no_repeated_delete_with_expired_proofs() {
     }
 }
 
-/// A busy event loop may apply a finding late. The proof's age must count from the read, so after six seconds the owner
-/// is read again.
+/// A busy event loop may apply an attempt's finding late. The proof's age must count from the read, so a finding that
+/// is applied after six seconds has expired, and the owner is read again.
 #[test]
 fn s7_virtual_delete_is_as_old_as_its_request() {
     for (waited, reads) in [(4, 0), (6, 1)] {
@@ -463,7 +464,8 @@ fn s7_virtual_delete_is_as_old_as_its_request() {
     }
 }
 
-/// An attempt with thousands of owners prefetches some of them in parallel. The age of a proof counts from its request.
+/// An attempt for an object with many owners prefetches some of them in parallel. The age of each proof counts from
+/// when its request was sent, not from when the attempt processes the reply.
 #[test]
 fn f2_proofs_from_parallel_reads_expire_too() {
     for (waited, is_read_again) in [(4, false), (6, true)] {
@@ -562,8 +564,8 @@ fn d6_g9_absence_without_namespace_is_not_reused() {
     assert_eq!(world.attempt("c"), Outcome::Forget(Why::OwnerAlive));
 }
 
-/// The delete was based on the graph, which is stale: the owner exists again. The reference sets `controller` and
-/// `blockOwnerDeletion`, as controllers do.
+/// The first delete is based on a stale graph: the owner exists again. After the conflict, the attempt must discard the
+/// graph's proof of absence and keep the dependent.
 #[test]
 fn d15_conflict_discards_proofs_from_the_graph() {
     let mut world = World::deciding_from_graph(
@@ -617,8 +619,8 @@ fn d7_observed_deletion_proves_absence_of_unserved_owner() {
     }
 }
 
-/// Somebody deletes a CustomResourceDefinition. Discovery lacks the kind at once, but for a few seconds this is
-/// indistinguishable from a server that has just started.
+/// A CRD is deleted, and discovery omits its kind at once. For a few seconds, this looks the same as a server that has
+/// just started. So a dependent whose proof has expired must wait until the kind is known to be gone.
 #[test]
 fn d7_s8_dependents_are_deleted_although_their_owners_kind_is_gone() {
     check_from_graph(expect![[r#"
@@ -753,7 +755,8 @@ fn s7_restored_owner_no_longer_counts_as_orphaned() {
     "#]]);
 }
 
-/// The owner was observed in the preferred version of its kind. Its dependents may refer to another version.
+/// The owner's deletion was observed in one version of its kind. It must also count as proof for a dependent that
+/// refers to another version.
 #[test]
 fn d7_proof_for_a_deleted_kind_counts_in_every_version() {
     check_from_graph(expect![[r#"

@@ -16,7 +16,7 @@ fn answering(world: &str, reply: &str, requests: impl Iterator<Item = usize>) ->
     World::new(&script)
 }
 
-/// Number of patches that an attempt has sent before it ended with a retry.
+/// Asserts that the attempt ended with a retry, and returns the number of patches that it sent.
 fn patches(mut world: World, end: &Outcome) -> usize {
     assert!(matches!(end, Outcome::Retry(_)), "{end}");
     world.transcript().lines().filter(|line| line.starts_with("patch ")).count()
@@ -96,10 +96,11 @@ fn d11_changing_owners_end_the_attempt_after_ten_decisions() {
     assert_eq!(world.transcript().matches("delete ").count(), 10);
 }
 
-/// Users control the length of an owner chain, and the search holds the state lock, so it must be bounded.
+/// The search for a blocking cycle must be bounded, because it holds the state lock and users control the length of an
+/// owner chain.
 #[test]
 fn d3_cycle_search_visits_ten_thousand_owners() {
-    // Each object waits for the next one, and the last one waits for the first.
+    // Each object is owned by the next one, and the last one is owned by the first.
     let circle_of = |length: usize| {
         let mut script = String::new();
         for i in 0..length {
@@ -210,8 +211,8 @@ fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     }
 }
 
-/// The limit bounds memory: a waiting dependent takes a few bytes, but a dependent that is being orphaned takes
-/// hundreds.
+/// Dependents are orphaned in batches to bound memory: a waiting dependent takes a few bytes, but a dependent that is
+/// being orphaned takes hundreds.
 #[test]
 fn o1_at_most_1000_dependents_are_released_at_once() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
@@ -311,7 +312,8 @@ fn o1_late_watch_hides_none_of_many_owners() {
     assert!(matches!(orphan("graph"), Outcome::Retry(_)));
 }
 
-/// The dependent's own attempt also removes the reference to `o`, so it must not trust the graph either.
+/// A `DeleteAttempt` for the dependent also removes the reference to `o`, which is being deleted with Orphan. The graph
+/// may be stale, so the attempt must first confirm with a read that one of the 16 other owners exists.
 #[test]
 fn o1_delete_attempt_confirms_one_of_many_owners() {
     let attempt = |known_to: &str| {
@@ -327,7 +329,8 @@ fn o1_delete_attempt_confirms_one_of_many_owners() {
     assert!(attempt("graph").to_string().contains("a read did not find owner ConfigMap.v1 ns/x0"));
 }
 
-/// `lost` is gone, but still in the graph. It is classified before a watch shows that `o` orphans the dependent.
+/// Owner `lost` is gone, but still in the graph, so the attempt assumes that it exists. Later in the attempt, a watch
+/// shows that `o` is being deleted with Orphan. `lost` must then be read before the reference to `o` is removed.
 #[test]
 fn o1_orphaning_during_an_attempt_hides_no_lost_owner() {
     let mut world = World::new(
@@ -341,7 +344,8 @@ fn o1_orphaning_during_an_attempt_hides_no_lost_owner() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// The server is restored while `c` is orphaned, before the check of the other owners of `d` has begun.
+/// The server is restored while `c` is being orphaned, before the other owners of `d` have been checked. Neither
+/// dependent may be patched.
 #[test]
 fn o1_s7_restore_skips_no_check_of_other_owners() {
     let mut world = World::new(
@@ -354,7 +358,8 @@ fn o1_s7_restore_skips_no_check_of_other_owners() {
     assert!(!world.transcript().contains("patch "));
 }
 
-/// In the graph, `d` has an owner that exists. On the server, an absent owner has replaced it.
+/// In the graph, `d` has an owner that exists. On the server, a reference to an absent owner has replaced that one.
+/// Orphaning must be retried, because removing only the orphaned owners' references would get `d` deleted.
 #[test]
 fn o1_stale_dependent_with_many_owners_stays() {
     for orphaned in [16, 1_001] {
@@ -419,7 +424,8 @@ fn f3_long_names_are_orphaned_in_smaller_batches() {
     assert!(matches!(step, OrphanStep::Release(releases) if releases.len() == 64));
 }
 
-/// `lost` is gone, but still in the graph. `p` is read instead of it, and is deleted with Orphan during this read.
+/// Owner `lost` is gone, but still in the graph. The attempt reads only `p` to confirm that an owner remains, but `p`
+/// is deleted with Orphan during this read. `p` then confirms nothing, so the dependent must not be patched.
 #[test]
 fn o1_orphaning_owner_confirms_no_dependent() {
     let owners: String =
@@ -435,7 +441,8 @@ fn o1_orphaning_owner_confirms_no_dependent() {
     assert_eq!(patches(world, &end), 0);
 }
 
-/// The graph cannot store this resourceVersion, so only a read shows that the dependent has got another owner.
+/// The graph cannot store a non-numeric resourceVersion, so it cannot serve as the patch's precondition. The dependent
+/// must be read first, which shows that it has gained another owner.
 #[test]
 fn o1_dependent_without_a_numeric_version_is_read() {
     let mut world = World::new(

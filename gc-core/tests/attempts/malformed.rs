@@ -1,4 +1,4 @@
-//! Objects that cannot be read in full, and resources with the same kind.
+//! Objects with malformed metadata (S9), and kinds that are served by more than one resource (D18).
 
 use expect_test::expect;
 use gc_core::Kinds;

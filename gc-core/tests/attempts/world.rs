@@ -14,6 +14,8 @@
 //! after #2 dead cm/child @ns    the object is deleted after the second request
 //! after #2 restored             the server is restored from a backup after the second request
 //! after #2 later 6              the answer to the second request takes six seconds
+//! restored [example.org]        the server, or only this aggregated API, is restored from a backup
+//! closed crd, open              a watch of this kind is registered but not open, and then opens
 //! unlisted w                    lists of this kind fail
 //! listed w                      lists of this kind succeed again
 //! attempt c, orphan o           runs an attempt, and prints its requests, their replies and the outcome
@@ -22,18 +24,18 @@
 //! missing old                   discovery lacks this kind, but its definition exists
 //! discovery [of everything]     there is a new discovery response, in which all kinds may be served
 //! effects                       prints what the line before has put into the queues
-//! counts                        prints what the state remembers
+//! counts                        prints the numbers of absent owners, virtual nodes, waiting items and more
 //! held                          prints the held cascades that are new or have changed
 //! release o:4                   checks the held cascades again, with this release
 //! unserve w                     the watch of this kind ends, because discovery lacks the kind
 //! relist                        a new list shows the objects that the server has
-//! restart                       a new process without limits lists them, and inherits the held cascades
+//! restart                       a new process without cascade limits relists, and inherits the held cascades
 //! unlimited                     the limits for cascades are removed
 //! journal [uid]                 prints the entries of the journal, the newest first
 //! summary                       prints the causes of the deletions of the last hour
 //! later 2.5                     this many seconds pass
 //! slow 2.5                      each read takes this many seconds
-//! received 46 ago               the events that follow have waited for so long
+//! received 46 ago               the following watch events were received this many seconds ago
 //! ```
 //!
 //! A UID and a resourceVersion are printed as `c v5`. The resource name is omitted for ConfigMaps.
@@ -69,7 +71,7 @@ pub struct Object {
     pub live: ObjectMeta,
 }
 
-/// The kind that a short name stands for.
+/// A kind, with the short name that scripts use for it.
 #[derive(Debug)]
 pub struct KindInfo {
     short: &'static str,
@@ -111,7 +113,8 @@ static KIND_INFOS: LazyLock<Vec<KindInfo>> = LazyLock::new(|| {
 });
 
 impl KindInfo {
-    /// The source ID under which the journal observes this kind.
+    /// The source ID of this kind's watch. Objects reach the journal under this ID, but the graph normally observes all
+    /// of them under source 0.
     fn source(&self) -> SourceId {
         let number = KIND_INFOS.iter().position(|kind| kind.short == self.short).unwrap();
         SourceId(10 + number as u16)
@@ -197,7 +200,7 @@ pub struct World {
     server: BTreeMap<Key, ObjectMeta>,
     /// The resources that cannot be listed.
     unlisted: BTreeSet<&'static str>,
-    /// Each search returns only one dependent.
+    /// If true, each search returns at most one dependent, and reports whether there are more.
     pub search_shows_one: bool,
     replies: BTreeMap<usize, String>,
     after: Vec<(usize, Vec<String>)>,
@@ -211,7 +214,7 @@ pub struct World {
     transcript: String,
 }
 
-/// Runs a script whose attempts read every object (D2 to D11), as if the graph had no proofs.
+/// Runs a script whose attempts always read the object from the server (D2 to D11), instead of deciding from the graph.
 #[track_caller]
 pub fn check(script: Expect) {
     run(World::new, script);
@@ -229,7 +232,7 @@ pub fn check_with_restore_limit(script: Expect) {
     run(World::with_restore_limit, script);
 }
 
-/// Runs a script that uses the graph's proofs instead of reads (D15), like the daemon.
+/// Runs a script whose attempts, like gc-daemon's, skip reads when the graph is enough to decide (D15).
 #[track_caller]
 pub fn check_from_graph(script: Expect) {
     run(World::deciding_from_graph, script);
@@ -256,7 +259,8 @@ impl World {
         World::with_options(text, Options::default())
     }
 
-    /// Attempts read every object (D2 to D11), as if the graph had no proofs.
+    /// Creates a world whose attempts always read the object from the server (D2 to D11), instead of deciding from the
+    /// graph.
     pub fn with_options(text: &str, options: Options) -> World {
         World::build(text, Options { decides_from_graph: false, ..options })
     }
@@ -313,7 +317,7 @@ impl World {
         world
     }
 
-    /// Repeats the last discovery response.
+    /// Applies a discovery response that contains the kinds marked as served in `KINDS`.
     pub fn repeat_discovery(&mut self) {
         let served = KIND_INFOS.iter().filter(|k| k.is_served).map(|k| k.resource.clone());
         self.state.set_kinds(Kinds::new(served), &mut self.effects);
@@ -585,7 +589,7 @@ impl World {
         }
     }
 
-    /// Searches the objects of the server.
+    /// Searches the server's objects for the dependents of an owner.
     fn search(&self, search: &DependentSearch) -> FoundDependents {
         let mut found = FoundDependents::default();
         for resource in &search.resources {
@@ -817,7 +821,7 @@ fn number(text: &str) -> usize {
     text.trim_start_matches('#').parse().expect("#number")
 }
 
-/// An entry as one line. Times are left out.
+/// Formats a journal entry as one line, without its timestamps.
 fn show_record(record: &Record) -> String {
     let Record { resource, namespace, name, action, policy, reason, audit_id, answer, .. } = record;
     let gone = if record.gone.is_empty() { "" } else { ", gone" };

@@ -26,7 +26,7 @@ pub struct World {
     pub discovery: Discovery,
     /// The resources whose lists fail, and the objects whose deletions fail.
     pub failing: Vec<String>,
-    /// The server answers 404 for the namespace.
+    /// If true, the server answers 404 to reads and updates of the namespace.
     pub is_hidden: bool,
     /// How long the server takes for each step.
     pub latency: Duration,

@@ -1,4 +1,4 @@
-//! The three stages of an attempt, and all answers that a server may give in them.
+//! Attempts to delete an expired job, and how they handle each response of the server.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -259,7 +259,7 @@ fn t2_response_with_another_object_deletes_nothing() {
 #[test]
 fn t2_s7_slow_read_is_repeated() {
     check(expect![[r#"
-        // The restored server uses the same version for another state of the job.
+        // The read takes over five seconds, long enough for a restore that reuses the resourceVersion for a longer TTL.
         both job/pi @ns uid=u rv=1 Complete=12:00:00 ttl=10
         after #1 12:00:15.001
         after #1 live job/pi @ns uid=u rv=1 Complete=12:00:00 ttl=3600
@@ -269,7 +269,7 @@ fn t2_s7_slow_read_is_repeated() {
         show
         > 12:01:00 ns/pi Waiting, due 13:00:00
         ---
-        // If the server is always this slow, the attempt ends and is repeated after a back-off.
+        // If every read takes over five seconds, the attempt ends and is repeated after a back-off.
         both job/pi @ns uid=u rv=1 Complete=12:00:00 ttl=10
         after #1 12:00:20
         after #2 12:00:30

@@ -115,7 +115,7 @@ fn t3_job_waits_until_due_by_the_servers_clock() {
         until 12:01:00
         > 12:00:10 ns/pi: read -> u v1; delete u v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 0 }
         ---
-        // The clocks are equal, but the server's answer has a resolution of one second.
+        // The clocks differ by only 20 ms, but the server's time is rounded down to seconds, so the job waits 1 s.
         server -0.02
         both job/pi @ns uid=u Complete=12:00:00 ttl=10
         until 12:01:00

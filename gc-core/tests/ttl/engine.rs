@@ -1,4 +1,4 @@
-//! Which jobs wait, and for how long.
+//! Which jobs the TTL engine tracks, and when it starts attempts to delete them.
 
 use super::world::{World, check, profiles};
 use expect_test::expect;
@@ -205,7 +205,7 @@ fn t2_job_missing_in_a_list_is_not_retried() {
 
 #[test]
 fn t2_old_attempt_does_not_affect_a_recreated_job() {
-    // Attempts for both objects are running. The old object's attempt ends first.
+    // Attempts for the old job and for the recreated job run at the same time. The old job's attempt ends first.
     let mut world = World::new(profiles(), Limits::default());
     world.run("both job/a @ns uid=old Complete=12:00:00 ttl=0");
     let (mut old, mut new) = (Vec::new(), Vec::new());
@@ -224,7 +224,8 @@ fn t2_old_attempt_does_not_affect_a_recreated_job() {
     assert_eq!(world.engine().jobs().count(), 0);
 }
 
-/// The daemon's queue would merge two attempts for one job, and the engine would wait for the second outcome for ever.
+/// Removing and restoring the TTL during an attempt must not start a second one. The daemon's queue would merge the two
+/// attempts, and the engine would wait for the second outcome for ever.
 #[test]
 fn t2_toggled_ttl_starts_no_second_attempt() {
     let (mut world, mut due) = (World::new(profiles(), Limits::default()), Vec::new());

@@ -119,6 +119,6 @@ fn t3_number_of_remembered_reports_is_limited() {
         assert_eq!(report_count(world.run(&lines(n))), 1);
     }
     assert_eq!(report_count(world.run(&lines(10_000))), 0);
-    // The history was cleared at its limit, so the first job is reported again.
+    // The engine forgot its earlier reports when it reached the limit, so the first job is reported again.
     assert_eq!(report_count(world.run(&lines(0))), 1);
 }

@@ -1,4 +1,4 @@
-//! Tests of TTL after finished, as text and in virtual time.
+//! Tests of the deletion of finished jobs after their TTL. Most of them are text scripts that run in virtual time.
 
 mod attempts;
 mod clocks;

@@ -1,4 +1,4 @@
-//! Features that users often request. All of them are off by default.
+//! Optional TTL settings, such as default TTLs and a protecting annotation. All of them are off by default.
 
 use super::world::{check, with};
 use expect_test::expect;

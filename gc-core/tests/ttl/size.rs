@@ -1,4 +1,4 @@
-//! The memory use of a job.
+//! How much memory the TTL engine uses for each waiting job.
 
 use gc_core::api::{Field, MetaRef};
 use gc_core::ttl::{Engine, Limits, Profile};

@@ -1,4 +1,4 @@
-//! Jobs of Volcano.
+//! The TTL profile for Jobs of the Volcano batch scheduler.
 
 use super::world::{check, with};
 use expect_test::expect;
@@ -68,7 +68,7 @@ fn t2_finalizers_override_the_background_policy() {
         > 12:00:10 ns/b: read -> b v1; delete b v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 0 }
         > 12:00:10 ns/c: read -> c v1; delete c v1 Background -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 0 }
     "#]]);
-    // A profile with another policy is not affected.
+    // Finalizers override only Background. A profile with the Orphan policy keeps its policy.
     let orphan = |spec: &mut ProfileSpec| spec.propagation = Some("Orphan".into());
     with(orphan).check(expect![[r#"
         both job/b @ns uid=b Complete=12:00:00 ttl=10 foregroundDeletion

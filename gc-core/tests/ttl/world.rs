@@ -1,7 +1,7 @@
 //! A test environment as text: watch events, the objects on the server, the time, and the attempts.
 //!
-//! The lines are processed in order. The transcript has a line for each attempt, with its requests and its outcome (a UID
-//! and a resourceVersion are printed as `u v1`), and for each report:
+//! The transcript has a line for each report, and for each attempt with its requests and its outcome. A UID and a
+//! resourceVersion are printed as `u v1`. A script consists of these commands, which run in order:
 //!
 //! ```text
 //! 12:00:10                      sets the clock to this time on 1 January 2026; nothing else happens
@@ -13,11 +13,12 @@
 //! dead job/pi @ns               the object is deleted on the server
 //! watch                         the watches show all objects of the server and all deletions
 //! list …, end                   a list of jobs begins, a complete list of jobs ends
+//! end ns                        a list by namespace ends, in which only this namespace was listed
 //! stop                          jobs are no longer served
 //! show                          prints the waiting jobs
 //! #2 conflict                   the second request gets this reply, whatever the server has
 //! after #2 both job/pi …        happens after the second request, before its answer arrives
-//! server -30                    from now on, answers have a date, which differs from our clock by these seconds
+//! server -30                    from now on, reads report the server's time: our time plus this many seconds
 //! take 5                        from now on, up to this many jobs are taken at once
 //! ```
 //!
@@ -25,7 +26,7 @@
 //! `@namespace`, `uid=`, `rv=`, a condition such as `Complete=12:00:00` (`!Complete` with status False, `?Complete`
 //! with status Unknown), `phase=` with `since=`, `ttl=` (JSON), `annotation=value`, and the words `deleting`,
 //! `controlled`, `held` (has another finalizer), `orphan` and `foregroundDeletion` (has the finalizer with this name).
-//! Clock times refer to 1 January 2026; any other text is used verbatim.
+//! A timestamp such as `12:00:00` refers to 1 January 2026; any other timestamp text is used verbatim.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -305,7 +306,7 @@ impl World {
         live.into_iter().for_each(|object| self.show(object));
     }
 
-    /// Advances the time. Attempts start only when the timer of an engine expires.
+    /// Advances the clock to `end_ms`, and runs each attempt at the time that its engine reports as due.
     fn until(&mut self, end_ms: i64) {
         for _ in 0..2_000 {
             let due_ms = |kind: &Kind| kind.engine.next_due_ms();
@@ -531,7 +532,7 @@ fn number(request: &str) -> usize {
     request.trim_start_matches('#').parse().expect(request)
 }
 
-/// Runs a script and compares its transcript. `---` begins a new environment.
+/// Runs a script and compares its output with the script's `>` lines. `---` begins a new environment.
 #[track_caller]
 pub fn check(script: Expect) {
     Scripted(profiles()).check(script);

@@ -20,8 +20,8 @@ fn s4_s7_collection_starts_after_all_watches_reconnect() {
     "#]]);
 }
 
-/// Collection that was paused by a disconnect resumes only when both watches have reconnected and checked for a
-/// restore.
+/// After a disconnect, the first watch that reconnects must not resume collection, because the others may still detect
+/// a restore. `widgets` never reconnects, so collection resumes 30 s after the first reconnect.
 #[test]
 fn s7_collection_resumes_after_all_watches_reconnect() {
     check(expect![[r#"
@@ -76,7 +76,7 @@ fn s3_s7_one_lost_watch_pauses_others_for_30_s() {
     "#]]);
 }
 
-/// A 403 also proves that a server responds, and may be the only response.
+/// A 403 proves that the server is reachable, so it starts the 30 s timeout even if no other response arrives.
 #[test]
 fn s3_s7_refused_request_shows_that_a_server_responds() {
     check(expect![[r#"

@@ -1,5 +1,6 @@
-//! When the view of the cluster is complete (S4, S8), and what waits for it (O3, S7). The lines of a script consist of
-//! times in seconds, discovery responses and watch events. Only the last entry of a line may produce output.
+//! When the view of the cluster is complete (S4, S8), and which decisions wait for it (O3, S7). A script line has
+//! entries separated by `; `: times in seconds, discovery responses and watch events. Only the last entry of a line may
+//! produce output.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -169,7 +170,7 @@ impl World {
         self.shows("configmaps", &WatchEvent::Applied(MetaBatch::from(&meta)));
     }
 
-    /// Runs an attempt that finds no owner on the server.
+    /// Runs a `DeleteAttempt` and answers every read with 404. Logs the attempt's first write, or else its outcome.
     fn try_to_delete(&mut self, uid: &str) {
         let (mut attempt, mut reply) = (DeleteAttempt::new(Uid::new(uid)), None);
         let outcome = loop {
@@ -392,7 +393,8 @@ fn s8_unserved_definition_delays_nothing() {
     "#]]);
 }
 
-/// After 30 s, collection starts without the aggregated API, but owners keep their `orphan` finalizer.
+/// An aggregated API is missing from discovery. Collection starts without it after 30 s, but owners keep their `orphan`
+/// finalizer until the API can be listed, because it may have dependents.
 #[test]
 fn s8_unavailable_aggregated_api_may_have_dependents() {
     check(expect![[r#"
@@ -447,7 +449,8 @@ fn s7_restarted_aggregated_api_does_not_pause_others() {
     "#]]);
 }
 
-/// An aggregated API server takes over a former custom resource. Its resourceVersions begin at 1.
+/// An aggregated API server takes over a former custom resource, and its resourceVersions begin at 1. The decrease must
+/// relist only this API, without pausing collection.
 #[test]
 fn s7_an_api_may_become_aggregated_later() {
     check(expect![[r#"

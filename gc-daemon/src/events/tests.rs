@@ -54,7 +54,7 @@ fn g4_event_message_matches_kube_controller_manager() {
     };
     let recorder = Recorder::start_with(Counter::default(), post).unwrap();
     recorder.invalid_owner_reference(&invalid("ns", "d1"));
-    // The repeated event is not posted, so the next one is the event on the other object.
+    // The duplicate for `d1` must be dropped, so the second posted event is the one for `d2`.
     recorder.invalid_owner_reference(&invalid("ns", "d1"));
     recorder.invalid_owner_reference(&invalid("", "d2"));
     let mut actual = String::new();
@@ -167,7 +167,7 @@ fn s9_events_on_many_objects_do_not_suppress_others() {
     }
     assert_eq!(recent.admit(&note("one more", "1"), later), Admission::Post);
     assert_eq!(recent.admit(&note("one more", "1"), later), Admission::Repeat);
-    // The oldest object was evicted.
+    // Object "0" was the oldest, so it was evicted to make room. Its event no longer counts as a repeat.
     assert_eq!(recent.admit(&note("0", "1"), later), Admission::Post);
     assert_eq!(recent.objects.len(), OBJECTS_MAX);
 }
@@ -206,7 +206,7 @@ fn only_temporary_errors_are_retried() {
     "#]]
     .assert_eq(&actual);
 
-    // If the recorder stops during the wait, there is no further attempt.
+    // If the recorder stops during the back-off, the request is not retried.
     let tries = RefCell::new(0);
     let post = || {
         *tries.borrow_mut() += 1;
@@ -222,7 +222,7 @@ fn r2_full_event_queue_drops_and_counts_events() {
     let (open, gate) = bounded::<()>(0);
     let post = move |_: &str, _: &Value| {
         let _ = entered.send(());
-        // Blocks until the test ends.
+        // Block the recorder's thread until the end of the test, so that the queue fills up.
         let _ = gate.recv();
         Ok(())
     };
@@ -252,7 +252,7 @@ fn r6_stopping_does_not_wait_for_a_retry() {
     record(&recorder, "b");
     posted.recv_timeout(TIMEOUT).unwrap();
     drop(recorder);
-    // The thread has ended without a retry, and without posting the next event.
+    // The thread must have exited without retrying event "a" and without posting event "b".
     assert_eq!(posted.len(), 0);
     assert_eq!(dropped.get(), 1);
 }

@@ -1,4 +1,4 @@
-//! Discovers the namespaced kinds, which must all be emptied before a namespace is finalized.
+//! Discovers the namespaced kinds. A namespace can be finalized only when it contains no objects of any of these kinds.
 
 use std::sync::Mutex;
 use std::time::Instant;
@@ -9,17 +9,19 @@ use gc_core::namespaces::NamespacedKinds;
 use crate::discovery::{Definition, list_api_services};
 use crate::threads::lock;
 
-/// The maximum number of CRDs that are fetched individually because they are missing from discovery. Just after an API
-/// server starts, hundreds can be missing. In that case, namespaces are not finalized until discovery has caught up.
+/// The maximum number of CRDs that are read individually to find out why they are missing from discovery. Just after an
+/// API server starts, hundreds can be missing. If more than this number are missing, namespaces are not finalized until
+/// discovery has caught up.
 const DEFINITIONS_READ_MAX: usize = 20;
 
-/// Caches the last result, so that namespaces that are deleted at the same time share the discovery requests.
+/// Caches the most recently discovered kinds, so that namespaces that are deleted at the same time share the discovery
+/// requests.
 #[derive(Debug, Default)]
 pub(super) struct KindsCache(Mutex<Option<(Instant, NamespacedKinds)>>);
 
 impl KindsCache {
-    /// Returns the current namespaced kinds. The cached result is reused only if another thread began to fetch it while
-    /// this call waited for the lock.
+    /// Returns the current namespaced kinds. Reuses the cached result only if its discovery began while this call
+    /// waited for the lock, because an older result could lack a new kind.
     pub(super) fn read(&self, client: &Client) -> Result<NamespacedKinds, Error> {
         let asked_at = Instant::now();
         let mut last = lock(&self.0);
@@ -77,7 +79,8 @@ fn unless_unserved<T>(
     }
 }
 
-/// Whether a CRD is served and namespaced. Returns false if the CRD has been deleted meanwhile.
+/// Whether a namespace can contain objects of the CRD `name`, that is, whether the CRD exists, is served and is
+/// namespaced.
 fn can_have_objects(client: &Client, crds: &ApiResource, name: &str) -> Result<bool, Error> {
     match Definition::read(client, crds, name) {
         Err(Error::Status(status)) if status.proves_absent(crds, name) => Ok(false),

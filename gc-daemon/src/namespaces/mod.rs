@@ -33,11 +33,13 @@ pub struct NamespaceController {
     context: Arc<Context>,
     writer: Writer,
     queue: Queue<Uid>,
-    /// The terminating namespaces. An entry is removed when its namespace is gone, which bounds the size of the map.
+    /// The state of each terminating namespace. An entry is removed when its namespace is finalized or gone, which
+    /// bounds the size of the map.
     terminations: Mutex<HashMap<Uid, Termination>>,
     kinds: KindsCache,
     status: Mutex<WatchStatus>,
-    /// The wall-clock time at `start`. Decisions need a monotonic clock, and status conditions need the date.
+    /// The wall-clock time at `start`. `now` adds the elapsed time to this value. The result is monotonic, as decisions
+    /// require, and is also usable as the timestamp of a status condition.
     start_since_epoch: Duration,
     start: Instant,
 }
@@ -84,14 +86,14 @@ impl NamespaceController {
         lock(&self.status).works()
     }
 
-    /// Drops the queue items of namespaces that no longer exist (F3). On a standby instance, no worker drains the
-    /// queue.
+    /// Drops the queue items of namespaces that no longer exist (F3). Otherwise, the queue would grow without limit on
+    /// a standby instance, whose workers process nothing.
     pub fn drop_stale_items(&self) {
         let terminations = lock(&self.terminations);
         self.queue.retain(|uid| terminations.contains_key(uid));
     }
 
-    /// Wakes the workers that wait for a namespace, so that they exit.
+    /// Shuts down the queue, so that the workers exit.
     pub fn stop(&self) {
         self.queue.shut_down();
     }

@@ -16,7 +16,7 @@ use crate::requests;
 use crate::threads::lock;
 use crate::workers::in_parallel;
 
-/// The number of requests that each worker sends in parallel.
+/// The maximum number of lists or writes that each namespace worker sends in parallel.
 pub const REQUESTS_IN_PARALLEL: usize = 4;
 
 /// Runs a worker until the program stops.

@@ -18,16 +18,16 @@ const PERMISSION_LASTS: Duration = Duration::from_secs(10);
 /// The maximum number of cached permissions. There are usually a few clients, with a few pages each. Even with the
 /// longest possible tokens, the cache takes less than 1 MB.
 const PERMISSIONS_MAX: usize = 100;
-/// The timeout of a review. A page needs a TokenReview and a SubjectAccessReview, and Prometheus times out after 10 s
-/// by default.
+/// The timeout of a review request. A page needs two, a TokenReview and a SubjectAccessReview, and both must finish
+/// within Prometheus' default scrape timeout of 10 s.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(3);
 /// The rate limit for reviews, so that nobody can overload the API server by trying tokens.
 const REVIEWS_PER_SECOND: f32 = 20.0;
 /// The maximum number of access reviews for the objects in one response. Unreviewed objects stay hidden until a later
 /// response.
 const REVIEWS_PER_RESPONSE_MAX: u32 = 20;
-/// How long a user's permission to list objects is cached, whether granted or denied. An open live page can trigger up
-/// to 300 reviews in this time.
+/// How long the result of a [`Viewer`]'s access review is cached, whether access was granted or denied. An open live
+/// page can trigger up to 300 reviews in this time.
 const DECISION_LASTS: Duration = Duration::from_secs(30);
 /// The capacity of the decision cache: more reviews than the rate limit allows within [`DECISION_LASTS`].
 const DECISIONS_MAX: usize = 1_000;
@@ -35,16 +35,17 @@ const DECISIONS_MAX: usize = 1_000;
 /// Asks the API server who may read which page.
 pub struct Access {
     client: Client,
-    /// Granted permissions by token and path, with their time and user. Denials are not cached, so that a new
-    /// permission works at once, and so that nobody can fill the cache with invalid tokens.
+    /// The cache of granted permissions. It maps a token and a path to the time of the review and the token's user.
+    /// Denials are not cached, so that a new permission works at once, and so that nobody can fill the cache with
+    /// invalid tokens.
     allowed: Mutex<HashMap<(String, String), (Instant, Value)>>,
     /// The cached results of the access reviews of [`Viewer`], keyed by the serialized spec.
     decisions: Mutex<HashMap<String, (Instant, bool)>>,
 }
 
-/// The client of one request (R14b).
+/// The client that sent a request. Its permissions determine which objects the live page shows (R14b).
 pub enum Viewer<'a> {
-    /// A client of the plain port, who may see everything.
+    /// A client of the plain port, who may see everything. Health checks use this variant on both ports.
     Unrestricted,
     /// A user of the secure port.
     User { access: &'a Access, user: Value, now: Instant, reviews_left: Cell<u32> },

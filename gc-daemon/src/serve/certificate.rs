@@ -11,8 +11,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::threads::lock;
 
-/// The minimum interval between reloads of the files. The delay is harmless, because certificates are rotated long
-/// before they expire.
+/// The minimum interval between reloads of the certificate and key files. The delay is harmless, because certificates
+/// are rotated long before they expire.
 const READ_EVERY: Duration = Duration::from_secs(10);
 
 /// The certificate and its key, either loaded from files or self-signed.
@@ -27,12 +27,12 @@ pub struct Certificate {
 pub struct Files {
     /// The certificate chain, leaf first.
     pub certificate: PathBuf,
-    /// Its private key.
+    /// The private key of the leaf certificate.
     pub key: PathBuf,
 }
 
 impl Certificate {
-    /// Reads the files. Without files, it makes a self-signed certificate.
+    /// Loads the certificate and its key from `files`, or generates a self-signed certificate if `files` is `None`.
     ///
     /// # Errors
     ///

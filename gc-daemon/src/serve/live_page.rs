@@ -35,7 +35,7 @@ pub fn file(path: &str) -> Option<Answer> {
     Some(Answer::ok(content_type, text.to_owned()))
 }
 
-/// Returns the data for a part of the page.
+/// Answers a data request from the live page's script. Returns `None` if `path` is not one of the data endpoints.
 pub fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>) -> Option<Answer> {
     let parameter = |name| parameter(query, name).unwrap_or_default();
     let view = View { pages, viewer };

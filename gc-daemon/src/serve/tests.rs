@@ -53,7 +53,7 @@ fn outline(answer: &str) -> String {
     format!("{} | {}", head.lines().next().unwrap_or_default(), body.trim_end().replace('\n', " | "))
 }
 
-/// Sends each request in the script, and compares the responses.
+/// Sends each request in `script`, and compares its response with the expected `>` line below it.
 #[track_caller]
 fn check(script: &Expect) {
     let server = start(pages());
@@ -487,7 +487,7 @@ fn r13_silent_clients_do_not_delay_health_checks() {
     // The response must arrive before the silent clients time out.
     assert!(begin.elapsed() < HEAD_TIMEOUT, "{:?}", begin.elapsed());
     drop(silent);
-    // `/readyz` needs no token, so it must not contain object names.
+    // `/readyz` needs no token, so it must withhold the reason for a failure, which could contain object names.
     expect![[r#"
         503: [+]ping ok
         [+]event-loop ok

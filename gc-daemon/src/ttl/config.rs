@@ -1,6 +1,6 @@
 //! The YAML file of `--ttl-config`. It lists resources whose objects are deleted some time after they have finished.
 //!
-//! Errors are one line with the file, the profile and the key (R7).
+//! Each error message is a single line that names the file, the profile and the key (R7).
 
 use gc_client::Fields;
 use gc_core::ttl::{FinishedSpec, Profile, ProfileSpec, SecondsSpec, TtlSpec};
@@ -16,7 +16,7 @@ const MIN_AGE_S: i64 = 60;
 /// The maximum number of profiles. Each has its own watch.
 const PROFILES_MAX: usize = 100;
 
-/// The content of the file.
+/// The content of the `--ttl-config` file.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -27,7 +27,7 @@ struct File {
 /// for `--ttl-list`, because it only reads.
 type Allowed<'a> = Option<&'a [String]>;
 
-/// Reads the profiles of `--ttl-config`. There are none without this flag.
+/// Reads the profiles from the `--ttl-config` file. Returns an empty list if the flag is not set.
 ///
 /// # Errors
 ///
@@ -41,7 +41,8 @@ pub fn read(flags: &Flags, allowed: Allowed<'_>) -> Result<Vec<Profile>, String>
     parse(&text, allowed).map_err(|what| error(&what))
 }
 
-/// Adds the built-in profiles. A given profile replaces the built-in one for the same resource.
+/// Returns the built-in profiles followed by `given`. A profile in `given` replaces the built-in one for the same
+/// resource.
 pub fn with_built_in(given: Vec<Profile>) -> Vec<Profile> {
     let mut profiles = vec![Profile::batch_job(), Profile::volcano_job()];
     profiles.retain(|built_in| given.iter().all(|profile| profile.name() != built_in.name()));
@@ -88,7 +89,7 @@ fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, Strin
     let mut built_in = [ProfileSpec::batch_job(), ProfileSpec::volcano_job()].into_iter();
     let built_in = built_in.find(|it| (&it.group, &it.resource) == (&spec.group, &spec.resource));
     let is_built_in = built_in.is_some();
-    // The built-in profile provides the keys that the file omits.
+    // If the file omits `finished` or `ttl`, take them from the built-in profile for the same resource and version.
     if let Some(built_in) = built_in.filter(|it| it.version == spec.version) {
         if spec.finished == FinishedSpec::default() {
             spec.finished = built_in.finished;
@@ -192,8 +193,8 @@ mod tests {
         }
     }
 
-    /// Parses each line as a file, and prints its minimum age or its error. `JOB` expands to the `batch/v1` Job
-    /// resource, and `REPORT` to a custom resource.
+    /// Parses each line of `script` as a `--ttl-config` file, and compares the minimum age or the error with the
+    /// expected `>` line. `JOB` expands to the `batch/v1` Job resource, and `REPORT` to a custom resource.
     #[track_caller]
     fn check_files(script: &Expect) {
         let report = "group: example.org, version: v1, resource: reports, \

@@ -27,7 +27,7 @@ const IN_FLIGHT_PER_WORKER: usize = 2;
 /// The page size for lists. It limits the API server's memory use: a job takes several kilobytes, and each page is
 /// built in memory.
 const PAGE_SIZE: u32 = 500;
-/// The wall clock is read at least this often, to notice clock jumps.
+/// The scheduler reads the wall clock at least this often, so that it notices clock jumps.
 const CLOCK_CHECK_MS: i64 = 5_000;
 
 /// A controller that deletes the finished jobs of one resource when their TTL has expired.
@@ -53,7 +53,8 @@ struct State {
     /// Whether the next discovery must set up the watch even if the resource is unchanged. This is the case at the
     /// start, and after the watch has died or could not be started.
     needs_setup: bool,
-    /// `None` if the resource is not served, or must not be deleted (T7).
+    /// `None` if the resource is not served, if its objects must not be deleted (T7), or if the watch has died or could
+    /// not be started.
     watch: Option<Watch>,
     status: WatchStatus,
     /// The generation of the current watch. Events from earlier generations are ignored.
@@ -293,13 +294,14 @@ impl TtlController {
         }
     }
 
-    /// Whether the resource has been listed and is watched, or needs no watch because it is not served or was refused.
+    /// Whether the resource has been listed and is watched. Also true if no watch is needed, because the resource is
+    /// not served or its objects must not be deleted (T7).
     pub fn is_watched(&self) -> bool {
         let state = lock(&self.state);
         !state.needs_setup && (state.watch.is_none() || state.status.works())
     }
 
-    /// Updates the metrics. This goes through all jobs, so call it about once per second.
+    /// Updates the job counts in the metrics. Counting iterates over all jobs, so call this only about once per second.
     pub fn count_jobs(&self) {
         let mut state = lock(&self.state);
         if std::mem::take(&mut state.has_changed) {

@@ -33,8 +33,8 @@ pub fn objection(spec: &ProfileSpec) -> Option<(&'static str, String)> {
     })
 }
 
-/// Kubernetes reserves groups without a dot, and groups that end with `.k8s.io` or `.kubernetes.io`. `x-k8s.io` is not
-/// reserved.
+/// Whether Kubernetes reserves this API group: it has no dot, or ends with `.k8s.io` or `.kubernetes.io`. `x-k8s.io` is
+/// not reserved.
 fn is_group_of_kubernetes(group: &str) -> bool {
     !group.contains('.') || group.ends_with(".k8s.io") || group.ends_with(".kubernetes.io")
 }

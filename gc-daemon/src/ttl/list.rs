@@ -1,4 +1,5 @@
-//! `--ttl-list`: prints every job with its phase, its finish time, its TTL and the time when it is due. It only reads.
+//! `--ttl-list`: prints every job with its phase, its finish time, its TTL and the time when it is due for deletion. It
+//! changes nothing in the cluster.
 
 use std::io::{self, Write};
 use std::ops::ControlFlow;
@@ -23,7 +24,7 @@ pub fn list_ttls(flags: &Flags, out: &mut dyn Write) -> Result<(), String> {
         Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(|e| e.to_string())?;
     let client = Client::new(&config, &Options::default()).map_err(|e| e.to_string())?;
     let mut write = |rows: &str| match out.write_all(rows.as_bytes()).and_then(|()| out.flush()) {
-        // The reader may have exited, as in `--ttl-list | head`.
+        // A closed pipe is not an error: the reader may have exited early, as in `--ttl-list | head`.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         written => written.map_err(|error| error.to_string()),
     };

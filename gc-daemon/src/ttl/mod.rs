@@ -68,8 +68,8 @@ pub fn workers(flags: &Flags, profile: &Profile) -> usize {
     }
 }
 
-/// Returns a warning if the profile's unserved resource looks like a typo: the server serves another version or a
-/// similar name. Otherwise returns `None`, because the resource may be installed later (T4).
+/// Returns a warning if the profile's resource is not served and looks like a typo: the API server serves another
+/// version or a similar name. Other unserved resources get no warning, because they may be installed later (T4).
 fn unserved_profile(profile: &Profile, discovery: &Discovery) -> Option<String> {
     let (name, version) = (profile.name(), profile.resource().version.as_str());
     let is_it = |it: &&ApiResource| it.to_string() == name;

@@ -49,7 +49,7 @@ fn f4_health_checks_work_without_free_descriptors() {
     let front = front();
     let daemon = Daemon::start_within("-n 118", &front.url(), &["-v", "4"]);
     eventually("it says so", DEADLINE, || (daemon.log_count("kinds are not watched: ") == 1).then_some(()));
-    // After 30 s, collection starts with the kinds that have been listed (S4).
+    // Some kinds cannot be watched with so few file descriptors. After 30 s, collection starts without them (S4).
     eventually("it collects", Duration::from_secs(60), || {
         assert_eq!(daemon.page("/livez").0, 200);
         (front.with(|server| server.show()) == "cm/a @ns\n").then_some(())

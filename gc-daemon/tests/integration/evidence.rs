@@ -30,7 +30,8 @@ fn d16_kubernetes_104342_unserved_path_proves_nothing() {
         thing/owner @ns
     "#]]);
     world.fence("cm");
-    // There must be few reads: only the queue items of the dependent and the owner cause them, and both back off.
+    // The owner must be read only rarely. Only the retries for the dependent and for the owner itself read it, and both
+    // back off.
     let owner_reads = world.count(Method::Get, &owner);
     assert!(owner_reads < 60, "{owner_reads} reads");
 }

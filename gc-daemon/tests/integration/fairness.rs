@@ -63,7 +63,8 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
     let world = World::new(&(all.join("\n") + "\ncm/owner @others\n"));
     world.fault(FaultRule::new("/api/v1/namespaces/slow-*/secrets?*", NEVER));
     all.iter().for_each(|owner| world.delete(owner, "Orphan"));
-    // Every owner must be read. If waiting owners occupied workers, the last owners would never get a worker.
+    // The daemon must get as far as reading every owner. If owners occupied workers while their searches hang, the last
+    // owners would never get a worker.
     world.until("each owner is read", |world| {
         let requests = world.requests();
         all.iter()
@@ -179,7 +180,8 @@ fn f2_large_object_leaves_slots_for_long_attempts() {
     others_are_collected(&world);
 }
 
-/// Reading all owners would take half a minute, during which the attempt would keep its slot.
+/// If an object is deleted during its long attempt, the attempt must stop reading the owners. Reading all 1,200 would
+/// take half a minute, during which the attempt would keep its slot.
 #[test]
 fn f2_long_attempt_ends_when_its_object_is_gone() {
     let world = World::with("cm/first @tenant", &[], |server| {
@@ -215,7 +217,8 @@ fn f2_owners_with_one_name_share_their_reads() {
         }
     });
     are_collected(&world, "configmaps", |it| it["metadata"]["name"] == "garbage");
-    // The other reads are those of the virtual owners, one for each UID.
+    // Each of the 200 virtual owners causes a read too. Without sharing, the attempt for `garbage` would add another
+    // 200.
     assert!(world.count(Method::Get, "/api/v1/namespaces/tenant/pods/same") < 2 * 200);
 }
 

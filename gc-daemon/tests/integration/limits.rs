@@ -50,8 +50,8 @@ fn r8_daemon_exits_if_a_thread_cannot_start() {
             assert!(last.starts_with("gc-daemon: "), "{last}");
             return std::fs::remove_file(&config).unwrap();
         }
-        // Once threads fail to start, raise the limit by less than one stack size, so that each thread fails in some
-        // step.
+        // Once the errors are about threads, raise the limit by less than one stack size per run. A larger step could
+        // skip the limit at which the discovery thread is the first to fail.
         ends.push(last);
         kilobytes += if ends.iter().any(|it| it.contains("cannot start thread")) { 128 } else { 1 << 10 };
     }

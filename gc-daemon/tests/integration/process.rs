@@ -190,7 +190,7 @@ pub fn write_kubeconfig(text: &str) -> PathBuf {
     path
 }
 
-/// Returns `None` if there is no response.
+/// Sends an HTTP request, and returns the status code and the body. Returns `None` if there is no valid response.
 fn send(address: SocketAddr, method: &str, path: &str) -> Option<(u16, String)> {
     let mut stream = TcpStream::connect(address).ok()?;
     write!(stream, "{method} {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n").ok()?;

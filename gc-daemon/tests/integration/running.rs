@@ -159,7 +159,7 @@ fn r6_sigterm_while_the_server_does_not_answer() {
     assert_eq!(world.daemon.wait(STOPS_WITHIN).code(), Some(0));
 }
 
-/// Runs the daemon until it exits, and compares the exit code and the error message.
+/// Runs the daemon until it exits, and compares its exit code and error message with `expected`.
 fn ends_with(args: &[&str], expected: &Expect) {
     let mut child = command().args(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let start = Instant::now();
@@ -323,7 +323,8 @@ impl Drop for FakeServer {
     }
 }
 
-/// Checks that the daemon retries at a low rate, logs the reason, and stops on SIGTERM.
+/// Starts a daemon for a `url` at which discovery fails. Checks that the daemon retries with back-off, logs the
+/// `expected` reason, and stops on SIGTERM.
 fn keeps_trying(url: &str, connections: &AtomicUsize, expected: &Expect) {
     let start = Instant::now();
     let mut daemon = Daemon::start(url, &[]);

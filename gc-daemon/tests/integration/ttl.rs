@@ -155,7 +155,8 @@ fn t3_invalid_jobs_get_events_and_stay() {
     wait_until_deleted(&world, VOLCANO, "timeless");
 }
 
-/// With the garbage collector, discovery runs as soon as a CRD changes, instead of only every 30 s.
+/// This test enables the garbage collector, which runs discovery as soon as a CRD changes. Otherwise each change would
+/// take up to 30 s to be noticed.
 #[test]
 fn t4_profile_starts_and_stops_with_its_kind() {
     let world = World::with("ns/ns", ALL, |_| {});

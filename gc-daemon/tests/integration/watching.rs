@@ -108,16 +108,16 @@ fn s2_definition_can_be_deleted_and_created_again() {
         crd/things.example.com
         thing/stays @ns
     "#]]);
-    // The daemon may collect listed objects before their watch is open. Wait for the watch, so that it reports the next
-    // deletion.
+    // The daemon may collect listed objects before their watch is open. Wait until Things are watched, so that the
+    // daemon gets an event when the next step deletes them.
     world.fence("thing");
     // The server deletes the custom resources before their CRD. The watch reports these deletions, so the daemon must
     // delete the dependents.
     world.delete("crd/things.example.com", "Background");
     world.becomes(&expect![[""]]);
 
-    // Delete and recreate the CRD and the owner so fast that discovery misses the gap. Only the dependent of the old
-    // owner must be deleted.
+    // Delete and recreate the CRD and the owner so fast that discovery misses the gap. The daemon must delete the old
+    // owner's dependent, and keep the new owner's.
     world.server(define_things);
     world.load("thing/owner @ns\ncm/old @ns owners=[thing/owner]");
     world.until("the things are watched", |world| {
@@ -135,7 +135,7 @@ fn s2_definition_can_be_deleted_and_created_again() {
     "#]]);
     world.fence("thing");
 
-    // This time, wait until the daemon notices that the CRD is gone and stops the watch.
+    // Recreate the CRD again, but only after the daemon has noticed its deletion and stopped the watch.
     world.delete("crd/things.example.com", "Background");
     world.until("the watch is given up", |world| world.daemon.log_count("is no longer served") > 0);
     world.server(define_things);
@@ -220,7 +220,8 @@ fn check_unavailable_group(aggregated_discovery: bool) {
     world.front.cut_connections();
     // Changing the CRD triggers a discovery.
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "b"}}}));
-    // Wait past the grace period for resources that are missing from discovery.
+    // Wait for three discovery runs and 4 s, so that the daemon has had time to stop the group's watches. It must not
+    // do so.
     let (discovery, start) = (world.count(Method::Get, "/apis"), Instant::now());
     world.until("it has looked", |world| {
         world.count(Method::Get, "/apis") >= discovery + 3 && start.elapsed() > Duration::from_secs(4)

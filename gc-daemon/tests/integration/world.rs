@@ -93,13 +93,13 @@ impl World {
         expected.assert_eq(&shown);
     }
 
-    /// All objects except events.
+    /// The server's objects as text, one per line, excluding Events.
     pub fn show(&self) -> String {
         let all = self.server(|server| server.show());
         all.lines().filter(|line| !line.starts_with("ev/")).map(|line| format!("{line}\n")).collect()
     }
 
-    /// All events, one per line.
+    /// The Kubernetes Events on the server, each as `TYPE REASON on KIND NAME`.
     pub fn events(&self) -> Vec<String> {
         let text = |value: &Value| value.as_str().unwrap_or("-").to_owned();
         let line = |event: &Value| {

@@ -48,8 +48,8 @@ fn g2_written_coordinates_fit_up_to_the_limit() {
 
 #[test]
 fn g2_texts_fit_up_to_the_limit() {
-    // Strings are stored in units of 8 bytes, and long strings take up to twice their length. So `Store::fits` assumes
-    // 1 unit each for the UID and the name, plus 2 units per 8 bytes of text.
+    // Strings are stored in units of 8 bytes and rounded up to a size class. As an upper bound, `Store::fits` assumes 1
+    // unit each for the UID and the name, plus 2 units per 8 bytes of text.
     let object = |name: &str| format!("cm/{name} @ns uid=12345678");
     let limits = Limits { text_units: 2 + 2 * 3, ..Limits::MAX };
     assert!(fits(limits, &object("n2345678")), "16 bytes");
@@ -89,7 +89,7 @@ fn g12_object_size_matches_the_documentation() {
     assert!((45.0..65.0).contains(&alias), "{alias} bytes for each alias");
 }
 
-/// The estimate must match the allocated memory, because operators see it in `/metrics`.
+/// `Graph::memory_bytes` must be within 10% of the allocated memory, because operators see it in `/metrics`.
 #[test]
 fn g12_reported_memory_is_what_is_allocated() {
     let objects =
@@ -103,7 +103,8 @@ fn g12_reported_memory_is_what_is_allocated() {
     assert!(allocated.abs_diff(reported) < allocated / 10, "{allocated} bytes, reported as {reported}");
 }
 
-/// The memory of references, aliases and names must each be freed, however much memory the other two use.
+/// Fills a graph mostly with references, with aliases or with long names. In each case, removing the references must
+/// free most of the memory.
 #[test]
 fn g12_every_kind_of_memory_is_freed() {
     let uid = |number: usize| format!("{number:08x}-0000-4000-8000-000000000000");
@@ -177,7 +178,8 @@ fn g12_buffers_grow_by_an_eighth() {
     assert_eq!(roomy.capacity(), 990 + 123);
 }
 
-/// The policy of a deletion changes from Foreground to Background and back, and a dependent is added in between.
+/// An owner's propagation policy changes from Foreground to Background and back, and a dependent is added in between.
+/// With up to 1,000 dependents, all of them are queued again. With more, only the owner is queued.
 #[test]
 fn f2_policy_changes_queue_many_dependents_only_once() {
     for (dependents, effects_len) in [(999, 1_001), (1_001, 1)] {

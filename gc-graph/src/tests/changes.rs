@@ -130,7 +130,7 @@ fn g5b_object_listed_under_two_kinds_keeps_its_kind() {
     "#]]);
 }
 
-/// The virtual owner is removed with the last reference to it, so no worker tries to read it.
+/// The virtual owner `c` is removed together with the last reference to it, so no worker tries to read it.
 #[test]
 fn g6_changed_references_update_both_owners() {
     check(expect![[r#"
@@ -187,7 +187,8 @@ fn g6_one_blocking_reference_blocks_the_owner() {
     "#]]);
 }
 
-/// Attempts are throttled, because each attempt for the owner queues all of its dependents again.
+/// Each attempt for an owner in foreground deletion iterates over its dependents. So an owner with 80 dependents is
+/// queued only on every 11th update, when the updates exceed an eighth of the dependents.
 #[test]
 fn g7_f2_changes_of_a_large_owner_cause_few_attempts() {
     let mut fixture = Fixture::new();
@@ -258,7 +259,8 @@ fn g8_deleted_dependent_queues_its_waiting_owner() {
     "#]]);
 }
 
-/// The graph must not switch the node to another coordinate by itself: the caller chooses which to check next.
+/// When one coordinate of a virtual node is found absent, the graph must not switch to another one by itself. The
+/// caller chooses which coordinate to check next.
 #[test]
 fn g9_virtual_node_stays_while_others_name_it() {
     check(expect![[r#"

@@ -1,4 +1,4 @@
-//! Objects and owners that have the same UID, name or kind, but are not the same.
+//! Tests of UIDs that appear under several coordinates, and of how nodes are compared.
 
 use expect_test::expect;
 

@@ -1,4 +1,4 @@
-//! Input that no well-behaved client sends. All of it is possible, because users write owner references.
+//! Tests with malformed, oversized or malicious input. Users write owner references, so the graph cannot trust them.
 
 use expect_test::expect;
 
@@ -22,7 +22,8 @@ fn s9_a_malformed_object_blocks_its_owner_until_repaired() {
     "#]]);
 }
 
-/// Reports must truncate names: thousands of objects may each have a cross-namespace reference with a 1 MB name.
+/// The report of an invalid reference must truncate the owner's name, because thousands of objects may each have a
+/// cross-namespace reference with a 1 MB name.
 #[test]
 fn f3_reports_of_invalid_references_are_short() {
     let mut fixture = Fixture::new();

@@ -24,8 +24,8 @@ fn s5_object_missing_in_new_list_is_deleted() {
     "#]]);
 }
 
-/// An owner with a dependent of another resource becomes virtual, as after a restart. The resource's other objects are
-/// removed, and so is the virtual node that only they referred to.
+/// When widgets are no longer served, the widget that owns a ConfigMap becomes virtual, as after a restart. The other
+/// widgets are removed, and so is the virtual node `never-seen`, which only a widget referred to.
 #[test]
 fn s2_unserved_resource_proves_no_absence() {
     check(expect![[r#"

@@ -17,9 +17,10 @@ use std::collections::BTreeMap;
 use crate::fixture::{Change, Fixture, Object, print};
 use crate::{Effect, OwnerReference};
 
-/// Runs a script of changes. The expected text contains the script: each change is followed by `=>` and its effects, in
-/// an indented line if they are long. The nodes of the graph follow after `---`. Nodes that match their last
-/// observation are listed by UID only. `UPDATE_EXPECT=1 cargo test` writes everything except the changes.
+/// Runs a script of changes. The expected text contains the script: each change is followed by `=>` and its effects,
+/// which move to an indented line if they are long. The nodes of the graph follow after `---`. Nodes that match their
+/// last observation are listed by UID only. To add a test, write only the changes and let `UPDATE_EXPECT=1 cargo test`
+/// fill in the rest.
 #[expect(clippy::needless_pass_by_value, reason = "expect![] stands in the argument list without a sigil")]
 fn check(expect: Expect) {
     let script = expect.data().split("---").next().unwrap_or_default();

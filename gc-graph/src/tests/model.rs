@@ -17,7 +17,8 @@ pub(super) struct Model {
     deferred: BTreeSet<Uid>,
 }
 
-/// An owner with fewer references to it than this is queued each time one of them is removed.
+/// The graph may defer queueing an owner only if the references to it before and after a change add up to at least this
+/// number. See `Store::should_queue_owner`.
 const REFERENCES_MIN: usize = 8;
 
 #[derive(Clone)]
@@ -115,7 +116,7 @@ impl Model {
         effects
     }
 
-    /// Effects of the last change that the graph may return later.
+    /// The effects of the last change that are optional, because the graph may defer queueing these owners.
     pub(super) fn deferred(&self) -> impl Iterator<Item = Effect> + '_ {
         self.deferred.iter().cloned().map(Effect::AttemptToDelete)
     }
@@ -128,8 +129,9 @@ impl Model {
             .count()
     }
 
-    /// Queues an owner after a dependent was removed or no longer blocks it. The graph may do so later if many
-    /// references name the owner and some of its dependents are not being deleted yet.
+    /// Queues an owner in foreground deletion after it was updated, or after a dependent was removed or stopped
+    /// blocking it. The graph may defer this if the owner has many references and a blocking dependent is not being
+    /// deleted yet.
     fn queue_owner(&self, owner: &Uid, effects: &mut Effects) {
         let references = self.waited.get(owner).map(|before| before + self.references_to(owner));
         if self.waits_for_idle(owner) && references.is_some_and(|references| REFERENCES_MIN <= references) {
@@ -421,7 +423,7 @@ impl Model {
         }
     }
 
-    /// Has the same format as `fixture::print`.
+    /// Prints the nodes in the format of `fixture::print`, so that tests can compare the model with the graph.
     pub(super) fn print(&self) -> String {
         self.nodes.values().map(|node| self.print_node(node) + "\n").collect()
     }

@@ -28,7 +28,7 @@ prop_compose! {
         uid in uid(), (api_version, kind, _) in kind(), name in "[xy]",
         controller: bool, blocks: bool,
     ) -> OwnerReference {
-        // For the graph, an absent flag is the same as false.
+        // Never generate `Some(false)`: the graph treats it like `None` and reports it as `None`.
         let (controller, block_owner_deletion) = (controller.then_some(true), blocks.then_some(true));
         OwnerReference { api_version, kind, name, uid: uid.to_string(), controller, block_owner_deletion }
     }
@@ -106,8 +106,8 @@ fn answers(graph: &Graph) -> String {
 }
 
 proptest! {
-    /// After any changes, including hostile ones, the graph and the model are equal, and so are their effects.
-    /// Rebuilding the arena makes no difference.
+    /// After each random change, the graph and the model must have the same nodes and return the same effects.
+    /// Compacting the store must not change the result of any query.
     #[test]
     fn graph_matches_the_model(script in prop::collection::vec((change(), any::<bool>()), 0..40)) {
         let (mut graph, mut model) = (Graph::new(), Model::default());

@@ -343,7 +343,7 @@ fn g11_blocked_nodes_and_idle_blocking_dependents() {
         let node = graph.get(&uid.into()).unwrap();
         format!("blocked {}, by an idle one {}", node.is_blocked(), node.has_idle_blocking_dependents())
     };
-    // `d` is blocked by a ReplicaSet that is being deleted, and `r` also by a Pod that is not.
+    // The only dependent that blocks `d` is already being deleted. `r` is blocked by the Pod `p1`, which is not.
     assert_eq!(print(WORLD, "d"), "blocked true, by an idle one false");
     assert_eq!(print(WORLD, "r"), "blocked true, by an idle one true");
     assert_eq!(print(WORLD, "p1"), "blocked false, by an idle one false");
@@ -378,8 +378,9 @@ fn g9_g11_coordinates_of_a_virtual_node() {
     assert_eq!(coordinates(&format!("{named_in_two_ways}\n cm/o @ns"), "o"), "");
 }
 
-/// Each attempt for the owner iterates over all dependents, so the owner is queued only after an eighth of them has
-/// been deleted. If all remaining dependents are terminating, it is queued after every deletion.
+/// Each attempt for an owner in foreground deletion iterates over its dependents, so the owner is queued only after an
+/// eighth of them has been deleted. If all remaining dependents are terminating, the owner is queued after every
+/// deletion.
 #[test]
 fn g11_waiting_owner_is_queued_after_each_eighth() {
     let looks_for = |of_64: &str| {

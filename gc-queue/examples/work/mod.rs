@@ -6,7 +6,7 @@ use std::time::Duration;
 use gc_queue::{Config, Limit, Queue, RateLimiter};
 
 const MILLION: u64 = 1_000_000;
-/// The number of delayed items.
+/// The number of items in the workloads `rate-limited` and `after`.
 const DELAYED: u64 = 200_000;
 
 /// Runs a workload, with or without timing metrics, and returns the number of items.
@@ -42,7 +42,8 @@ fn alone(timing: bool) -> u64 {
     MILLION
 }
 
-/// Each item is added ten times before it is handed out, and once more while it is being processed.
+/// Each item is added ten times before it is handed out. Every second item that is handed out is added again while it
+/// is being processed.
 fn duplicates(timing: bool) -> u64 {
     let queue = queue(timing);
     for _ in 0..MILLION / 1_000 {
@@ -68,7 +69,7 @@ fn fill_and_drain(timing: bool) -> u64 {
     MILLION
 }
 
-/// Twenty workers. Each adds an item, gets one and finishes it.
+/// Twenty threads share the queue. Each repeatedly adds an item, gets one and finishes it.
 fn contended(timing: bool) -> u64 {
     const EACH: u64 = MILLION / 20;
     let queue = queue(timing);
@@ -86,7 +87,7 @@ fn contended(timing: bool) -> u64 {
     MILLION
 }
 
-/// Each item has failed once and waits for a millisecond.
+/// Each item is added with a rate limit, which delays it by a millisecond.
 fn rate_limited(timing: bool) -> u64 {
     let queue = queue(timing);
     (0..DELAYED).for_each(|number| queue.add_rate_limited(item(number)));
@@ -98,7 +99,7 @@ fn rate_limited(timing: bool) -> u64 {
     DELAYED
 }
 
-/// Each item waits for one to five milliseconds.
+/// Each item is added with a delay of one to five milliseconds.
 fn after(timing: bool) -> u64 {
     let queue = queue(timing);
     for number in 0..DELAYED {

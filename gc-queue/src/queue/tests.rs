@@ -37,8 +37,8 @@ fn sleeping_getters<T>(state: &State<T>) -> (usize, usize) {
 
 /// client-go: `TestBasic`, `TestAddWhileProcessing`. Many threads add and process items, and none is lost.
 ///
-/// Each add first creates a new version of an item. A worker records the version that it finds. In the end, the last
-/// version of every item must have been found, and no item may be processed by two workers at once.
+/// Each add first creates a new version of an item. A worker records the version that it sees. In the end, a worker
+/// must have seen the last version of every item, and no item may be processed by two workers at once.
 fn stress(queue: &Queue<usize>, retry_one_in: usize) {
     const ITEMS: usize = 50;
     let versions: Vec<AtomicU64> = (0..ITEMS).map(|_| AtomicU64::new(0)).collect();
@@ -130,7 +130,8 @@ fn q1_an_item_added_while_processing_waits_for_done() {
     assert!(queue.is_empty());
 }
 
-/// A million delayed items need only one sleeping thread.
+/// However many items are delayed, only one getter (the timekeeper) waits for a due time. The other 19 sleep until they
+/// are woken.
 #[test]
 fn kubernetes_83895_one_getter_waits_for_all_delayed_items() {
     let queue = manual();
@@ -172,8 +173,8 @@ fn q1_follower_replaces_the_leaving_timekeeper() {
             scope.spawn(move || {
                 let guard = queue.get().unwrap();
                 sender.send(*guard).unwrap();
-                // Keep the guard, so that no further `get` or `done` wakes the other getter. It must still become the
-                // timekeeper for the second item.
+                // Keep the guard, so that no further `get` or `done` wakes the other getter. That getter must become
+                // the timekeeper for the second item anyway.
                 both_handed_out.wait();
             });
         }
@@ -242,13 +243,14 @@ fn q1_each_add_wakes_one_getter() {
     five_sleepers_are_woken(|queue| (0..5).for_each(|item| queue.add(item)));
 }
 
-/// The change wakes one getter. Each getter that leaves with an item wakes the next one.
+/// Advancing the clock wakes only one getter, although five items become due. Each getter that leaves with an item
+/// wakes the next one.
 #[test]
 fn q1_each_due_item_wakes_one_getter() {
     five_sleepers_are_woken(|queue| assert!(queue.advance(HOUR)));
 }
 
-/// client-go: `TestNoQueueDrainageUsingShutDown`. Getters that wait return `None`.
+/// client-go: `TestNoQueueDrainageUsingShutDown`. After the shutdown, every blocked `get` returns `None`.
 #[test]
 fn q1_shut_down_wakes_every_getter() {
     let queue: Queue<&str> = manual();
@@ -369,7 +371,7 @@ fn kubernetes_52657_kube_batch_809_panic_ends_processing_and_retries_the_item() 
     queue.add("poison");
     let worker = AssertUnwindSafe(|| {
         let guard = queue.get().unwrap();
-        std::panic::resume_unwind(Box::new(*guard)); // A panic without a message on the terminal.
+        std::panic::resume_unwind(Box::new(*guard)); // Panics without printing a message.
     });
     assert_eq!(catch_unwind(worker).unwrap_err().downcast_ref(), Some(&"poison"));
     let metrics = queue.metrics();

@@ -4,9 +4,9 @@
 //! ITEM`, `forget ITEM`, `requeues ITEM`, `shut down`, and `+TIME`, which lets time pass. A TIME is a number with the
 //! unit `us`, `ms`, `s`, `m` or `h`.
 //!
-//! The script contains the expected trace: the time before each operation, and the result and the state of the queue
-//! after it. `r` items are ready, `w` are waiting, `p` are being processed, and `next` is the time at which the next
-//! item is ready. `UPDATE_EXPECT=1 cargo test` writes everything except the operations.
+//! Each line also contains the expected trace: the time after the operation, the operation's result, and the state of
+//! the queue. `r`, `w` and `p` count the items that are ready, waiting and being processed, and `next` is the time at
+//! which the next item is ready. `UPDATE_EXPECT=1 cargo test` writes everything except the operations.
 #![expect(clippy::panic, clippy::unwrap_used, reason = "a script that is wrong fails its test")]
 
 use std::fmt::Write;
@@ -15,7 +15,8 @@ use std::time::Duration;
 use expect_test::Expect;
 use gc_queue::{Limit, RateLimiter, WorkQueue};
 
-/// Runs the script on a queue with an exponential limit of 1 ms up to 1 s, and compares the trace.
+/// Runs the script on a queue with an exponential back-off from 1 ms to 1 s, and compares the resulting trace with the
+/// one in the script.
 pub fn check(expected: &Expect) {
     let limit = Limit::Exponential { base: Duration::from_millis(1), max: Duration::from_secs(1) };
     with(RateLimiter::new(limit)).check(expected);

@@ -1,12 +1,12 @@
 //! Derives pseudo-random values from the bytes of a fuzz input, so that structured inputs can be stored, mutated and
 //! shrunk as plain bytes.
 
-/// Reads values from the bytes. After the last byte, it reads zeros.
+/// Turns the bytes of a fuzz input into numbers, booleans and strings. When the input is exhausted, it reads zeros.
 #[derive(Debug)]
 pub struct ByteSource<'b>(&'b [u8]);
 
 impl<'b> ByteSource<'b> {
-    /// Creates a generator that reads these bytes.
+    /// Creates a source that reads `bytes` from the start.
     pub fn new(bytes: &'b [u8]) -> ByteSource<'b> {
         ByteSource(bytes)
     }

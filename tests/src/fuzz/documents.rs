@@ -26,7 +26,8 @@ fn check_status(body: &[u8]) -> Result<String, String> {
     ensure(line.len() <= 4 << 10, || format!("a line of {} bytes", line.len()))?;
     let kept = [&status.reason, &status.message, &status.kind, &status.group, &status.uid];
     ensure(kept.iter().all(|text| text.len() <= 4 << 10), || "a field of more than 4 KiB is kept".into())?;
-    // Parses the input again with serde_json, to compare the results.
+    // Parse the body independently with serde_json, to check that `proves_absent` is true only for a `NotFound` status
+    // that names the requested object.
     let value: Value = serde_json::from_slice(body).unwrap_or_default();
     let name = value["details"]["name"].as_str().unwrap_or_default();
     let says_so = value["kind"] == "Status" && value["apiVersion"] == "v1" && value["reason"] == "NotFound";

@@ -46,7 +46,7 @@ pub(super) const FIELDS: Target = Target {
     check: |input| check(input).map_err(|error| error.to_string()),
 };
 
-/// The result for one document, with the error as text so that results can be compared.
+/// The result of decoding one response. The error is converted to text, so that results can be compared.
 type Outcome<T> = Result<T, String>;
 
 /// Objects with their selected fields, and how the list or watch ended.
@@ -107,8 +107,8 @@ fn check(input: &[u8]) -> Result<String, String> {
     }
     let plain = super::wire::list(Format::Json, input);
     let metas: Vec<&ObjectMeta> = list.0.iter().map(|(meta, _)| meta).collect();
-    // Compare only the common prefix. One decoder may stop earlier, at an invalid value (such as a bad number) that the
-    // other decoder skips.
+    // Selecting fields must not change the metadata. Compare only the objects that both runs decoded, because one run
+    // may stop at an invalid value (such as a bad number) that the other run skips.
     let shorter = metas.len().min(plain.0.len());
     ensure(plain.0.iter().take(shorter).eq(metas.into_iter().take(shorter)), || {
         format!("without fields {plain:?}, with them {list:?}")

@@ -13,7 +13,8 @@ use gc_client::{Client, Config, Options};
 use super::wire::{self, Listed, Made, places};
 use super::{ByteSource, Memory, Target, ensure, ensure_one_line, outline};
 
-/// The request timeout. It is never reached, because the server closes each connection after its response.
+/// The client's request timeout and the server's read timeout. Neither should expire: the client sends its request at
+/// once, and the server closes each connection after its response.
 const WITHIN: Duration = Duration::from_secs(30);
 
 /// Fuzzes the raw HTTP response to a list request, including headers and chunked encoding.
@@ -80,7 +81,8 @@ fn ask(answer: &[u8]) -> Result<Listed, String> {
     })
 }
 
-/// A server that sends the same bytes to every client, and a client for it. It runs until the end of the process.
+/// A server that responds to every request with the bytes in `answer`, and a client for that server. The server's
+/// thread runs until the process exits.
 struct Server {
     client: Client,
     answer: Arc<Mutex<Vec<u8>>>,

@@ -1,4 +1,4 @@
-//! A fuzz target for malformed objects in a list with valid ones (S9).
+//! A fuzz target which checks that a malformed object does not affect the other objects in its list (S9).
 
 use std::fmt::Write as _;
 
@@ -49,7 +49,7 @@ fn check(input: &[u8]) -> Result<String, String> {
     Ok(outcome)
 }
 
-/// A `PartialObjectMetadataList` with three objects.
+/// Encodes a `PartialObjectMetadataList` with three objects. The second has `metadata`; the other two are valid.
 fn protobuf_list(metadata: &[u8]) -> Vec<u8> {
     let item = |metadata: &[u8]| field(2, &field(1, metadata));
     let list_metadata = field(1, &field(2, b"9"));

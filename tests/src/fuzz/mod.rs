@@ -5,8 +5,8 @@
 //! keeps every input with a new outcome, and mutates that further. `cargo test` runs a few hundred cases of each
 //! target, `cargo xtask fuzz` as many as you like.
 //!
-//! A failure names the target, the property and the error, and has the smallest failing input in hexadecimal.
-//! [`Plan::input`] runs that input again.
+//! A failure report contains the target, the property, the error, and the minimized failing input in hexadecimal. Set
+//! [`Plan::input`] to run that input again.
 
 mod dice;
 mod documents;
@@ -24,32 +24,33 @@ pub use run::{Measure, Plan, check};
 /// A parser, and the property that is tested.
 #[derive(Clone, Copy)]
 pub struct Target {
-    /// The name, for `--target`.
+    /// The name that selects this target in `cargo xtask fuzz --target`.
     pub name: &'static str,
     /// The property that must hold for all inputs, in one line.
     pub promise: &'static str,
     /// Valid inputs to start from.
     pub corpus: fn() -> Vec<Vec<u8>>,
-    /// Tokens of the format, such as keys and brackets. Mutations insert them.
+    /// Byte strings that mean something to the parser, such as JSON keys and brackets. Mutations insert them into
+    /// inputs.
     pub words: &'static [&'static [u8]],
     /// The memory limit of a check.
     pub memory: Memory,
-    /// Checks the property. `Ok` describes the outcome in a few words, without details that differ between similar
-    /// inputs. An input is kept if its outcome is new.
+    /// Checks the property for one input. `Ok` describes the outcome in a few words, without details that differ
+    /// between similar inputs. If the outcome is new, the fuzzer adds the input to the corpus.
     pub check: fn(&[u8]) -> Result<String, String>,
 }
 
 /// A limit on the peak memory of a check, including the copies that the check itself makes.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory {
-    /// The part that does not depend on the input.
+    /// The number of bytes allowed for an input of any size.
     pub fixed_bytes: u64,
-    /// The part that is proportional to the size of the input.
+    /// The number of additional bytes allowed for each byte of the input.
     pub per_input_byte: u64,
 }
 
 impl Memory {
-    /// The limit for an input.
+    /// Returns the memory limit for `input`, in bytes.
     pub fn for_input(self, input: &[u8]) -> u64 {
         self.fixed_bytes + self.per_input_byte * input.len() as u64
     }

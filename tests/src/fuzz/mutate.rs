@@ -1,11 +1,11 @@
-//! Mutations of an input, and reduction of a failing one.
+//! Mutates fuzz inputs, and shrinks those that fail.
 
 use crate::simulation::random::Random;
 
 /// The maximum size of an input. Short inputs can still test the decoders' size limits, because a length prefix can
 /// claim any size.
 const INPUT_BYTES_MAX: usize = 48 << 10;
-/// The maximum number of repetitions of a byte range or an opening bracket.
+/// The maximum number of copies that one mutation inserts, of a part of the input or of an entry of `NESTS`.
 const REPEATED_MAX: u32 = 3_000;
 /// Delimiters, control characters and bytes that are invalid in UTF-8.
 const ODD_BYTES: &[u8] =
@@ -113,7 +113,8 @@ fn replace_some(random: &mut Random, bytes: &mut Vec<u8>, at: usize, new: &[u8])
     bytes.splice(at.min(end)..end, new.iter().copied());
 }
 
-/// Replaces the next number in the input.
+/// Replaces the first decimal number at or after `from` with an edge case from `NUMBERS`. If there is no such number,
+/// appends the edge case.
 fn number(random: &mut Random, bytes: &mut Vec<u8>, from: usize) {
     let rest = bytes.get(from..).unwrap_or_default();
     let start = from + rest.iter().position(u8::is_ascii_digit).unwrap_or(rest.len());
@@ -122,7 +123,8 @@ fn number(random: &mut Random, bytes: &mut Vec<u8>, from: usize) {
     bytes.splice(start..start + digits, new.iter().copied());
 }
 
-/// Reduces a failing input: removes parts of it, and replaces bytes with `0` or `a`, as long as it still fails.
+/// Shrinks a failing input: removes parts of it, and replaces bytes with NUL, `0` or `a`. A change is kept only if the
+/// input still fails.
 pub(super) fn shrink(input: &[u8], mut fails: impl FnMut(&[u8]) -> bool) -> Vec<u8> {
     /// Bounds the time spent on shrinking. One check takes microseconds to milliseconds.
     const TRIES_MAX: u32 = 4_000;

@@ -12,19 +12,19 @@ use super::Target;
 use super::mutate::{mutate, shrink};
 use crate::simulation::random::Random;
 
-/// The maximum number of inputs that a target keeps in addition to its corpus.
+/// The maximum number of inputs that the fuzzer adds to a target's corpus because their outcome is new.
 const KEPT_MAX: usize = 2_000;
-/// The CPU time after which a case counts as stuck. A case usually takes milliseconds.
+/// A case fails if it has used more CPU time than this. A case usually takes milliseconds.
 const CASE_WITHIN: Duration = Duration::from_secs(20);
 
-/// What to run.
+/// The settings of a fuzz run: which targets to run, with which inputs, and for how long.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The seed of all random choices.
     pub seed: u64,
     /// The number of cases of each target, if `time` is `None`.
     pub cases: u64,
-    /// How long to run each target.
+    /// How long to run each target. If set, `cases` is ignored.
     pub time: Option<Duration>,
     /// Run only this target.
     pub target: Option<String>,
@@ -42,13 +42,13 @@ impl Default for Plan {
 /// measurement, because this library must not install a counting allocator.
 pub type Measure<'m> = &'m (dyn Fn(&mut dyn FnMut()) -> u64 + Sync);
 
-/// Runs the plan in a test, and panics with all failures. Each target runs in one thread, first with its corpus and then
-/// with mutated inputs. The variable `GC_TESTS_FUZZ` can change the plan, for example `seconds=60` or
+/// Fuzzes the targets according to `plan`. Each target runs in one thread, first with its corpus and then with mutated
+/// inputs. The environment variable `GC_TESTS_FUZZ` overrides the plan, for example with `seconds=60` or
 /// `cases=9000 seed=7 target=list input=00ff`.
 ///
 /// # Panics
 ///
-/// If a target has failed, or the variable is invalid.
+/// If a target fails, no target has the requested name, or `GC_TESTS_FUZZ` is invalid.
 #[expect(clippy::panic, reason = "a test fails by panicking")]
 pub fn check(targets: &[Target], plan: &Plan, measure: Measure<'_>) {
     let setting = std::env::var("GC_TESTS_FUZZ").unwrap_or_default();

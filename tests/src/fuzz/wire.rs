@@ -12,7 +12,8 @@ use super::{ByteSource, Memory, Target, ensure, outline};
 use crate::conversation::{self, RECORDED};
 use crate::encode::{self, EncodeMeta};
 
-/// The memory limit. It covers a decoder's buffers and current object, and the objects that a check collects.
+/// The memory limit of the list, watch and object targets. It covers the decoder's buffers and current object, and the
+/// objects that a check collects.
 const MEMORY: Memory = Memory { fixed_bytes: 256 << 10, per_input_byte: 600 };
 
 pub(super) const WORDS: &[&[u8]] = &[
@@ -54,7 +55,7 @@ pub(super) const WORDS: &[&[u8]] = &[
     b"\x09\0\0\0\0\0\0\0\0",
 ];
 
-/// Returns the format, which the first byte selects, and the remaining bytes.
+/// Splits a fuzz input into a wire format and a response body. An odd first byte selects protobuf, an even one JSON.
 pub(super) fn split(input: &[u8]) -> (Format, &[u8]) {
     match input.split_first() {
         Some((first, body)) if first & 1 == 1 => (Format::Protobuf, body),
@@ -98,14 +99,15 @@ impl Read for Pieces<'_> {
     }
 }
 
-/// Splits the bytes in several ways. The positions depend on the bytes, so different inputs are split differently.
+/// Returns readers that each deliver `bytes` in different chunks. Most chunk boundaries depend on the content, so
+/// different inputs are split at different offsets.
 pub(super) fn ways(bytes: &[u8]) -> Vec<Pieces<'_>> {
     let mut ways = vec![Pieces::of(bytes, 1), Pieces::of(bytes, 7)];
     ways.extend(places(bytes).into_iter().take(6).map(|at| Pieces::cut_at(bytes, at)));
     ways
 }
 
-/// Positions at which to split or truncate the input: twelve pseudo-random offsets, and the last ten.
+/// Offsets at which to split or truncate `bytes`: twelve pseudo-random offsets, and those of the last ten bytes.
 pub(super) fn places(bytes: &[u8]) -> Vec<usize> {
     let sum = bytes.iter().fold(bytes.len(), |sum, b| sum.wrapping_mul(31).wrapping_add(usize::from(*b)));
     let spread = (0..12).map(|n: usize| sum.wrapping_mul(2 * n + 1) >> 7);
@@ -186,7 +188,7 @@ fn list_corpus() -> Vec<Vec<u8>> {
     corpus
 }
 
-/// The recorded JSON responses that match a condition.
+/// Returns the JSON responses in the recorded conversations for which `wanted` is true.
 pub(super) fn recorded(wanted: impl Fn(&Value) -> bool) -> Vec<String> {
     let answers =
         RECORDED.iter().flat_map(|(_, text)| text.lines()).filter_map(|line| line.strip_prefix("< {"));
@@ -315,7 +317,7 @@ fn object_corpus() -> Vec<Vec<u8>> {
     corpus
 }
 
-/// Encodes random objects, and checks that both formats are decoded to the same objects.
+/// Encodes random objects as JSON and as protobuf, and checks that both encodings decode to the original objects.
 pub(super) const SAME_IN_BOTH: Target = Target {
     name: "same-in-both",
     promise: "decoding returns the encoded objects, both from JSON and from protobuf",

@@ -11,13 +11,13 @@ use super::object;
 use super::registry::{Actor, Part, Registry, Scope};
 use super::resources::{Resource, from_definition};
 
-/// The maximum number of rounds in one call of [`Registry::settle`]. The most rounds are needed when a CRD and a
-/// namespace with objects of that CRD are deleted together.
+/// How many times one call of [`Registry::settle`] runs the controllers at most. A write by one controller can create
+/// work for another, for example when a CRD and a namespace with objects of that CRD are deleted together.
 const ROUNDS: usize = 4;
 
 impl Registry {
-    /// Runs all controllers. The server calls this before every request and every watch poll, so tests need not call
-    /// it.
+    /// Runs the CRD controller, and the namespace controller if `namespaces_too` is set, until they are idle. The
+    /// server calls this before every request and every watch poll, so tests need not call it.
     pub fn settle(&mut self, now: Timestamp, namespaces_too: bool) {
         if self.settled_at == Some((self.state.resource_version, namespaces_too)) {
             return;
@@ -152,7 +152,8 @@ impl Registry {
         self.state.get(&*self.definitions()?, &resource.qualified()).cloned()
     }
 
-    /// Updates the list of custom resources after a CustomResourceDefinition was written.
+    /// Must be called after each write to `resource`. If a CustomResourceDefinition was written, rebuilds the list of
+    /// custom resources from the established definitions.
     pub fn definitions_changed(&mut self, resource: &Resource) {
         if resource.custom || resource.plural != "customresourcedefinitions" {
             return;

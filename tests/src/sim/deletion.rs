@@ -257,7 +257,8 @@ fn deletes_in_foreground(resource: &Resource, finalizers: &[String], options: &D
     }
 }
 
-/// Sets `deletionTimestamp` unless it is already set, and a grace period of 0. Only Pods are deleted gracefully.
+/// Marks an object as terminating, for a deletion that waits only for finalizers. Sets `deletionTimestamp` unless it is
+/// already set, and a grace period of 0.
 fn mark_as_deleting(object: &mut Value, now: Timestamp) {
     if !object::being_deleted(object) {
         bump_generation(object);
@@ -306,7 +307,7 @@ fn graceful(resource: &Resource, old: &Value, options: &DeleteOptions, now: Time
     Grace::Start { deletion: now.saturating_add(seconds(period_s)).unwrap_or(now), period_s }
 }
 
-/// Limits grace periods to a day, which is enough for every test.
+/// Converts a grace period to a duration of at most one day, which is enough for every test.
 fn seconds(s: i64) -> SignedDuration {
     SignedDuration::from_secs(s.clamp(0, 86_400))
 }

@@ -74,7 +74,8 @@ pub(crate) fn resources(state: &State, group: &str, version: &str) -> Result<Res
     let found: Vec<&Arc<Resource>> =
         state.resources.iter().filter(|r| r.group == group && r.serves(version)).collect();
     let Some(first) = found.first() else {
-        // kube-apiserver gives this response for a missing version of a built-in group.
+        // If the version is not served, kube-apiserver returns a `Status` for a built-in group, and a plain-text 404
+        // for any other group.
         let built_in = state.resources.iter().any(|r| !r.custom && r.group == group);
         return Err(if built_in { ApiError::resource_not_served() } else { ApiError::page_not_found() });
     };

@@ -8,19 +8,19 @@ use super::request::{Method, Request, Response};
 use super::route::{Route, Target};
 use super::status::ApiError;
 
-/// Selects requests, and says how they fail.
+/// A rule that injects a failure into matching requests.
 ///
 /// The first rule that matches a request applies. An empty `path` or `user_agent` matches all requests.
 #[derive(Clone, Debug)]
 pub struct FaultRule {
     /// The HTTP method of matching requests. `None` matches all.
     pub method: Option<Method>,
-    /// A pattern for the path, where `*` matches any text. If the pattern contains `?`, it applies to the path and
-    /// query.
+    /// A pattern for the request path, where `*` matches any text. If the pattern contains `?`, it is matched against
+    /// the path together with the query.
     pub path: String,
     /// Text that the `User-Agent` must contain.
     pub user_agent: String,
-    /// How many requests the rule applies to. `None` means all.
+    /// How many more requests the rule applies to. `None` means no limit.
     pub count: Option<u32>,
     /// How the requests fail.
     pub effect: Effect,
@@ -35,7 +35,7 @@ pub enum Effect {
         code: u16,
         /// For example `TooManyRequests`.
         reason: String,
-        /// The message.
+        /// The human-readable `message` of the `Status`.
         message: String,
         /// The header `Retry-After`, in seconds.
         retry_after_s: Option<u32>,
@@ -51,13 +51,14 @@ pub enum Effect {
     CutBefore,
     /// Carries out the request, then cuts the connection without a response.
     CutAfter,
-    /// Changes the object, as if another client had won a race, and then carries out the request.
+    /// Changes a label of the requested object, as if another client had won a race, and then carries out the request.
     ChangeBefore,
     /// Carries out the request at once, but delays the response.
     Delay(Duration),
-    /// Carries out the request, and sets the header `Date`, like a server whose clock is wrong.
+    /// Carries out the request, and sets the response's `Date` header to this value, to simulate a server whose clock
+    /// is wrong.
     Date(String),
-    /// Cuts the connection after this number of bytes of the body.
+    /// Carries out the request, but cuts the connection after this many bytes of the response body.
     Truncate(usize),
 }
 
@@ -97,7 +98,8 @@ impl FaultRule {
 }
 
 impl Effect {
-    /// The response that replaces the server's own. `None` if the server must handle the request.
+    /// Returns the response to send instead of carrying out the request, or `None` if this effect lets the server carry
+    /// out the request.
     pub(crate) fn instead(&self, request: &Request) -> Option<Response> {
         match self {
             Effect::Status { code, reason, message, retry_after_s } => {
@@ -117,7 +119,8 @@ impl Effect {
         }
     }
 
-    /// Applies the effect to the server's own response.
+    /// Applies `CutAfter`, `Delay`, `Date` or `Truncate` to the response after the request was carried out. The other
+    /// effects leave the response unchanged.
     pub(crate) fn afterwards(&self, mut response: Response) -> Response {
         match self {
             Effect::CutAfter => return Response::cut(),

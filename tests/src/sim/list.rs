@@ -33,8 +33,8 @@ struct Token {
     after: String,
 }
 
-/// Handles a list request. `cached` is set if a stale watch cache may answer. It holds the cache's resourceVersion and
-/// objects.
+/// Handles a list request. If `cached` is set, it holds the resourceVersion and the objects of a stale watch cache.
+/// These objects are listed unless the request asks for an exact resourceVersion.
 pub(crate) fn list(
     state: &State,
     cached: Option<(u64, BTreeMap<String, Arc<Value>>)>,
@@ -80,7 +80,8 @@ pub(crate) fn list(
     form.list(&page, now)
 }
 
-/// The state at an earlier resourceVersion, or an error if it is no longer available.
+/// Returns the objects as they were at `version`. Fails if the server has not reached that version, or has compacted
+/// it.
 fn past(
     state: &State,
     scope: &Scope,
@@ -112,7 +113,7 @@ impl ListOptions {
         check_match(&version_text, &version_match, &continue_text, request)?;
         let version = parse_version(&version_text).map_err(|why| ApiError::bad_request(&why))?;
         let mut limit = parse_limit(&request.query("limit").unwrap_or_default())?;
-        // The watch cache answers requests with `resourceVersion=0`, and ignores their limit.
+        // kube-apiserver serves `resourceVersion=0` from its watch cache, and then ignores `limit`.
         if version_text == "0" {
             limit = 0;
         }
@@ -134,7 +135,8 @@ impl ListOptions {
     }
 }
 
-/// Like `ValidateListOptions` in apimachinery.
+/// Rejects invalid uses of `resourceVersionMatch` and `sendInitialEvents` in a list request, like `ValidateListOptions`
+/// in apimachinery.
 fn check_match(version: &str, version_match: &str, token: &str, request: &Request) -> Result<(), ApiError> {
     let is_valid = match version_match {
         "" => true,
@@ -167,7 +169,8 @@ fn parse_limit(text: &str) -> Result<usize, ApiError> {
     Ok(usize::try_from(limit).unwrap_or(0))
 }
 
-/// Like `RawURLEncoding` in Go, which ignores unused bits in the last character.
+/// The encoding of continue tokens. Like `RawURLEncoding` in Go, it has no padding and ignores unused bits in the last
+/// character.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &URL_SAFE,
     GeneralPurposeConfig::new()

@@ -89,10 +89,10 @@ pub struct Switches {
     /// Resources, such as `things.example.com`, whose conversion webhook fails. Reads and lists return 500, watches
     /// return 429.
     pub broken_resources: BTreeSet<String>,
-    /// Whether responses can be in protobuf. Turn this off to test the fallback to JSON.
+    /// Whether the server offers protobuf responses. Turn this off to test a client's fallback to JSON.
     pub protobuf: bool,
-    /// Whether an expired watch gets the HTTP status 410, as from proxies and older servers. Otherwise it gets an
-    /// `ERROR` event in a 200 response, as from a current kube-apiserver.
+    /// If true, a request to watch from a compacted resourceVersion gets the HTTP status 410, as from proxies and older
+    /// servers. If false, it gets an `ERROR` event in a 200 response, as from a current kube-apiserver.
     pub expired_watch_as_status: bool,
     /// The time between two bookmarks of a watch.
     pub bookmark_every: Duration,
@@ -104,8 +104,8 @@ pub struct Switches {
     /// changes, and reads and lists with `resourceVersion=0` return the cached state (kubernetes/kubernetes#59848).
     pub cache_at: Option<u64>,
     /// Whether the server is still starting. It then serves built-in resources and CustomResourceDefinitions, but
-    /// discovery omits custom resources, and their paths return 503. On a real server with 300 CRDs, this lasts about 6
-    /// s.
+    /// health checks fail, discovery omits custom resources, and requests for them get a 503. On a real server with 300
+    /// CRDs, this phase lasts about 6 s.
     pub is_starting: bool,
     /// Whether a watch that times out drops its unsent events. The client gets them from its next watch.
     pub drops_events_at_end: bool,
@@ -276,8 +276,8 @@ impl ApiServer {
         self.close_all_watches();
     }
 
-    /// Bumps the resourceVersion and compacts the history, like `etcdutl snapshot restore --bump-revision
-    /// --mark-compacted`.
+    /// Sets the current resourceVersion and compacts the history up to it, like
+    /// `etcdutl snapshot restore --bump-revision --mark-compacted`.
     pub fn move_forward(&mut self, resource_version: u64) {
         self.registry.state.resource_version = resource_version;
         self.compact(resource_version);
@@ -317,7 +317,8 @@ impl ApiServer {
         self.log.clear();
     }
 
-    /// Runs the simulated controllers. [`handle`](Self::handle) and [`poll_watch`](Self::poll_watch) do this too.
+    /// Runs the simulated CRD and namespace controllers. [`handle`](Self::handle) and [`poll_watch`](Self::poll_watch)
+    /// call this automatically.
     pub fn settle(&mut self, now: Timestamp) {
         self.registry.establish_delay =
             SignedDuration::try_from(self.switches.establish_delay).unwrap_or_default();

@@ -114,7 +114,8 @@ pub(crate) fn same_content(a: &Value, b: &Value) -> bool {
     a == b
 }
 
-/// Whether all fields outside `metadata` are equal. `status` is ignored if it is a subresource (`status_apart`).
+/// Whether two objects are equal apart from `metadata`, `apiVersion` and `kind`. If `status_apart` is set, `status` is
+/// a subresource and is ignored too.
 pub(crate) fn same_desired_state(a: &Value, b: &Value, status_apart: bool) -> bool {
     let strip = |object: &Value| {
         let mut map = object.as_object().cloned().unwrap_or_default();
@@ -129,7 +130,8 @@ pub(crate) fn same_desired_state(a: &Value, b: &Value, status_apart: bool) -> bo
     strip(a) == strip(b)
 }
 
-/// The name of a field that has the wrong type. In custom resources, `spec` and `status` may have any type.
+/// Returns the name of the first field with the wrong JSON type, if any. Checks `metadata`, and also `spec` and
+/// `status` unless the object is a custom resource.
 pub(crate) fn field_of_wrong_type(object: &Value, custom: bool) -> Option<&'static str> {
     if !custom {
         for key in ["spec", "status"] {

@@ -1,5 +1,5 @@
-//! JSON merge patches (RFC 7386), JSON patches (RFC 6902), and the part of strategic merge patches that Kubernetes
-//! objects need for their lists.
+//! JSON merge patches (RFC 7386), JSON patches (RFC 6902), and the subset of strategic merge patches that is needed to
+//! merge lists such as `ownerReferences` and `finalizers`.
 
 use serde_json::{Map, Value, json};
 
@@ -79,8 +79,8 @@ impl Patch {
     }
 }
 
-/// The 415 error for a patch type. Like kube-apiserver, omits `details` if the type is known but the resource is
-/// custom.
+/// Returns the 415 error for an unsupported patch type. Like kube-apiserver, omits `details` for a strategic merge
+/// patch or an apply patch of a custom resource.
 fn unsupported(resource: &Resource, media_type: &str) -> ApiError {
     const KNOWN: [&str; 2] = ["application/strategic-merge-patch+json", "application/apply-patch+yaml"];
     let details = if resource.custom && KNOWN.contains(&media_type) { Value::Null } else { json!({}) };
@@ -99,7 +99,8 @@ fn object(body: &[u8]) -> Result<Value, ApiError> {
     Err(ApiError::bad_request("error decoding patch: not an object"))
 }
 
-/// Applies a JSON merge patch (RFC 7386). The recursion is limited, because serde_json limits the depth of parsed JSON.
+/// Applies a JSON merge patch (RFC 7386). The recursion cannot overflow the stack, because serde_json limits the depth
+/// of the parsed patch.
 fn merge(target: &mut Value, patch: &Value) {
     let Value::Object(patch) = patch else {
         *target = patch.clone();
@@ -240,7 +241,8 @@ fn merge_list(present: &[Value], patch: &[Value], merge_key: &str) -> Result<Vec
     Ok(in_order(merged, patch, present, |v| v.get(merge_key)))
 }
 
-/// Applies one operation of a JSON patch (RFC 6902). Returns `None` if that is not possible.
+/// Applies one operation of a JSON patch (RFC 6902). Returns `None` if the operation is malformed, its path does not
+/// exist, or it is a `test` that fails.
 fn apply_operation(target: &mut Value, operation: &Value) -> Option<()> {
     let path = operation.get("path")?.as_str()?;
     let value = || operation.get("value").cloned();

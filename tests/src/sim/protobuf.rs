@@ -1,4 +1,4 @@
-//! Decodes objects in protobuf, which typed clients send, for example `kubectl create configmap`.
+//! Decodes request bodies in protobuf. Typed clients send them, for example in `kubectl create configmap`.
 //!
 //! Only the fields in [`FIELDS`] are read.
 
@@ -200,7 +200,8 @@ fn texts(bytes: &[u8], first: u64, second: u64) -> Option<(String, String)> {
     Some(out)
 }
 
-/// Like kube-apiserver, accepts bytes that are not valid UTF-8. [`INVALID_TEXT`] replaces them.
+/// Decodes a string field. Like kube-apiserver, accepts invalid UTF-8; each invalid sequence is stored as
+/// [`INVALID_TEXT`].
 fn text(bytes: &[u8]) -> Option<String> {
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {

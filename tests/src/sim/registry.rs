@@ -1,4 +1,5 @@
-//! Create, update and delete, as `k8s.io/apiserver/pkg/registry` does them.
+//! Creates, updates and removes objects, like `k8s.io/apiserver/pkg/registry`. DELETE requests are handled in
+//! `deletion.rs`.
 
 use std::sync::Arc;
 
@@ -40,7 +41,7 @@ pub(crate) enum Part {
     Finalize,
 }
 
-/// The objects, and the functions that change them.
+/// The stored objects, with the log of all writes and the state of the simulated controllers.
 pub(crate) struct Registry {
     pub state: State,
     pub writes: std::collections::VecDeque<Write>,
@@ -99,7 +100,8 @@ impl Registry {
         Ok(self.put(actor, resource, &key, object))
     }
 
-    /// Replaces an object by the result of `change`. `uid` is the expected UID from a PUT, or empty.
+    /// Replaces an object with the result of `change`, or removes it if the update completes a pending deletion. Unless
+    /// `uid` is empty, the stored object must have that UID.
     pub fn update(
         &mut self,
         actor: Actor<'_>,
@@ -308,7 +310,7 @@ fn prepare_for_create(resource: &Resource, object: &mut Value) {
         "pods" if !resource.custom => object::set_top(object, "status", json!({"phase": "Pending"})),
         "deployments" | "replicasets" | "statefulsets" if !resource.custom => set_replicas(object),
         "persistentvolumes" | "persistentvolumeclaims" if !resource.custom => {
-            // The admission plug-in StorageObjectInUseProtection.
+            // Add the finalizer that the admission plug-in StorageObjectInUseProtection adds on a real server.
             let short = if resource.plural == "persistentvolumes" { "pv" } else { "pvc" };
             let mut finalizers = object::finalizers(object);
             finalizers.push(format!("kubernetes.io/{short}-protection"));

@@ -18,7 +18,7 @@ pub(crate) struct Form {
     pub shape: Shape,
 }
 
-/// Which parts of an object a response contains.
+/// The form in which a response presents objects: complete, as metadata only (one object or a list), or as a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
     Full,
@@ -66,7 +66,7 @@ pub(crate) fn negotiate(accept: &str, protobuf_allowed: bool) -> Result<Form, Ap
 /// A clause of the header `Accept`.
 pub(crate) struct Clause {
     pub media_type: String,
-    /// The parameter `as`.
+    /// The parameter `as`: the kind to convert the response to, such as `PartialObjectMetadata` or `Table`.
     pub convert: Option<String>,
     pub group: String,
     pub version: String,

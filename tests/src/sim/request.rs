@@ -155,7 +155,7 @@ pub(crate) fn unescape(text: &str, plus_is_space: bool) -> String {
     String::from_utf8_lossy(&out).into_owned()
 }
 
-/// An open watch, for [`ApiServer::poll_watch`](super::ApiServer::poll_watch).
+/// Identifies an open watch in calls such as [`ApiServer::poll_watch`](super::ApiServer::poll_watch).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct WatchId(pub(crate) u64);
 

@@ -10,7 +10,8 @@ use serde_json::Value;
 pub(crate) enum DefaultPolicy {
     Delete,
     Orphan,
-    /// For events, which never get the finalizers of garbage collection.
+    /// The resource ignores all propagation policies: a DELETE never adds the `orphan` or `foregroundDeletion`
+    /// finalizer. Used for Events.
     Unsupported,
 }
 
@@ -29,7 +30,8 @@ pub(crate) struct Resource {
     pub versions: Vec<String>,
     /// The version in which objects are stored.
     pub storage_version: String,
-    /// The name of the store. Events in the core group and in `events.k8s.io` share one store.
+    /// The key of this resource's objects in `State::stores`. Events in the core group and in `events.k8s.io` share one
+    /// store.
     pub store: String,
     pub custom: bool,
     pub default_policy: DefaultPolicy,
@@ -94,7 +96,8 @@ fn join(name: &str, group: &str) -> String {
     if group.is_empty() { name.into() } else { format!("{name}.{group}") }
 }
 
-/// The columns are group, version, plural, kind, short names, whether it is namespaced, and flags:
+/// The built-in resources. The columns are group, version, plural, kind, short names, whether the resource is
+/// namespaced, and these flags:
 ///
 /// - `g`, `s`, `r`, `c`, `v`, `l`: the [`Traits`] `generation`, `status`, `returns_deleted`, `create_on_update`,
 ///   `needs_resource_version` and `read_only`
@@ -213,8 +216,8 @@ pub(crate) fn from_definition(definition: &Value) -> Option<Resource> {
     })
 }
 
-/// Sorts versions like Kubernetes: stable before beta before alpha, and higher numbers first. Names that are not
-/// versions come last, in alphabetical order.
+/// Orders API versions like Kubernetes: stable before beta before alpha, and higher numbers first. Names that do not
+/// look like `v1` or `v2beta1` come last, in alphabetical order.
 pub fn compare_versions(a: &str, b: &str) -> Ordering {
     match (rank(a), rank(b)) {
         (Some(a), Some(b)) => b.cmp(&a),

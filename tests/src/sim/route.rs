@@ -96,7 +96,7 @@ impl Route {
 
 fn objects(group: &str, version: &str, rest: &[&str]) -> Route {
     let (namespace, rest) = match rest {
-        // These are subresources of the namespace, not resources in it.
+        // `status` and `finalize` are subresources of the Namespace object, not resources in that namespace.
         ["namespaces", _, "status" | "finalize"] => ("", rest),
         ["namespaces", namespace, rest @ ..] if !rest.is_empty() => (*namespace, rest),
         rest => ("", rest),
@@ -200,7 +200,8 @@ impl ApiServer {
         }
     }
 
-    /// If the conversion webhook of a resource fails, all its reads fail.
+    /// Simulates a failing conversion webhook: rejects reads, lists and watches of the resources in
+    /// `Switches::broken_resources`.
     fn check_convertible(&self, scope: &Scope, request: &Request) -> Result<(), ApiError> {
         let resource = &scope.resource;
         if request.method != Method::Get || !self.switches.broken_resources.contains(&resource.qualified()) {
@@ -298,7 +299,8 @@ impl ApiServer {
         let full = Form { protobuf: false, shape: Shape::Full };
         let page = list::list(&self.registry.state, None, scope, request, full, actor.now)?.value();
         if form.shape == Shape::PartialList && !form.protobuf && page["items"] == json!([]) {
-            // Go encodes a nil slice as null.
+            // kube-apiserver returns `"items": null` here instead of an empty list, because Go encodes a nil slice as
+            // null.
             let mut value = listed.value();
             value["items"] = Value::Null;
             listed = Response::json(200, &value);
@@ -362,7 +364,8 @@ fn decode(call: &Call<'_>) -> Result<Value, ApiError> {
     Ok(render::to_stored(resource, object))
 }
 
-/// `apiVersion` and `kind` are optional for built-in resources, but not for custom ones.
+/// Checks that the object's `apiVersion` and `kind` match the request path. Built-in resources may omit both fields;
+/// custom resources may not.
 fn check_type(scope: &Scope, object: &Value) -> Result<(), ApiError> {
     let resource = &*scope.resource;
     let text = |key: &str| object.get(key).and_then(Value::as_str).unwrap_or_default();

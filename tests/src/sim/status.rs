@@ -1,5 +1,5 @@
-//! Error responses: `Status` objects, and the plain 404 of a path that is not served. Only the messages differ from
-//! those of kube-apiserver.
+//! Error responses: `Status` objects, and the plain-text errors for an unknown path or an unavailable APIService. They
+//! match those of kube-apiserver, except for the wording of some messages.
 
 use serde_json::{Map, Value, json};
 
@@ -44,7 +44,7 @@ impl ApiError {
         ApiError { code: 404, retry_after_s: None, body: ErrorBody::Plain("404 page not found\n") }
     }
 
-    /// The response for custom resources while the server is starting.
+    /// The 503 response to a request for a custom resource while the server is starting.
     pub fn paths_missing() -> ApiError {
         let message =
             "the request has been made before all known HTTP paths have been installed, please try again";
@@ -124,7 +124,8 @@ impl ApiError {
         ApiError::status(410, "Expired", message, Value::Null)
     }
 
-    /// The client has asked for a resourceVersion that the server has not reached, for example after a restore.
+    /// The 504 response to a request for a resourceVersion that the server has not reached, for example after a
+    /// restore.
     pub fn too_large_resource_version(requested: u64, current: u64) -> ApiError {
         let message = format!("Timeout: Too large resource version: {requested}, current: {current}");
         let causes = json!([{"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}]);

@@ -1,4 +1,5 @@
-//! Stores the objects, their recent changes for watches and lists at earlier resourceVersions, and a log of all writes.
+//! Stores the objects and their recent changes. The changes are needed for watches, and for lists at earlier
+//! resourceVersions.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -64,8 +65,8 @@ pub struct Write {
 }
 
 impl State {
-    /// Creates an empty state. The first resourceVersion is high, so that it cannot be confused with small numbers in
-    /// tests.
+    /// Creates a state without objects. The resourceVersion starts at 1,000, so that versions cannot be confused with
+    /// other small numbers in tests.
     pub fn new() -> State {
         State { resource_version: 1_000, stores: BTreeMap::new(), resources: built_in() }
     }
@@ -152,7 +153,7 @@ impl State {
         Some(objects)
     }
 
-    /// Removes all changes up to a resourceVersion.
+    /// Discards the history up to and including `version`. The current objects are not affected.
     pub fn compact(&mut self, version: u64) {
         for resource in self.resources.clone() {
             let store = self.stores.entry(resource.store.clone()).or_default();

@@ -21,7 +21,8 @@ use super::store::{Change, State, in_namespace};
 const DEFAULT_LIFE_S: i64 = 1800;
 /// How long before the end of a watch its last bookmark is sent.
 const BOOKMARK_BEFORE_END: SignedDuration = SignedDuration::from_secs(2);
-/// The maximum number of events in one poll, so that a slow client does not get one huge response.
+/// The maximum number of events in one poll, so that a slow client does not get one huge response. A watch's initial
+/// objects are always sent in full.
 const EVENTS_PER_POLL: usize = 1_000;
 
 /// An event of a watch.
@@ -38,7 +39,7 @@ pub struct WatchEvent {
 pub struct WatchPoll {
     /// The new events.
     pub events: Vec<WatchEvent>,
-    /// The new events, encoded in the format that the client accepts.
+    /// The new events, encoded as the client's `Accept` header asks. Empty if the poll did not ask for encoded events.
     pub bytes: Vec<u8>,
     /// Whether the watch has ended.
     pub ended: bool,
@@ -48,7 +49,7 @@ pub(crate) struct Watch {
     scope: Scope,
     selector: Selector,
     form: Form,
-    /// Objects to send before any change.
+    /// The objects that existed when the watch was opened. They are sent as `ADDED` events before any change.
     initial: VecDeque<Arc<Value>>,
     /// Whether a bookmark must mark the end of the initial objects.
     marks_end: bool,
@@ -117,7 +118,8 @@ impl Watch {
             .then(|| ApiError::expired(&format!("too old resource version: {} ({forgotten})", self.seen)))
     }
 
-    /// The error that the first poll will return. Some servers send it as the HTTP status instead.
+    /// The error that the first poll will return as an `ERROR` event. With `Switches::expired_watch_as_status`, the
+    /// server returns this error as the HTTP status of the watch request instead.
     pub fn initial_error(&self) -> Option<ApiError> {
         self.failed.clone()
     }
@@ -243,7 +245,8 @@ impl Watch {
     }
 }
 
-/// Like `validateWatchOptions` in apimachinery.
+/// Checks that `sendInitialEvents` and `resourceVersionMatch` are consistent, like `validateWatchOptions` in
+/// apimachinery.
 fn check_options(request: &Request, send_initial: Option<bool>) -> Result<(), ApiError> {
     let expected = if send_initial.is_some() { "NotOlderThan" } else { "" };
     if request.query("resourceVersionMatch").unwrap_or_default() == expected {

@@ -29,13 +29,13 @@ use super::resources::Resource;
 use super::status::ApiError;
 use super::{ApiServer, Request};
 
-/// The user agent of the writes of [`ApiServer::load`].
+/// The user agent with which [`ApiServer::load`] creates and deletes objects.
 const WRITER: &str = "world";
 
-/// A line that is invalid, or that the server has rejected.
+/// An error of [`ApiServer::load`]: a line is invalid, or the server has rejected the object that the line describes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WorldError {
-    /// The line.
+    /// The text of the line that failed.
     pub line: String,
     /// Why the line is invalid or was rejected.
     pub cause: String,
@@ -49,7 +49,7 @@ impl std::fmt::Display for WorldError {
 
 impl std::error::Error for WorldError {}
 
-/// A parsed line.
+/// The object that one line of text describes.
 #[derive(Default)]
 struct Line {
     kind: String,
@@ -62,8 +62,8 @@ struct Line {
 }
 
 impl ApiServer {
-    /// Creates the objects in a text, and starts the deletion of those that are `deleting`. Missing namespaces are
-    /// created.
+    /// Creates the objects that `text` describes, one per line, and starts the deletion of those marked `deleting`.
+    /// Missing namespaces are created.
     ///
     /// ```
     /// use gc_tests::sim::{ApiServer, Timestamp};

@@ -27,7 +27,8 @@ use super::worker::Worker;
 /// The group and name of a resource.
 pub(super) type Name = (String, String);
 
-/// In one run out of this many, the collector's state is written to a recording and read back after each discovery.
+/// If a run's seed is a multiple of this number, the run also tests recording: it serializes and restores the
+/// collector's state before it applies a discovery result, unless a list is in progress.
 const RECORDED_SEEDS: u64 = 8;
 
 /// The configuration of the collector.
@@ -55,7 +56,7 @@ pub(super) struct Collector {
     /// `None` in simulations without jobs.
     pub expirer: Option<TtlController>,
     pub next_look: Duration,
-    /// When discovery last got a response.
+    /// When discovery last ran, successfully or not.
     pub last_look: Duration,
     schedule: Schedule,
     answer: Option<Result<Rc<Discovery>, Error>>,
@@ -127,7 +128,8 @@ impl Collector {
         self.readers.iter().position(|reader| reader.id.source == id.source)
     }
 
-    /// Starts a reader. If it replaces an old reader, that reader's pending events are delivered first.
+    /// Starts a reader for `resource`. If the resource already has a reader, the new one replaces it and takes over its
+    /// pending events.
     fn read(&mut self, id: MonitorId, resource: ApiResource, link: &mut Link) {
         self.runs += 1;
         let options = ReflectorOptions { seed: self.setup.seed ^ self.runs, ..self.setup.reflector.clone() };
@@ -143,8 +145,8 @@ impl Collector {
         }
     }
 
-    /// Whether a watch can no longer detect a restore: it has not relisted, and the restored server has caught up with
-    /// the resourceVersion that the watch last saw.
+    /// Whether a watch has lost its chance to detect the last restore. This is the case if the watch has not relisted
+    /// since, and new writes have raised the server's resourceVersion back to the one that the watch last saw.
     pub(super) fn is_overtaken(&self, link: &Link) -> bool {
         let version = link.server.resource_version();
         self.readers.iter().any(|reader| {
@@ -199,7 +201,7 @@ impl Collector {
         text + &self.carry_out(link)
     }
 
-    /// Runs discovery, like its thread in gc-daemon.
+    /// Runs discovery once, like gc-daemon's discovery thread, and stores the result for `apply_discovery`.
     pub(super) fn run_discovery(&mut self, link: &mut Link) -> Result<String, Violation> {
         let answer = link.discover()?;
         self.next_look = link.now + self.schedule.next(DiscoveryResult::of(answer.as_deref()));

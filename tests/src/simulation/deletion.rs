@@ -1,4 +1,5 @@
-//! One deletion in a random cluster. `kubectl gc preview delete` must predict which objects it deletes.
+//! Deletes one object in a random cluster and reports what the collector did as a result. Tests compare this with the
+//! prediction of `kubectl gc preview delete`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,10 +26,10 @@ pub struct Deletion {
     pub policy: &'static str,
 }
 
-/// What a deletion has done, as UIDs.
+/// The objects that a deletion has affected, identified by their UIDs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Consequences {
-    /// The deleted objects.
+    /// The objects that no longer exist or are being deleted.
     pub deleted: BTreeSet<String>,
     /// The objects that have lost an owner reference, but still exist.
     pub released: BTreeSet<String>,
@@ -64,9 +65,9 @@ impl Deletion {
             return Ok(Some(Deletion { world, path, resource, namespace, name, policy: "Background" }));
         }
         let Some(object) = users::any(&world.link, &mut chance) else { return Ok(None) };
-        // An Orphan deletion also removes invalid references from dependents in other namespaces, and that can affect
-        // this namespace. The preview ignores other namespaces, so delete an owner with such dependents with the
-        // Background policy.
+        // An Orphan deletion also removes invalid references from dependents in other namespaces, which can in turn
+        // affect the owner's namespace. The preview ignores other namespaces and cannot predict this. So use the
+        // Background policy for an owner with such dependents.
         let Object { meta: ObjectMeta { uid, namespace, .. }, .. } = &object;
         let mut others = world.link.truth.objects.values().filter(|it| it.meta.namespace != *namespace);
         let is_named_elsewhere = !namespace.is_empty()
@@ -95,7 +96,8 @@ impl Deletion {
         candidates.map(|(uid, object)| (uid.clone(), describe(object))).collect()
     }
 
-    /// Whether the preview covers this object. It ignores other namespaces, because references from there are invalid.
+    /// Whether the preview covers `object`. The preview skips objects that are already being deleted. If the deleted
+    /// object is namespaced, the preview also skips objects outside its namespace, whose references to it are invalid.
     fn is_candidate(&self, object: &Object) -> bool {
         let is_in_reach = self.namespace.is_empty() || object.meta.namespace == self.namespace;
         !object.meta.being_deleted && is_in_reach

@@ -12,8 +12,8 @@ use super::users;
 use super::worker::fail_requests;
 use super::world::{Backup, World};
 
-/// Limits for the time in which a starting kube-apiserver serves no custom resources. One limit is picked at random. A
-/// real server needs 6 s with 300 CRDs, and more on a busy machine.
+/// Upper limits for how long a starting kube-apiserver serves no custom resources. Each start picks one limit at
+/// random. A real server needs 6 s with 300 CRDs, and more on a busy machine.
 const STARTING_MS_MAX: [u32; 4] = [1_000, 8_000, 8_000, 30_000];
 /// The minimum downtime during a restore. It exceeds gc-core's `PROOF_AGE_MAX`, so every earlier proof that an owner is
 /// absent has expired afterwards.
@@ -26,7 +26,7 @@ const RESTORES_MAX: u32 = 3;
 const RESTORE_WORLDS_PERMILLE: u32 = 50;
 /// The cases in [`cause_fault`] that back up and restore the server.
 const BACK_UP_OR_RESTORE: [usize; 2] = [16, 18];
-/// How long a server lags after a backup, in runs with many restores.
+/// In runs with frequent restores: how long the watch cache of one server stays at the resourceVersion of a backup.
 const BEHIND_AFTER_BACKUP: Duration = Duration::from_secs(60);
 
 /// The number of cases in [`cause_fault`].
@@ -46,14 +46,14 @@ pub(super) fn has_restores(seed: u64) -> bool {
     Random::apart(seed, 7).permille(RESTORE_WORLDS_PERMILLE)
 }
 
-/// Prepares a run with many restores.
+/// Configures a run with frequent restores: it has two servers, and most of its faults are backups and restores.
 pub(super) fn expect_restores(world: &mut World<'_>) {
     world.link.replicas = vec![Replica::default(); 2];
     world.usual_faults = BACK_UP_OR_RESTORE.to_vec();
     world.faults_permille = 300;
 }
 
-/// Causes a fault. Returns a description.
+/// Injects a random fault, preferring the run's `usual_faults`. Returns a description for the trace.
 pub(super) fn cause_fault(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let usual = chance.pick(&world.usual_faults).copied().filter(|_| chance.permille(800));
     match usual.unwrap_or_else(|| chance.below(FAULT_KINDS)) {
@@ -110,7 +110,7 @@ fn close_watch(world: &mut World<'_>, chance: &mut Random) -> String {
     format!("the watch of {} is cut", reader.resource.resource)
 }
 
-/// Compacts the history, so that lagging watches get a 410.
+/// Compacts the server's event history, so that watches that lag behind fail with 410 Gone.
 fn compact(world: &mut World<'_>, chance: &mut Random) -> String {
     let now = world.link.server.resource_version();
     let behind = u64::from(chance.within(0, 20));
@@ -174,13 +174,14 @@ pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Res
     Ok(format!("{} is broken; {killed}; somebody {deleted}", kind.plural))
 }
 
-/// Starts an outage: cuts all connections and takes all servers down. Afterwards they go through startup.
+/// Starts an outage: cuts all connections and takes all servers down. After the outage, each server needs a random time
+/// to start serving custom resources.
 fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
     let link = &mut world.link;
     link.server.close_all_watches();
     link.down_until = link.now + for_so_long;
-    // In a third of outages, reads hang instead of failing. This is derived from the duration, because drawing another
-    // random number would change the runs of existing seeds.
+    // In a third of outages, reads hang instead of failing. The choice depends on the outage's duration, because
+    // drawing another random number would change the runs of existing seeds.
     link.keeps_reads = for_so_long.as_millis().is_multiple_of(3);
     link.late.clear();
     link.late_expiries.clear();
@@ -214,7 +215,7 @@ fn restart_server(world: &mut World<'_>, chance: &mut Random) -> String {
     text
 }
 
-/// Restarts one of several servers. Requests go to the others.
+/// Restarts one of several servers, unless one is already down. While it is down, requests go to the other servers.
 fn restart_replica(world: &mut World<'_>, chance: &mut Random, away: Duration) -> String {
     let link = &mut world.link;
     let number = chance.below(link.replicas.len());
@@ -293,8 +294,8 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
             readers.any(|reader| reader.is_ahead_of(*version))
         }
     };
-    // Skip the restore if the collector is paused between a list and its watch, or while a request is in flight. The
-    // collector would miss the restore, or would trust a response from before it (SAFETY.md, "What remains").
+    // `is_between`: the collector is paused while a watch is not open or an attempt is running. Skip the restore then,
+    // because the collector would miss it or trust a response from before it (SAFETY.md, "What remains").
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing = collector.workers.iter().all(|worker| worker.job.is_none());

@@ -18,11 +18,13 @@ use crate::sim::{Request, Write};
 
 /// The share of runs with Jobs.
 const WORLDS_PERMILLE: u32 = 100;
-/// The share of steps in the storm phase that change Jobs, in runs with Jobs.
+/// In runs with Jobs: the share of steps that change a Job or the collector's clock, during the storm phase (the first
+/// phase of a run, in which users act and faults are injected).
 pub(super) const STEPS_PERMILLE: u32 = 200;
 /// The pool of Job names. It is small, so that names are often reused.
 const NAMES: [&str; 3] = ["j0", "j1", "j2"];
-/// TTLs in seconds. Most expire within the storm phase, which lasts a minute or two.
+/// The TTLs that users choose from, in seconds. Most are short enough to expire while faults are still being injected,
+/// which lasts a minute or two.
 const TTLS: [i64; 8] = [0, 0, 1, 2, 5, 10, 30, 300];
 /// The possible skews of the collector's clock. Positive means ahead of the server.
 const SKEWS_MS: [i64; 7] = [0, 0, 700, 20_000, 3_600_000, -700, -20_000];
@@ -53,7 +55,8 @@ impl Jobs {
         self.versions.get(uid)?.get(resource_version).map(|job| &**job)
     }
 
-    /// Adds the Job versions that were known just before a restore (`now`). Watches may still deliver their events.
+    /// After a rollback to a backup, adds the Job versions that were known just before the restore (`now`). They are
+    /// still needed, because watches may have pending events for them.
     pub(super) fn go_back_from(&mut self, now: Jobs) {
         self.expired = now.expired;
         for (uid, versions) in now.versions {
@@ -65,8 +68,8 @@ impl Jobs {
     }
 }
 
-/// When the TTL of a Job expires, in Unix milliseconds. `None` if it has not finished, or has no finish time or TTL.
-/// Deliberately independent of the code under test.
+/// When the TTL of a Job expires, in Unix milliseconds. `None` if the Job has not finished, or has no finish time or
+/// valid TTL. This deliberately does not use gc-core, so that a bug there cannot hide itself.
 pub(super) fn due_ms(job: &Value) -> Option<i64> {
     let ttl = job.pointer("/spec/ttlSecondsAfterFinished")?.as_i64().filter(|ttl| 0 <= *ttl)?;
     let conditions = job.pointer("/status/conditions")?.as_array()?;
@@ -77,8 +80,8 @@ pub(super) fn due_ms(job: &Value) -> Option<i64> {
     Some(finished.as_millisecond() + ttl * 1_000)
 }
 
-/// Checks a write of the TTL controller. It may only begin the deletion of a Job whose TTL has expired, by the server's
-/// clock and the current version of the Job.
+/// Checks a write of the TTL controller. The only allowed write starts the deletion of a Job whose TTL has expired,
+/// according to the server's clock and the current version of the Job.
 pub(super) fn judge(write: &Write, now_ms: i64) -> Result<(), Violation> {
     let what = format!("{} of {}", write.resource, write.key);
     let is_deleting = |job: &Option<Arc<Value>>| {
@@ -99,7 +102,7 @@ pub(super) fn judge(write: &Write, now_ms: i64) -> Result<(), Violation> {
     }
 }
 
-/// Changes a Job or a clock. Returns a description.
+/// Creates or changes a random Job, or makes the collector's clock jump. Returns a description for the trace.
 pub(super) fn act(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let link = &mut world.link;
     match chance.below(20) {
@@ -192,7 +195,7 @@ fn create_again(link: &mut Link, chance: &mut Random) -> Result<String, Violatio
     Ok(format!("deletes {shown}: {code}, and {text}"))
 }
 
-/// The path and the name of a random Job.
+/// Picks a random Job, and returns its URL path and its `namespace/name`.
 fn any(link: &Link, chance: &mut Random) -> Option<(String, String)> {
     let is_job = |object: &&super::truth::Object| object.kind == &JOB;
     let count = link.truth.objects.values().filter(is_job).count();

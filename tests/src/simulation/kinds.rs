@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Kind {
     pub group: &'static str,
-    /// The preferred version comes first.
+    /// The served API versions, with the preferred version first.
     pub versions: &'static [&'static str],
     pub kind: &'static str,
     pub plural: &'static str,
-    /// The short name used in traces.
+    /// The short name used in traces. For a custom kind, it is also the singular name in the CRD.
     pub short: &'static str,
     pub namespaced: bool,
     pub custom: bool,
@@ -63,12 +63,12 @@ impl Kind {
         all_kinds().find(|k| k.kind == kind && k.versions.iter().any(|v| k.api_version(v) == api_version))
     }
 
-    /// Finds a kind by group and name, ignoring the version in `api_version`.
+    /// Finds a kind by the group in `api_version` and by `kind`. The version in `api_version` is ignored.
     pub(super) fn in_another_version(api_version: &str, kind: &str) -> Option<&'static Kind> {
         all_kinds().find(|k| k.kind == kind && k.group == group_of(api_version))
     }
 
-    /// Finds a kind by its qualified resource name, which is also the name of its CustomResourceDefinition.
+    /// Finds a kind by its qualified resource name, such as `widgets.example.com`.
     pub(super) fn stored_in(store: &str) -> Option<&'static Kind> {
         all_kinds().find(|k| k.is_stored_in(store))
     }
@@ -92,7 +92,7 @@ impl Kind {
         self.api_version(self.versions.first().copied().unwrap_or_default())
     }
 
-    /// The path of an object, or of all objects in a namespace if `name` is empty.
+    /// The URL path of an object, or of its collection if `name` is empty.
     pub(super) fn path(&self, namespace: &str, name: &str) -> String {
         let root = if self.group.is_empty() { "/api" } else { "/apis" };
         let mut path = format!("{root}/{}", self.preferred());

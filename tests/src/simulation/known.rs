@@ -20,10 +20,12 @@ pub struct Known {
     pub edits: &'static [Edit],
     /// Set if the mistake is in the simulation's client instead of gc-core. `edits` is then empty.
     pub of_client: Option<Mistake>,
-    /// Checks to ignore. They would fail as soon as the wrong request is sent, before `checks` can detect the damage.
+    /// Checks to ignore. They would fail as soon as the wrong request is sent, and end the run before one of `checks`
+    /// can detect the damage that the request causes.
     pub ignored: &'static [Check],
-    /// The seeds to try, starting with the seed last known to find the mistake. If the simulation or gc-core changes,
-    /// the search may take longer, and prints the new seed to put here. Rare mistakes need thousands of seeds.
+    /// The seeds to try. The range starts at the seed last known to find the mistake. After a change to the simulation
+    /// or gc-core, the search may take longer; it then prints the new first seed. Rare mistakes need thousands of
+    /// seeds.
     pub seeds: Range<u64>,
     /// The checks that are expected to detect the damage. One failed check is enough.
     pub checks: &'static [Check],
@@ -45,7 +47,7 @@ pub enum Edit {
     Insert {
         /// The file, from the root of the workspace.
         file: &'static str,
-        /// The beginning of the statement that follows.
+        /// The beginning of the existing statement before which `new` is inserted.
         before: &'static str,
         /// The new statement.
         new: &'static str,
@@ -111,7 +113,7 @@ impl Known {
     ///
     /// # Errors
     ///
-    /// If no expected check finds the mistake, returns the other checks that failed.
+    /// If no seed makes one of the expected checks fail, returns the other checks that failed.
     pub fn find(&self) -> Result<u64, Vec<Check>> {
         let options = Options {
             mistake: self.of_client,
@@ -154,8 +156,8 @@ const MONITORS: &str = "gc-core/src/watches/monitors.rs";
 
 /// All injected bugs. The simulation must find each of them, as evidence that it would also find new bugs.
 pub const KNOWN: &[Known] = &[
-    // The absent-owner cache is searched by UID only: if one dependent has a wrong namespace, the other dependents of
-    // its owner are deleted (kubernetes/kubernetes#65200).
+    // The absent-owner cache is searched by UID only. So if one dependent looks for an owner in the wrong namespace,
+    // the owner's valid dependents are deleted too (kubernetes/kubernetes#65200).
     core(
         "AbsenceByUid",
         57..2_000,
@@ -358,8 +360,8 @@ pub const KNOWN: &[Known] = &[
                 }",
         }],
     ),
-    // A restore of the server's data is not noticed, because older versions are accepted (S7). Writes of the collector
-    // that the restore undoes are never repeated.
+    // A decrease of the resourceVersion is never treated as a restore from a backup (S7). So the collector does not
+    // repeat those of its writes that the restore has undone.
     core(
         "RestoreUnnoticed",
         1_328..30_000,

@@ -1,4 +1,5 @@
-//! The connection between the collector and the servers: what gc-client does, without sockets, and with network faults.
+//! The connection between the collector and the simulated API servers. It does the work of gc-client without sockets,
+//! and injects network faults.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -45,7 +46,8 @@ pub(super) struct Replica {
     pub cache: Option<(u64, Duration)>,
 }
 
-/// The servers, the expected state, and network faults.
+/// Sends requests to the simulated servers, injects network faults, and checks each resulting write against the
+/// expected state.
 pub(super) struct Link {
     /// The simulated server behind all replicas. It responds as the replica last passed to [`Link::answer_as`].
     pub server: ApiServer,
@@ -55,10 +57,10 @@ pub(super) struct Link {
     pub truth: Truth,
     /// Virtual time since the start.
     pub now: Duration,
-    /// The share of the collector's requests that fail.
+    /// The share of the collector's requests into which a fault is injected.
     pub fault_permille: u32,
     pub faults: Random,
-    /// A mistake that the collector's client makes.
+    /// The bug, if any, that is injected into the collector's client to test the simulation's checks.
     pub mistake: Option<Mistake>,
     /// The number of the collector's requests.
     pub requests: u64,
@@ -74,7 +76,7 @@ pub(super) struct Link {
     pub down_until: Duration,
     /// Whether reads wait during an outage instead of failing, as behind a load balancer.
     pub keeps_reads: bool,
-    /// UIDs of objects for which the collector got a 404 although they exist.
+    /// The UIDs of existing objects for which the collector has received a false 404. Each object gets at most one.
     pub denied: BTreeSet<String>,
     /// Requests of the TTL controller that may still arrive, like [`Link::late`].
     pub late_expiries: Vec<Request>,
@@ -87,7 +89,7 @@ pub(super) struct Link {
     pub processing: Vec<String>,
 }
 
-/// Everything that the result of discovery depends on.
+/// The server settings that determine the result of discovery. This is the key of the discovery cache.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Serving {
     custom: Vec<String>,
@@ -141,7 +143,7 @@ impl Link {
         start.saturating_add(SignedDuration::try_from(self.now).unwrap_or_default()).unwrap_or(start)
     }
 
-    /// Whether no server responds.
+    /// Whether all servers are down.
     pub(super) fn is_away(&self) -> bool {
         self.now < self.down_until
     }
@@ -193,7 +195,8 @@ impl Link {
         self.cache_behind(watch).map_or(self.server.resource_version(), |(version, _)| version)
     }
 
-    /// When this watch will send something even if nobody writes. `None` if it is not open.
+    /// When this watch must be polled even if nobody writes: at its next bookmark, at its timeout, or when its server's
+    /// stale cache catches up. `None` if the watch is not open.
     pub(super) fn watch_wakes_at(&self, watch: WatchId) -> Option<Duration> {
         let wait = self.server.watch_wakes_at(watch)?.duration_since(self.timestamp());
         let wakes = self.now + Duration::try_from(wait).unwrap_or_default();
@@ -254,8 +257,8 @@ impl Link {
         self.reach_and_handle(&expiry_to_wire(request, self.mistake), None, None).map(drop)
     }
 
-    /// Whether to return a false 404 for this existing object. This happens at most once per object, and only after the
-    /// collector has observed the object. Otherwise no collector could tell that the 404 is false.
+    /// Whether to answer `request` with a false 404 although its target exists. This happens at most once per object,
+    /// and only after the collector has observed the object. Otherwise no collector could tell that the 404 is false.
     fn deny(&mut self, request: &Request) -> bool {
         let (Request::Read(target) | Request::Delete { target, .. } | Request::Patch { target, .. }) =
             request;
@@ -313,8 +316,8 @@ impl Link {
             self.requests += 2;
             return Ok(Ok(known));
         }
-        // Only the chosen replica may answer. Otherwise a cache miss would behave differently from a hit, and a run
-        // would depend on the seeds that ran before it.
+        // Only the chosen replica may answer. Otherwise a miss in the discovery cache would behave differently from a
+        // hit. The cache is shared across runs, so a run would then depend on the seeds that ran before it.
         let replicas = std::mem::take(&mut self.replicas);
         self.replicas.extend(replicas.get(replica).cloned());
         let answer = self.ask_discovery(VecDeque::from([None, None]));
@@ -390,7 +393,8 @@ impl Link {
         Ok(response)
     }
 
-    /// Lists all objects that may be dependents of an owner.
+    /// Searches the server for the dependents of an owner, by listing each resource in `search`. Stops at the first
+    /// list that fails.
     pub(super) fn search(&mut self, search: &DependentSearch) -> Result<FoundDependents, Violation> {
         let mut found = FoundDependents::default();
         for resource in &search.resources {
@@ -422,8 +426,8 @@ impl Link {
     pub(super) fn poll(&mut self, id: WatchId) -> Result<WatchPoll, Violation> {
         let now = self.timestamp();
         self.answer_as(self.watches.get(&id).copied().unwrap_or_default());
-        // When a watch times out, drop its last events only half of the time. In reality, a paused process may still
-        // find these events in its socket buffer.
+        // When a watch times out, drop its last events only half of the time. Both cases are realistic, because a
+        // paused process may still find these events in its socket buffer.
         self.server.switches.drops_events_at_end = self.faults.permille(500);
         let poll = self.server.poll_watch_decoded(now, id);
         self.truth.catch_up(&self.server, None)?;

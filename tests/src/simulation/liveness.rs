@@ -1,4 +1,5 @@
-//! The checks after all faults have ended and the collector has finished its work.
+//! Liveness checks, which run after all faults have ended and the collector is idle: nothing that should have been
+//! deleted is left, and the graph matches the server.
 
 use std::collections::BTreeSet;
 
@@ -60,7 +61,8 @@ fn check_object(truth: &Truth, object: &Object, held: &BTreeSet<&str>) -> Result
     Ok(())
 }
 
-/// Checks that the object is not a finished Job with a TTL. By now, all TTLs have expired.
+/// Fails if the object is a finished Job that has a TTL and is not being deleted. This check runs only after all TTLs
+/// have expired.
 fn check_expired(truth: &Truth, object: &Object) -> Result<(), Violation> {
     if object.kind != &JOB || object.meta.being_deleted {
         return Ok(());
@@ -166,8 +168,9 @@ fn differs(collector: &Collector, object: &Object) -> Option<String> {
         .then(|| format!("the graph has {} {references:?}", node.coordinate()))
 }
 
-/// Checks that a virtual node remains only if one of its dependents is malformed or has an unresolvable reference, or
-/// if all its dependents are being deleted.
+/// Checks that the graph has not leaked virtual nodes (placeholders for unobserved owners). A virtual node may remain
+/// only if one of its dependents is malformed or has an unresolvable reference, or if all its dependents are being
+/// deleted.
 fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     for node in collector.state.graph().nodes().filter(|node| node.is_virtual()) {
         let uid = node.uid().to_string();
@@ -183,7 +186,8 @@ fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> 
     Ok(())
 }
 
-/// The resources that the collector does not watch: all except the simulated kinds and CustomResourceDefinitions.
+/// The resources that the collector does not watch: all built-in resources except the simulated kinds. Jobs are watched
+/// only with `has_jobs`, and CustomResourceDefinitions only with `has_definitions`.
 pub(super) fn ignored(has_jobs: bool, has_definitions: bool) -> HashSet<(String, String)> {
     let is_ours = |r: &Resource| {
         KINDS

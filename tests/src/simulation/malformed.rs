@@ -1,4 +1,5 @@
-//! Malformed objects, which no client can read in full (S9). Any tenant can create them.
+//! Malformed objects: the API server stores them, but gc-client cannot decode them in full (S9). Any tenant can create
+//! such objects.
 
 use serde_json::{Value, json};
 
@@ -21,7 +22,8 @@ pub(super) fn has_malformed(seed: u64) -> bool {
     Random::apart(seed, 6).permille(WORLDS_PERMILLE)
 }
 
-/// Whether an object is malformed. Half of [`FINALIZERS`] is enough, because users may have removed a few finalizers.
+/// Whether an object has an owner name with invalid text, or too many finalizers. The threshold is half of
+/// [`FINALIZERS`], because users may have removed a few finalizers since the object was created.
 pub(super) fn is_malformed(object: &Value) -> bool {
     let list = |pointer: &str| object.pointer(pointer).and_then(Value::as_array).map(Vec::as_slice);
     let owners = list("/metadata/ownerReferences").unwrap_or_default();
@@ -41,7 +43,7 @@ pub(super) fn all_orphaning_is_blocked(truth: &Truth) -> bool {
     orphaning.all(|owner| blocks_orphaning(truth, &owner.meta.uid))
 }
 
-/// Repairs all malformed objects.
+/// Repairs all malformed objects by removing their owner references and finalizers.
 pub(super) fn repair(link: &mut Link) -> Result<(), Violation> {
     let malformed: Vec<Object> = link.truth.objects.values().filter(|o| o.is_malformed).cloned().collect();
     for object in malformed {

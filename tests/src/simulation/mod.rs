@@ -35,9 +35,9 @@
 //!
 //! # Servers
 //!
-//! One or two API servers share a store, and each request goes to a random server. Each can restart at any time. For
-//! some seconds after that, it serves no custom resources, although it lists their CRDs, and its watch cache may be
-//! stale. A watch that times out may drop its last events; the next watch sends them. Some runs have short watch
+//! One or two API servers share a store, and each request goes to a random server. A server can restart at any time.
+//! For some seconds after a restart, it serves no custom resources, although it lists their CRDs, and its watch cache
+//! may be stale. A watch that times out may drop its last events; the next watch sends them. Some runs have short watch
 //! timeouts, so this happens often. In one run in ten, users create malformed objects
 //! ([`sim::INVALID_TEXT`](crate::sim::INVALID_TEXT) in an owner's name, or 64,000 finalizers).
 //!
@@ -116,7 +116,7 @@ pub use shrink::shrink;
 pub use truth::{Check, Violation};
 use world::World;
 
-/// Limits for a run. By default, the seed decides.
+/// Settings that limit or modify a run. With the defaults, the seed alone determines the run.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The maximum number of steps in the storm phase, in which users act and faults are injected.
@@ -125,7 +125,8 @@ pub struct Options {
     pub objects_max: u32,
     /// The indices of the disturbances (user actions and faults) to skip.
     pub skip: BTreeSet<u32>,
-    /// Whether requests can fail.
+    /// Whether random faults are injected into individual requests. Server outages and other disturbances happen either
+    /// way.
     pub has_faults: bool,
     /// A bug to inject into the collector, to test that a check finds it.
     pub mistake: Option<Mistake>,
@@ -188,7 +189,7 @@ pub struct Report {
     pub disturbances: u32,
     /// The number of the collector's requests.
     pub requests: u64,
-    /// The number of objects that existed.
+    /// The number of objects that were created during the run.
     pub objects: usize,
     /// The number of objects that the collector deleted.
     pub deleted: u64,
@@ -206,9 +207,9 @@ pub struct Failure {
     pub seed: u64,
     /// The failed check, and what happened.
     pub violation: Violation,
-    /// The step in which it failed.
+    /// The step in which the check failed.
     pub step: u64,
-    /// The number of disturbances until then.
+    /// The number of disturbances (user actions and faults) before the check failed.
     pub disturbances: u32,
 }
 
@@ -221,7 +222,7 @@ impl fmt::Display for Failure {
 
 impl std::error::Error for Failure {}
 
-/// Receives a line for each step.
+/// A callback that receives one line of text for each step of a run.
 pub type Trace<'t> = &'t mut dyn FnMut(&str);
 
 /// Runs one seed. A panic of the collector counts as a failed check.

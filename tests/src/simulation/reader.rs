@@ -1,5 +1,5 @@
-//! A reader for one watched resource: gc-client's reflector without its thread, in virtual time. Its events wait here
-//! until the graph receives them.
+//! A reader for one watched resource: gc-client's reflector without its thread, in virtual time. The reader buffers its
+//! events until the simulation delivers them to the graph.
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -17,7 +17,8 @@ use super::malformed::is_malformed;
 use super::truth::Violation;
 use crate::sim::{self, WatchId, lend_meta};
 
-/// The capacity of the event channel. It is small, so that the simulation also tests backpressure.
+/// A reader stops reading while it has this many undelivered events, as if its event channel were full. The limit is
+/// small, so that the simulation also tests backpressure.
 const CHANGES_MAX: usize = 16;
 
 /// What the reader is waiting for.
@@ -38,7 +39,7 @@ pub(super) struct Reader {
     changes: VecDeque<Received>,
     /// How many pending events are stale, because they predate a restore or come from the previous reader.
     outdated: usize,
-    /// `Link::restores` at the last list.
+    /// The value of `Link::restores` when this reader last received a page of a list.
     restores_at_last_list: u32,
     list_watch: ListWatch,
     activity: Activity,
@@ -73,7 +74,8 @@ impl Reader {
         self.has_changes() && self.stalled_until <= now
     }
 
-    /// Returns the next event, and whether it is still valid.
+    /// Returns the next pending event, and whether the event is current. It is stale if it predates a restore or comes
+    /// from the previous reader.
     pub(super) fn next_change(&mut self) -> Option<(Received, bool)> {
         let received = self.changes.pop_front()?;
         let is_valid = self.outdated == 0;
@@ -81,7 +83,7 @@ impl Reader {
         Some((received, is_valid))
     }
 
-    /// Marks the pending events and the last list as stale after a restore.
+    /// Marks the pending events as stale after a restore.
     pub(super) fn server_was_restored(&mut self) {
         self.outdated = self.changes.len();
     }
@@ -91,12 +93,12 @@ impl Reader {
         self.list_watch.is_behind(&version.to_string())
     }
 
-    /// Whether the reader has sent a list request since the last restore of the server.
+    /// Whether the reader has received a page of a list since the last restore. Also true if there was no restore.
     pub(super) fn has_listed_since_restore(&self, link: &Link) -> bool {
         self.restores_at_last_list == link.restores
     }
 
-    /// When the reader can do its next step. `None` if its channel is full.
+    /// When the reader can do its next step. `None` while it has [`CHANGES_MAX`] undelivered events.
     pub(super) fn next_step_at(&self, link: &Link) -> Option<Duration> {
         if self.changes.len() >= CHANGES_MAX {
             return None;
@@ -241,7 +243,7 @@ pub(super) struct Received {
     pub at: Duration,
 }
 
-/// Returns a sink that adds events to the channel.
+/// Returns a sink that appends events to `changes`, a reader's buffer of undelivered events.
 fn into(
     changes: &mut VecDeque<Received>,
     monitor: MonitorId,
@@ -253,8 +255,8 @@ fn into(
     }
 }
 
-/// Converts an event to what gc-client would decode. Only malformed objects are really encoded and decoded, because
-/// this is slow.
+/// Passes an event to `call` as gc-client would decode it. Encoding and decoding are slow, so only malformed objects go
+/// through the real decoder.
 fn wire_event(
     event: &sim::WatchEvent,
     call: impl FnOnce(WireEvent<'_>) -> ControlFlow<Close>,

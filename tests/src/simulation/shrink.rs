@@ -1,4 +1,4 @@
-//! Reduces a failing simulation to a small one that fails at the same check.
+//! Reduces a failing simulation run to a smaller one that fails the same check.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,8 @@ use super::{Failure, Options, run};
 /// The maximum number of runs while shrinking. Each takes a few milliseconds.
 const TRIES_MAX: u32 = 600;
 
-/// Returns the smallest options with which the seed still fails at the same check: with fewer steps, fewer objects at
-/// the start, no failed requests if possible, and only the disturbances that are needed.
+/// Searches for options that make the run as small as possible while it still fails the same check: fewer steps, fewer
+/// initial objects, no request faults, and fewer disturbances. Returns these options and the resulting failure.
 pub fn shrink(seed: u64, options: &Options, failure: &Failure) -> (Options, Failure) {
     let mut search = Search { seed, best: options.clone(), failure: failure.clone(), tries: 0 };
     search.fewer_steps();
@@ -29,7 +29,8 @@ struct Search {
 }
 
 impl Search {
-    /// Keeps a change of the options if the seed still fails at the same check.
+    /// Applies `change` to the best options so far, and keeps the result if the run still fails the same check. Returns
+    /// whether the result was kept.
     fn try_with(&mut self, change: impl FnOnce(&mut Options)) -> bool {
         if TRIES_MAX <= self.tries {
             return false;
@@ -46,7 +47,7 @@ impl Search {
         }
     }
 
-    /// Finds the smallest number of steps with a binary search.
+    /// Uses a binary search to lower `steps_max` as far as the run still fails.
     fn fewer_steps(&mut self) {
         let most = u32::try_from(self.failure.step).unwrap_or(u32::MAX).min(self.best.steps_max);
         let (mut fails, mut holds) = (most, 0);

@@ -54,7 +54,7 @@ pub enum Check {
     FinalizerLeft,
     /// An owner reference that should have been removed still exists.
     ReferenceLeft,
-    /// A job was deleted before its TTL had expired, or has no TTL.
+    /// A Job was deleted although it had not finished, had no TTL, or its TTL had not expired.
     ExpiredTooEarly,
     /// A job whose TTL has expired still exists.
     ExpiredLeft,
@@ -73,7 +73,7 @@ pub enum Check {
 /// A check that failed.
 #[derive(Clone, Debug)]
 pub struct Violation {
-    /// The check.
+    /// The property that was violated.
     pub check: Check,
     /// A description of what happened.
     pub what: String,
@@ -133,8 +133,8 @@ pub(super) fn short_uid(uid: &str) -> &str {
 /// The state of the owner in an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
-    /// The owner exists: its kind is served, its name and UID match, and it is cluster-scoped or in the dependent's
-    /// namespace.
+    /// The owner exists and is not in foreground or Orphan deletion. Its kind is served, its name and UID match, and it
+    /// is cluster-scoped or in the dependent's namespace.
     Solid,
     /// The owner exists and is in foreground deletion.
     Waiting,
@@ -142,7 +142,8 @@ pub(super) enum Owner {
     Orphaning,
     /// The kind is served, but no object has this name and UID.
     Absent,
-    /// The kind is no longer served, and no object of this kind has the UID.
+    /// The owner does not exist, and the collector may be unable to prove it: the kind is no longer served, or the
+    /// reference names an API version that is not served.
     AbsentUnserved,
     /// The kind is not served.
     NotServed,
@@ -151,7 +152,7 @@ pub(super) enum Owner {
     Unresolvable,
 }
 
-/// The request that caused a write of the collector.
+/// Identifies the attempt and the kind of request behind a write by the collector.
 #[derive(Clone, Debug)]
 pub(super) struct Cause {
     /// The step in which the attempt began. The attempt must not rely on earlier reads, unless they proved that an
@@ -165,9 +166,9 @@ pub(super) struct Cause {
 /// An owner reference of a dependent.
 #[derive(Clone, Copy, Debug)]
 struct Reference {
-    /// The step in which the reference was written, and the resourceVersion of the dependent then.
+    /// The step in which the reference was written, and the resourceVersion that this write gave the dependent.
     since: (u64, u64),
-    /// The step in which the reference became blocking, and the resourceVersion of the dependent then.
+    /// Like `since`, for the write that made the reference blocking. `None` if the reference is not blocking.
     blocks_since: Option<(u64, u64)>,
 }
 
@@ -175,7 +176,7 @@ struct Reference {
 #[derive(Clone, Debug)]
 struct Orphaned {
     life: u32,
-    /// The step in which its deletion with the policy Orphan began.
+    /// The step in which the owner's Orphan deletion began.
     since: u64,
     kind: &'static Kind,
     namespace: String,
@@ -221,7 +222,7 @@ pub(super) struct Truth {
 }
 
 impl Truth {
-    /// Creates an empty state. Failures of the ignored checks do not count.
+    /// Creates an empty expected state, which does not report failures of the checks in `ignored`.
     pub(super) fn new(ignored: BTreeSet<Check>) -> Truth {
         Truth { ignored, ..Truth::default() }
     }
@@ -514,9 +515,9 @@ impl Truth {
                 .is_some_and(|&until| self.began(cause.since) <= self.began(until) + gc_core::WAITING_AGE_MAX)
     }
 
-    /// Describes the referenced owner if its Orphan deletion has completed. If the reference was written after that
-    /// deletion began, returns `None` once the collector has restarted. The new process cannot know the deletion
-    /// policy, because the server keeps no record of it.
+    /// Describes the owner in `reference` if the collector has completed that owner's Orphan deletion. Returns `None`
+    /// if the reference was written after that deletion began and the collector has restarted since. A new process
+    /// cannot know the deletion policy, because the server keeps no record of it.
     fn orphaned_by(&self, dependent: &Object, reference: &OwnerReference) -> Option<String> {
         let key = (dependent.meta.uid.clone(), reference.uid.clone());
         let is_older = |o: &&Orphaned| self.references.get(&key).is_some_and(|r| r.since.0 < o.since);
@@ -543,7 +544,8 @@ impl Truth {
             self.past.push(after.clone());
         }
         if after.is_waiting() {
-            // A user has switched the deletion policy from Orphan to Foreground.
+            // If a user has switched the policy from Orphan to Foreground, the object's dependents may be deleted
+            // again.
             self.orphaned.remove(&after.meta.uid);
         }
         if after.is_orphaning() {
@@ -580,7 +582,8 @@ impl Truth {
         }
     }
 
-    /// Checks a patch that removes one of the collector's finalizers from an owner.
+    /// Checks that a patch does not remove `finalizer` from an owner too early, while the owner still has a dependent
+    /// that it must wait for.
     pub(super) fn judge_release(
         &self,
         owner_uid: &str,
@@ -589,7 +592,8 @@ impl Truth {
     ) -> Result<(), Violation> {
         let Some(owner) = self.objects.get(owner_uid) else { return Ok(()) };
         if precondition(patch, "resourceVersion").as_deref() != Some(&*owner.meta.resource_version) {
-            // The server will reject this patch, so there is nothing to check.
+            // The patch's resourceVersion precondition is stale, so the server will reject it and there is nothing to
+            // check.
             return Ok(());
         }
         for dependent in self.objects.values() {

@@ -1,5 +1,5 @@
-//! The TTL controller, in simulations with jobs: gc-core's TTL engine and attempts, run step by step in one thread. The
-//! engine receives the events of the graph's watch of jobs.
+//! The TTL controller, in simulations with Jobs: gc-core's TTL engine and attempts, run step by step in one thread. The
+//! engine and the graph share one watch of Jobs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use super::truth::{Violation, short_uid};
 use super::worker::{Traffic, check_preconditions, show_request as show};
 use crate::sim::{Response, lend_meta};
 
-/// The user agent of the controller.
+/// The user agent of the TTL controller. The checks use it to tell this controller's writes from the collector's.
 pub(super) const EXPIRER: &str = "gc-ttl";
 const WORKERS: usize = 2;
 /// The longest interval between two reads of the clock. gc-daemon rereads the clock because it may have jumped.
@@ -33,7 +33,8 @@ pub(super) struct TtlController {
     fields: Fields,
     resource: Arc<ApiResource>,
     workers: Vec<Option<Running>>,
-    /// When the controller last read its clock, and how many milliseconds that clock was ahead then.
+    /// When the controller last read its clock, and how many milliseconds that clock was ahead of the server's at that
+    /// time.
     last_clock_read: (Duration, i64),
 }
 
@@ -88,10 +89,11 @@ impl TtlController {
         self.engine.stop();
     }
 
-    /// The workers that can do a step now, and the time at which the next job is due.
+    /// Returns the workers that can do a step now, and the next wake-up time: when a Job is due, or when the clock must
+    /// be reread after a jump.
     pub(super) fn moves(&self, link: &Link) -> (Vec<usize>, Duration) {
         let due = self.engine.next_due_ms().map_or(Duration::MAX, |due_ms| link.at_clock(due_ms));
-        // Schedule a periodic wake-up only after a clock jump, because it has no effect otherwise.
+        // Wake up to reread the clock only if the clock has jumped. Without a jump, rereading it would change nothing.
         let has_jumped = self.last_clock_read.1 != link.clock_ahead_ms;
         let tick = if has_jumped { self.last_clock_read.0 + TICK } else { Duration::MAX };
         let wake = due.min(tick.max(link.now));

@@ -16,7 +16,7 @@ const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 /// Finalizers of other controllers.
 pub(super) const HOLDS: [&str; 2] = ["example.com/hold", "example.com/keep"];
 
-/// Creates the namespaces and definitions that exist at the start of a run.
+/// Creates the namespaces and CRDs that exist at the start of a run.
 pub(super) fn prepare(link: &mut Link) -> Result<(), Violation> {
     for namespace in NAMESPACES {
         ask(link, Request::post("/api/v1/namespaces", &json!({"metadata": {"name": namespace}})))?;

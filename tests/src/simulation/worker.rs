@@ -13,7 +13,7 @@ use super::link::{Link, text};
 use super::random::Random;
 use super::truth::{Cause, Check, Violation, short_uid};
 
-/// A worker of one of the two queues.
+/// A worker of the delete queue or of the orphan queue.
 #[derive(Debug)]
 pub(super) struct Worker {
     pub is_orphan: bool,
@@ -29,7 +29,7 @@ pub(super) struct Job {
     pub traffic: Traffic,
     /// Whether this attempt is reading an owner, or waiting for another worker's read of it.
     owner: Owner,
-    /// The concurrent operations that each remove the owner reference from one dependent.
+    /// In an orphan attempt: the concurrent operations that each remove the owner reference from one dependent.
     pub releases: Vec<Release>,
 }
 
@@ -65,8 +65,8 @@ pub(super) enum Traffic {
 }
 
 impl Traffic {
-    /// Sends a request. As in gc-daemon, writes fail while collection is paused. If no server is running, the request
-    /// fails at once, unless it is a read and `keeps_reads` is set. With a real server, a write may hang too; see "What
+    /// Sends a request. As in gc-daemon, writes fail while collection is paused. During an outage, the request fails at
+    /// once, unless it is a read and `Link::keeps_reads` is set. With a real server, a write may hang too; see "What
     /// remains" in SAFETY.md.
     fn send(request: Request, collector: &Collector, link: &mut Link) -> Traffic {
         let is_read = matches!(request, Request::Read(_));
@@ -209,7 +209,8 @@ impl Job {
         Cause { since: self.since, life, is_delete: matches!(request, Request::Delete { .. }) }
     }
 
-    /// Processes the reply. Returns a description of the next request, or the outcome.
+    /// Advances the attempt by one step, passing it the reply if one has arrived. Returns a description of the step, or
+    /// the attempt's outcome.
     fn advance(&mut self, collector: &mut Collector, link: &mut Link) -> Result<StepResult, Violation> {
         let reply = match std::mem::replace(&mut self.traffic, Traffic::None) {
             Traffic::Back(reply) => Some(reply),
@@ -270,7 +271,7 @@ impl Job {
         matches!(&self.owner, Owner::WaitsFor(owner) if other.reads(owner))
     }
 
-    /// Checks a request before it is sent.
+    /// Checks a request before it is sent: a write must have preconditions, and must not remove a finalizer too early.
     fn check(&self, request: &Request, link: &Link) -> Result<(), Violation> {
         let is_orphan = matches!(self.attempt, Attempt::Orphan(_));
         link.truth.unless_ignored(check_preconditions(request, is_orphan))?;

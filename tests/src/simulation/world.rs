@@ -20,7 +20,7 @@ use crate::sim::{ApiServer, Snapshot};
 const REST_WITHIN: Duration = Duration::from_secs(3_600);
 /// The step limit for finishing all work. It detects endless loops in which no virtual time passes.
 const REST_STEPS_MAX: u64 = 200_000;
-/// The interval between discovery runs. Each run sends two requests.
+/// The interval at which an idle collector runs discovery. Each run sends two requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
 /// How many requests an idle collector may send per watch timeout, for all watches together. Each of the 7 watches
@@ -44,7 +44,8 @@ pub(super) struct World<'t> {
     setup: Setup,
     pub(super) chance: Random,
     options: Options,
-    /// The share of steps in the storm phase that are disturbances (user actions or faults).
+    /// The share of steps that are disturbances (user actions or faults) during the storm phase, the first phase of a
+    /// run.
     disturbance_permille: u32,
     /// The share of disturbances that are faults.
     pub faults_permille: u32,
@@ -189,7 +190,8 @@ impl<'t> World<'t> {
         self.idle()
     }
 
-    /// Users do nothing for a few minutes, while faults continue.
+    /// Runs for up to four minutes without user actions, while existing faults persist and requests keep failing. Half
+    /// of the time, first starts an Orphan deletion whose dependents the collector cannot list.
     fn run_without_users(&mut self) -> Result<(), Violation> {
         if self.chance.permille(500) {
             let mut chance = Random::apart(self.seed, 1_000 + u64::from(self.disturbances));
@@ -222,8 +224,8 @@ impl<'t> World<'t> {
         if !is_of_jobs && !self.chance.permille(permille) {
             return self.any_move().map(drop);
         }
-        // The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So users wait
-        // until every resource has begun a relist since the restore.
+        // The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So after a
+        // restore, disturbances wait until every reader has received a page of a list.
         let is_unsettled = self
             .collector
             .as_ref()
@@ -440,7 +442,8 @@ impl<'t> World<'t> {
         }
     }
 
-    /// Continues until only periodic work is left.
+    /// Runs until the collector has only periodic work left, then runs the liveness checks. Fails if the collector does
+    /// not finish within [`REST_WITHIN`] and [`REST_STEPS_MAX`].
     pub(super) fn settle(&mut self) -> Result<(), Violation> {
         let deadline = self.link.now + REST_WITHIN;
         let last_step = self.step + REST_STEPS_MAX;
@@ -499,7 +502,8 @@ impl<'t> World<'t> {
 
     /// Checks that the collector sends only watch and discovery requests while nothing happens.
     fn idle(&mut self) -> Result<(), Violation> {
-        // First wait for the next discovery. It requeues objects that were waiting for their owner's kind to be served.
+        // First wait for the next discovery, because it requeues objects that wait for their owner's kind to be served.
+        // That work must not count as activity in an idle cluster.
         let next_discovery = self.link.now + POLL_INTERVAL;
         while self.link.now < next_discovery {
             self.any_move()?;
@@ -537,7 +541,7 @@ impl<'t> World<'t> {
     }
 }
 
-/// One run in four has short watch timeouts, so that watches often time out.
+/// Picks the reflector options of a run. One run in four has short watch timeouts, so that watches often time out.
 fn reflector_options(chance: &mut Random) -> ReflectorOptions {
     let defaults = ReflectorOptions::default();
     ReflectorOptions {
@@ -547,7 +551,8 @@ fn reflector_options(chance: &mut Random) -> ReflectorOptions {
     }
 }
 
-/// One seed in four always reads from the server instead of deciding from the graph (D15). The same checks must hold.
+/// Picks the gc-core options of a run. In one run in four, the collector reads each object before deleting it, instead
+/// of deciding from the graph (D15).
 fn core_options(seed: u64, mistake: Option<Mistake>) -> gc_core::Options {
     let waits_briefly = mistake == Some(Mistake::OrphaningWaitsBriefly);
     let orphan_wait_limit = waits_briefly.then_some(Duration::from_secs(45));

@@ -21,8 +21,8 @@ pub struct Object {
     pub owners: Vec<(usize, bool)>,
     pub finalizers: Vec<&'static str>,
     pub being_deleted: bool,
-    /// Whether the object needs time to terminate, like a Pod. It disappears when [`World::settle`] has nothing else to
-    /// do.
+    /// Whether the object needs time to terminate, like a Pod. After the collector has deleted such an object, the
+    /// object remains until [`World::settle`] has nothing else to do.
     pub terminates: bool,
     /// Whether the server rejects every attempt to delete the object.
     pub is_denied: bool,
@@ -54,7 +54,7 @@ pub struct Work {
 }
 
 impl World {
-    /// Lists all objects and processes the first events.
+    /// Creates a world with these objects, adds them to the graph, and runs the collector until it is idle.
     pub fn new(objects: Vec<Object>) -> World {
         let mut world = World {
             objects,
@@ -99,7 +99,8 @@ impl World {
         self.record_write(number);
     }
 
-    /// Deletes the objects that match `is_gone` without watch events, and relists.
+    /// Deletes the objects that match `is_gone` without sending watch events. Then relists, so that the collector finds
+    /// them missing.
     pub fn list_without(&mut self, is_gone: impl Fn(usize) -> bool) {
         self.state.begin_list(SourceId(0));
         for number in 0..self.objects.len() {

@@ -1,7 +1,8 @@
 //! `cargo xtask`: builds and runs the binary that implements the given command.
 //!
-//! This launcher has no dependencies, so it starts within a second in a fresh clone and can announce the slow build.
-//! `demo` and `play` are in the package `playground`, which builds much faster than `xtask` with all other commands.
+//! This launcher has no dependencies, so it starts within a second in a fresh clone, and can tell the user that a slow
+//! build follows. The commands `demo` and `play` are in the package `playground`. All other commands are in the package
+//! `xtask`, which takes much longer to build.
 
 #![forbid(unsafe_code)]
 

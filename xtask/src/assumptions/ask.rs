@@ -12,9 +12,10 @@ use crate::api::{Api, Policy};
 use crate::failure::Failure;
 use crate::poll::{Poll, eventually};
 
-/// The maximum number of tries if the server does not answer in time.
+/// The maximum number of tries for a write request that the server answers with 504 (timeout).
 const TRIES_MAX: usize = 3;
-/// The request timeout. It exceeds the 3 s that an API server waits for a stale watch cache.
+/// The timeout of a GET request, and the time for which `list` retries. It exceeds the 3 s that an API server waits for
+/// a stale watch cache.
 const WITHIN: Duration = Duration::from_secs(10);
 /// The read timeout of a watch. It is short, so that the caller can check its deadline.
 const EVENT_WITHIN: Duration = Duration::from_secs(1);
@@ -27,7 +28,7 @@ const MERGE_PATCH: &str = "application/merge-patch+json";
 pub enum Reply {
     /// Success. A body that is not JSON becomes a string.
     Ok(Value),
-    /// Any other status.
+    /// The server responded with an error status.
     Refused(Box<Status>),
     /// No complete answer. The server may or may not have acted.
     NoAnswer(String),
@@ -93,7 +94,7 @@ pub fn get(api: &Api, path: &str) -> Reply {
     get_as(api, path, JSON)
 }
 
-/// Like [`get`], with another `Accept` header.
+/// Like [`get`], with `accept` as the `Accept` header.
 pub fn get_as(api: &Api, path: &str, accept: &str) -> Reply {
     let mut stream = match api.client().open(path, accept, WITHIN) {
         Ok(stream) => stream,

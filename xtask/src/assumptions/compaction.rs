@@ -1,4 +1,5 @@
-//! Compaction, the only request that the checks send directly to etcd. It uses gRPC, because kine has no JSON API.
+//! Compacts etcd's history. This is the only request that the checks send directly to etcd. It uses gRPC instead of
+//! etcd's JSON API, which the etcd replacement kine does not have.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};

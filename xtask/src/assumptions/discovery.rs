@@ -18,7 +18,7 @@ use crate::poll::{Poll, eventually};
 
 /// The polling interval while a server starts.
 const PAUSE: Duration = Duration::from_millis(20);
-/// The pause between two lists of all definitions.
+/// How long `definitions_while_starting` pauses between two rounds of listing all CRDs and APIServices.
 const LIST_EVERY: Duration = Duration::from_millis(200);
 const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 const FINALIZER: &str = "assume.example/hold";
@@ -142,13 +142,14 @@ pub fn established_definitions(servers: &Servers) -> Result<String, Failure> {
         until(resource, condition, status)?;
     }
 
-    // The first CRD has claimed the kind, so the second CRD is not established and can have no objects.
+    // `lamps` already uses the kind `Lamp`, so the CRD of `refused` is not established and can have no objects.
     ensure(has_condition(&refused, "Established", "False"), || "two definitions share a kind".into())?;
     let light = object(&refused, "light", json!({}));
     let created = ask::create(&servers.first, &refused.path(NAMESPACE, ""), &light);
     ensure_refused(&created, &[404], "an object of a definition that is not established")?;
 
-    // A later name conflict must not revoke the `Established` condition.
+    // Give `candles` a singular name that `lamps` already uses. The conflict must not revoke the `Established`
+    // condition that `candles` already has.
     let singular = json!({ "spec": { "names": { "singular": "lamp" } } });
     patch(&servers.first, &path(&candles), &singular).expect("another singular")?;
     until(&candles, "NamesAccepted", "False")?;
@@ -166,7 +167,7 @@ pub fn aggregated_api_down(servers: &Servers) -> Result<String, Failure> {
     let resource = &extension.resource;
     let path = resource.path(NAMESPACE, "part");
     wait_for_discovery(&servers.first, &extension, "Current", 1)?;
-    // Discovery lists the version before the API server starts forwarding requests to it, so retry.
+    // Discovery may list the aggregated API before kube-apiserver starts forwarding requests to it, so retry.
     eventually("the aggregated server answers", DEADLINE, || get(&servers.first, &path).poll())?;
     for behavior in [Behavior::Unavailable, Behavior::Unresponsive, Behavior::NotFound] {
         extension.set_behavior(servers, behavior)?;

@@ -16,7 +16,7 @@ use hashbrown::HashSet;
 use crate::assumptions::http2::{DATA, END_STREAM, Frames, HEADERS, PREFACE};
 use crate::failure::{Doing, Failure};
 
-/// How often an idle connection checks whether to flush its held frames.
+/// How often an idle connection checks whether it may forward the watch events that it has held back.
 const TICK: Duration = Duration::from_millis(20);
 
 /// A running proxy. After it is dropped, it accepts no more connections.
@@ -120,7 +120,7 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
     }
 }
 
-/// Forwards etcd's frames to the client, but buffers watch data while watches are held.
+/// Forwards etcd's frames to the client. While `holds_watches` is set, the data frames of watches are buffered instead.
 fn pass_answers(
     mut from: &TcpStream,
     mut to: &TcpStream,
@@ -140,7 +140,7 @@ fn pass_answers(
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => continue,
             Err(error) => return Err(error),
         }
-        // Reload the flag: `hold_watches` may have been called while `read` was blocked.
+        // Read `holds_watches` again, because it may have changed while `read` was blocked.
         let holds = shared.holds_watches.load(Ordering::Relaxed);
         while let Some(frame) = frames.next() {
             let is_watch = frame.kind == DATA

@@ -1,4 +1,4 @@
-//! An aggregated API server that can be told to fail, and a webhook.
+//! An aggregated API server with injectable failures, and an admission webhook that rejects every request.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
@@ -18,7 +18,7 @@ use crate::kinds;
 /// How long an unresponsive server stalls: longer than kube-apiserver's discovery timeout (5 s).
 const SILENCE: Duration = Duration::from_secs(20);
 
-/// How the server answers.
+/// How the aggregated API server responds to requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Behavior {
     /// Answers correctly.
@@ -27,13 +27,13 @@ pub enum Behavior {
     EmptyDiscovery,
     /// Answers 503 to every request.
     Unavailable,
-    /// Accepts requests and never answers.
+    /// Accepts requests, but responds only after `SILENCE`, with 503.
     Unresponsive,
     /// Answers 404 to every request, in plain text.
     NotFound,
 }
 
-/// A running server with its APIService.
+/// A running aggregated API server that is registered with an APIService.
 pub struct Extension {
     pub resource: ApiResource,
     behavior: Arc<Mutex<Behavior>>,
@@ -53,7 +53,8 @@ impl Extension {
         Ok(Extension { resource, behavior })
     }
 
-    /// Changes how the server answers, and makes kube-apiserver ask for its discovery again.
+    /// Changes how the server responds. Also changes a label of the APIService, which makes kube-apiserver fetch the
+    /// server's discovery document again.
     pub fn set_behavior(&self, servers: &Servers, behavior: Behavior) -> Result<(), Failure> {
         *self.behavior.lock().unwrap_or_else(PoisonError::into_inner) = behavior;
         let path = kinds::api_service().path("", &format!("v1.{}", self.resource.group));

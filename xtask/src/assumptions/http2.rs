@@ -12,7 +12,7 @@ pub const HEADERS: u8 = 1;
 pub const SETTINGS: u8 = 4;
 /// The flag of the last frame that a side sends on a stream.
 pub const END_STREAM: u8 = 1;
-/// The flag of a [`HEADERS`] frame that has all headers.
+/// Marks a [`HEADERS`] frame as complete: no `CONTINUATION` frame follows.
 pub const END_HEADERS: u8 = 4;
 
 /// A frame that was received.
@@ -33,7 +33,7 @@ pub fn encode(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 /// Splits a byte stream into frames.
 pub struct Frames {
     bytes: Vec<u8>,
-    /// Bytes before the first frame.
+    /// The number of bytes to discard before the first frame, such as the client's preface.
     skip: usize,
 }
 
@@ -60,7 +60,7 @@ impl Frames {
             return None;
         }
         let bytes = self.bytes.drain(..end).collect();
-        // The highest bit is reserved.
+        // The highest bit of the stream ID is reserved, and must be ignored.
         let stream = u32::from_be_bytes([s1 & 0x7f, s2, s3, s4]);
         Some(Frame { kind, flags, stream, bytes })
     }

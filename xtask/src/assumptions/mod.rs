@@ -1,7 +1,7 @@
 //! `cargo xtask assumptions`: tests every assumption in `docs/assumptions.md` against real API servers.
 //!
-//! All checks share two kube-apiservers with one etcd. Some run the whole time, while the second server starts, has a
-//! stale watch cache, loses etcd and stops.
+//! All checks share two kube-apiservers with one etcd. Some checks run continuously through all phases: the second
+//! server starts, its watch cache becomes stale, etcd is paused, and the second server stops.
 
 mod ask;
 mod compaction;
@@ -32,7 +32,8 @@ use crate::rig::{Replica, Rig, binaries_of};
 use crate::suite::{self, Tally};
 
 const PAGE: &str = include_str!("../../../docs/assumptions.md");
-/// How many times etcd is paused, and for how long. kube-apiserver's timeouts for etcd are at least 2 s.
+/// How many times etcd is paused, and for how long. A pause is shorter than kube-apiserver's timeouts for etcd, which
+/// are at least 2 s.
 const ETCD_PAUSES: (usize, Duration) = (3, Duration::from_millis(1500));
 
 /// A check of one assumption: the API server gives a certain guarantee, or is known not to give it.
@@ -50,7 +51,7 @@ type OnServers = fn(&Servers) -> Result<String, Failure>;
 enum Run {
     /// From before the second server answers until it has stopped.
     Throughout(OnServers),
-    /// While both servers are ready, in parallel.
+    /// While both servers are ready, in parallel with the other `Healthy` checks.
     Healthy(OnServers),
     /// After the `Healthy` checks, one at a time, because each makes the second server's watch cache stale.
     Stale(OnServers),
@@ -139,7 +140,8 @@ fn check_all(rig: &mut Rig, chosen: &[&'static Check]) -> Result<usize, Failure>
     Ok(failed)
 }
 
-/// Takes the servers through all phases and runs the checks of each. Returns the number of failed checks.
+/// Waits for the second server, and runs the `Healthy` checks and then the `Stale` checks. Then pauses etcd and stops
+/// the second server, as faults for the `Throughout` checks. Returns how many `Healthy` and `Stale` checks failed.
 fn go_through_phases(
     rig: &mut Rig,
     replica: &mut Replica,

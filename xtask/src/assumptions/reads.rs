@@ -16,7 +16,8 @@ use crate::assumptions::servers::{NAMESPACE, Servers, ensure, ensure_refused, ob
 use crate::failure::{Doing, Failure};
 use crate::kinds;
 
-/// The pause between two rounds of a check that runs the whole time. It leaves capacity for the other checks.
+/// The pause in each loop iteration of the checks that run continuously. It leaves server capacity for the other
+/// checks.
 const PAUSE: Duration = Duration::from_millis(10);
 /// The interval between updates of a CRD. Each update makes the server replace the handler for its objects.
 const CHANGE_EVERY: Duration = Duration::from_secs(2);
@@ -63,7 +64,7 @@ fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> Result<T, Failure> {
     thread.join().map_err(|_| Failure::new("a thread of the check panicked"))
 }
 
-/// Changes the definition of a resource every [`CHANGE_EVERY`], and returns how often that succeeded.
+/// Updates the CRD of `resource` every [`CHANGE_EVERY`] until the checks end. Returns the number of successful updates.
 fn keep_changing(servers: &Servers, resource: &ApiResource) -> usize {
     let path = kinds::definition_path(resource);
     let mut changes = 0;
@@ -189,7 +190,7 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
     for (resource, compacts) in
         [(kinds::config_map(), false), (widgets(), false), (kinds::config_map(), true), (widgets(), true)]
     {
-        // The objects have their own namespace, because the other checks create and delete objects all the time.
+        // Use a separate namespace, because the other checks keep creating and deleting objects in the shared one.
         let namespace = servers.create(&kinds::namespace(), Value::Null)?.name;
         let collection = resource.path(&namespace, "");
         let create = |name: &str| {
@@ -209,7 +210,8 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
                 ensure(seen == names, || format!("{collection}: {seen:?} on all pages"))?;
                 break;
             }
-            // Create objects that sort before and after the continue token. Neither may appear in this list.
+            // All pages must show the state at the time of the first page. So create objects that sort before and after
+            // the continue token, which must not appear, and delete an object of a later page, which must still appear.
             create(&format!("page-{}x", 10 + 5 * round))?;
             create(&format!("page-{}x", 28 - round))?;
             let last = format!("{collection}/page-{}", 29 - round);
@@ -234,7 +236,8 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
 
 pub fn page_on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
     let collection = widgets().path(NAMESPACE, "");
-    // This waits until the watch cache is ready. Before that, all pages come from etcd.
+    // List once to wait until the second server's watch cache is ready. Until then, the server reads all pages from
+    // etcd, so a stale cache would have no effect.
     ask::list(&servers.second, &collection)?;
     servers.while_second_is_stale(|| {
         servers.create(&widgets(), Value::Null)?;

@@ -14,7 +14,7 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;
 
-/// The number of changes after the snapshot.
+/// The number of updates after the snapshot, which the restore discards.
 const LOST_CHANGES: usize = 500;
 
 pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {

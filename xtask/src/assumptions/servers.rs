@@ -21,7 +21,7 @@ use crate::rig::{Replica, Rig};
 /// The number of CRDs, as in a cluster with several large operators. After a start, kube-apiserver needs seconds to
 /// serve them all.
 pub const DEFINITIONS: usize = 300;
-/// The namespace of the checks' objects.
+/// The namespace in which the checks create most of their objects.
 pub const NAMESPACE: &str = "assumptions";
 /// The longest wait for anything that a server does in the background.
 pub const DEADLINE: Duration = Duration::from_secs(60);
@@ -33,7 +33,7 @@ pub struct Servers {
     /// The server that starts, gets a stale watch cache and stops while the checks run.
     pub second: Api,
     etcd: SocketAddr,
-    /// Where the servers store objects.
+    /// The storage backend of the servers: etcd or kine.
     pub storage: Storage,
     /// The proxy between the second server and etcd.
     proxy: EtcdProxy,
@@ -61,12 +61,12 @@ impl Servers {
         if round.is_multiple_of(2) { [&self.first, &self.second] } else { [&self.second, &self.first] }
     }
 
-    /// Whether the second server has stopped and every check should end.
+    /// Whether the checks that run continuously must end: `end` was called, or the user has interrupted the program.
     pub fn is_over(&self) -> bool {
         self.is_over.load(Ordering::Relaxed) || interrupt::is_set()
     }
 
-    /// Tells all checks to end.
+    /// Tells the checks that run continuously to end.
     pub fn end(&self) {
         self.is_over.store(true, Ordering::Relaxed);
     }
@@ -101,7 +101,7 @@ impl Servers {
         let name = self.fresh_name("made");
         let object = object(resource, &name, metadata);
         let collection = resource.path(NAMESPACE, "");
-        // A CRD must be named `PLURAL.GROUP`, so read back the actual name.
+        // For a CRD, `object` does not use `name` as it is, because a CRD must be named `PLURAL.GROUP`.
         let name = meta(&object, "name").to_owned();
         let value = ask::create(&self.first, &collection, &object).expect(&format!("create {collection}"))?;
         Ok(CreatedObject { path: resource.path(NAMESPACE, &name), name, value })
@@ -143,7 +143,7 @@ pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
     object
 }
 
-/// The custom resource in which the checks create most of their custom objects.
+/// The custom resource that most checks use when they need a kind that is not built in.
 pub fn widgets() -> ApiResource {
     kinds::namespaced("assume.example", "v1", "widgets", "Widget")
 }

@@ -16,7 +16,7 @@ use crate::flags::Storage;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// The pause between two changes.
+/// The pause between two writes, and between two lists or watches of a `Follower`.
 const PAUSE: Duration = Duration::from_millis(20);
 /// gc-daemon reopens a watch if no bookmark arrives within this time.
 const BOOKMARK_WITHIN: Duration = Duration::from_secs(75);
@@ -53,7 +53,7 @@ struct Changes {
     /// The resourceVersions of all creations and changes.
     versions: Vec<u64>,
     deleted: Vec<String>,
-    /// The UID and the version of each object that remains.
+    /// The resourceVersion of the last object, which `write` does not delete, by UID.
     existing: BTreeMap<String, u64>,
 }
 
@@ -86,7 +86,7 @@ fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes 
     changes
 }
 
-/// Follows a collection like an informer, and records all events.
+/// Lists and watches a collection like an informer, alternating between the servers, and records what it receives.
 struct Follower<'s> {
     servers: &'s Servers,
     collection: &'s str,
@@ -95,7 +95,8 @@ struct Follower<'s> {
     /// The newest resourceVersion from a list or an event.
     last: u64,
     seen: BTreeSet<u64>,
-    /// The resourceVersion ranges that lists skipped. No events are expected for them.
+    /// For each list, the resourceVersion before the list and that of the list. No watch covered such a range, so no
+    /// events are expected for it.
     gaps: Vec<(u64, u64)>,
     existing: BTreeMap<String, u64>,
     watches: usize,
@@ -108,7 +109,8 @@ impl<'s> Follower<'s> {
         Follower { servers, collection, watch_s, last: 0, seen, gaps, existing, watches: 0, bookmarks: 0 }
     }
 
-    /// Follows the collection up to the resourceVersion `last_change`, which is 0 until the writer has finished.
+    /// Lists and watches until the resourceVersion `last_change` is reached. `last_change` is 0 while objects are still
+    /// being written.
     fn follow(mut self, last_change: &AtomicU64) -> Result<Self, Failure> {
         let mut deadline = None;
         let mut is_expired = true;
@@ -133,7 +135,7 @@ impl<'s> Follower<'s> {
         }
     }
 
-    /// Lists the collection. Returns whether the server answered.
+    /// Lists the collection. Returns whether the request succeeded.
     fn list(&mut self, api: &Api) -> bool {
         let Some(list) = get(api, self.collection).ok() else { return false };
         self.gaps.push((self.last, version_of(&list)));
@@ -245,7 +247,7 @@ fn event_of(api: &Api, collection: &str, from: u64, kind: &str, name: &str) -> R
 }
 
 pub fn old_and_future_versions(servers: &Servers) -> Result<String, Failure> {
-    // These resources are still unused, so each server initializes its watch cache on the first request.
+    // No other check uses these resources, so the second server may not have a watch cache for them yet.
     for (number, compacts) in [(10, false), (11, true)] {
         let collection = thing(number).path(NAMESPACE, "");
         let from = version_of(&ask::list(&servers.first, &collection)?);
@@ -315,7 +317,8 @@ pub fn open_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
     Ok("silent for 3 s after a change".into())
 }
 
-/// Whether the watch delivers no event for the object `name` during `wait`. Fails if the watch ends earlier.
+/// Reads the watch for the duration `wait`, and returns true if no event for the object `name` arrives. Fails if the
+/// watch ends earlier.
 fn hides_object(watch: &mut Watch, name: &str, wait: Duration) -> Result<bool, Failure> {
     let deadline = Instant::now() + wait;
     while Instant::now() < deadline {

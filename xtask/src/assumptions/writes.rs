@@ -114,7 +114,7 @@ pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
         |resource| Ok((servers.create(resource, Value::Null)?, servers.create(resource, Value::Null)?));
     let made =
         resources.iter().map(create).collect::<Result<Vec<(CreatedObject, CreatedObject)>, Failure>>()?;
-    // This loads the objects into the cache of the second server.
+    // List each resource, so that the second server's watch cache has the objects before it becomes stale.
     for resource in &resources {
         ask::list(&servers.second, &resource.path("", ""))?;
     }
@@ -136,12 +136,12 @@ pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{} kinds", resources.len()))
 }
 
-/// Replaces an object while the second server's cache is stale. A DELETE for the old object must not delete the new
-/// one.
+/// Deletes and recreates an object while the second server's watch cache is stale. A DELETE with the preconditions of
+/// the old object must not delete the new one.
 fn replaced_on_a_stale_server(servers: &Servers) -> Result<(), Failure> {
     for resource in [kinds::config_map(), widgets()] {
         let made = servers.create(&resource, Value::Null)?;
-        // This loads the old object into the cache of the second server.
+        // List the resource, so that the second server's watch cache has the old object before it becomes stale.
         ask::list(&servers.second, &resource.path("", ""))?;
         servers.while_second_is_stale(|| {
             delete(&servers.first, &made.path, Policy::Background, &Value::Null).expect(&made.path)?;
@@ -326,7 +326,7 @@ pub fn deletion_policies(servers: &Servers) -> Result<String, Failure> {
             has_finalizers(servers, &made, &[finalizer])?;
             is_gone_without_finalizers(servers, &made)?;
         }
-        // A second DELETE replaces the policy of the first.
+        // Each further DELETE of a terminating object replaces the finalizer of the previous propagation policy.
         let made = servers.create(&resource, json!({ "finalizers": [FINALIZER] }))?;
         for (policy, finalizers) in [
             (Policy::Foreground, &[FINALIZER, "foregroundDeletion"][..]),
@@ -349,7 +349,8 @@ pub fn background_delete_refused(servers: &Servers) -> Result<String, Failure> {
             ensure_refused(&reply, &[409], &format!("delete of {} with {finalizer}", made.path))?;
             let only_uid = json!({ "uid": meta(&made.value, "uid") });
             delete(&servers.first, &made.path, Policy::Background, &only_uid).expect(&made.path)?;
-            // gc-daemon avoids the conflict by using the policy that matches the finalizer (D10).
+            // The same preconditions cause no 409 if the policy matches the object's finalizer. This is how gc-daemon
+            // deletes such objects (D10).
             let made = servers.create(&resource, json!({ "finalizers": [finalizer] }))?;
             delete(&servers.first, &made.path, policy, &identity(&made.value)).expect(&made.path)?;
             is_gone_without_finalizers(servers, &made)?;

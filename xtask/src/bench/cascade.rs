@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The timeout of a cascade, with a margin for busy machines. kube-controller-manager needs up to 20 s, or a minute
 /// with its default rate limit.
 const DEADLINE: Duration = Duration::from_secs(300);
-/// The timeout for a new CRD to be served. This usually takes a second or two.
+/// The timeout for creating the first object of a new CRD. The server usually accepts it after a second or two.
 const SERVED_WITHIN: Duration = Duration::from_secs(30);
 
 /// How many objects are created and deleted before the first measurement.
@@ -184,8 +184,8 @@ fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<(), Fail
     Err(Failure::new(format!("{count} of {expected} orphans are there, {bound} of them with a reference")))
 }
 
-/// Measures how fast the server handles plain DELETE requests. Runs right before the cascade that is compared with this
-/// rate.
+/// Measures how fast the API server handles direct DELETE requests, without and with a watching gc-daemon. These rates
+/// are the baseline for the `background` cascade, so they are measured right before it.
 fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Results) -> Result<(), Failure> {
     let count = background(plan).dependents();
     plan.print_progress(&format!("the server alone: plain DELETEs, round {round}"));
@@ -239,7 +239,7 @@ fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64, Failure>
     Ok(took.as_secs_f64())
 }
 
-/// Creates the owner as soon as the server accepts it.
+/// Creates the object `owner` of a new custom resource. Retries until the API server serves the resource.
 fn first_object(api: &Api, resource: &ApiResource, namespace: &str) -> Result<Value, Failure> {
     let began = Instant::now();
     loop {

@@ -1,4 +1,4 @@
-//! Creates and deletes thousands of objects per second.
+//! The load generator of the benchmarks. It creates and deletes thousands of objects per second.
 
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
@@ -23,13 +23,13 @@ const JSON: &str = "application/json";
 /// An `Accept` header that requests only metadata, because the loader needs only names, UIDs and resourceVersions.
 const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 
-/// A client with many connections, for one user.
+/// A client that sends many requests in parallel, with the credentials of one user.
 pub struct Loader {
     client: Client,
     writer: Writer,
 }
 
-/// A created object.
+/// The name, UID and resourceVersion of an object that the loader has created.
 #[derive(Clone, Debug)]
 pub struct CreatedObject {
     pub name: String,
@@ -105,7 +105,7 @@ impl Loader {
         self.delete_at(objects.len(), policy, |n| kinds::config_map().path(namespace, &objects[n].name))
     }
 
-    /// Deletes `count` objects like a user does. `path` returns the path of each.
+    /// Deletes `count` objects in parallel, without preconditions. `path` maps an index to the object's URL path.
     pub fn delete_at(
         &self,
         count: usize,
@@ -152,7 +152,7 @@ impl Loader {
         outcome.map(|()| began.elapsed())
     }
 
-    /// Deletes objects in parallel, with the same preconditions as gc-daemon.
+    /// Deletes ConfigMaps over `connections` parallel connections, with the same preconditions as gc-daemon.
     pub fn delete_plainly(
         &self,
         namespace: &str,
@@ -195,7 +195,7 @@ pub fn remaining(api: &Api, namespace: &str) -> Result<usize, Failure> {
     Ok(head + usize::try_from(more).unwrap_or(usize::MAX))
 }
 
-/// Calls `each` for every object of a namespace.
+/// Lists the objects of `resource` in `namespace` page by page, and calls `each` for every object.
 pub fn each_page(
     api: &Api,
     resource: &ApiResource,

@@ -4,11 +4,11 @@
 //! The programs take turns running the same workload on the same servers, in reverse order every other round. An
 //! unmeasured warm-up precedes the first round. Both programs have 20 workers and log with `-v 2`. Each result is the
 //! median of all rounds. If a result depends on the machine, its goal is relative to another result from the same run.
-//! A cascade ends when the API server has no objects left, whatever a collector reports. Each row (see [`rows`], or
-//! `--list`) describes what it measures and how.
+//! A cascade is timed by polling the API server, not by what a collector reports. Each benchmark is a row of the
+//! results table; [`rows`] and `--list` describe what it measures and how.
 //!
-//! The loader, the servers and the collector share the machine. Therefore the server's own limit is measured too: no
-//! collector can be faster than plain DELETE requests over the same number of connections.
+//! The load generator, the servers and the collector share the machine. Therefore the API server's maximum deletion
+//! rate is measured too: no collector can be faster than plain DELETE requests over the same number of connections.
 
 mod cascade;
 mod instances;
@@ -48,7 +48,7 @@ pub struct Plan {
     began: Instant,
     /// How many times each row is measured.
     pub rounds: u32,
-    /// The number of objects in the filled cluster.
+    /// The number of objects for the benchmarks that need a populated cluster.
     pub objects: usize,
     /// Whether this is a short run with few objects.
     pub is_quick: bool,
@@ -106,7 +106,7 @@ pub struct Results {
     samples: BTreeMap<(&'static str, Contender), Vec<f64>>,
     /// The API server's deletion rate without a collector, in requests per second. One value per round.
     pub limits: Vec<f64>,
-    /// Plain DELETE requests per second while a collector watches, in each round.
+    /// The API server's deletion rate while gc-daemon only watches, in requests per second. One value per round.
     pub watched_limits: Vec<f64>,
     notes: Vec<String>,
 }

@@ -1,5 +1,5 @@
-//! The benchmarks, one per row of the results table. Each row has a description and a goal. Some rows also have a
-//! *floor*: the minimum ratio to kube-controller-manager that a `--quick` run must reach.
+//! The benchmarks, one per row of the results table. Each row has a description, and most have a goal. Some rows also
+//! have a *floor*: the minimum ratio to kube-controller-manager that a `--quick` run must reach.
 
 /// The unit of a figure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,8 +45,8 @@ pub struct Row {
     /// Whether a higher figure is better.
     pub more_is_better: bool,
     pub goal: Goal,
-    /// In a `--quick` run, gc-daemon must be at least this many times as good as kube-controller-manager. This is far
-    /// below the goal, because the machine may be noisy.
+    /// In a `--quick` run, gc-daemon must be at least this many times as good as kube-controller-manager. The factor is
+    /// much lower than the goal, because the machine may be noisy. By default, `--quick` skips rows without a floor.
     pub floor: Option<f64>,
 }
 

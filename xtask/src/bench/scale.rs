@@ -10,10 +10,10 @@ use crate::failure::Failure;
 use crate::kinds;
 
 const KINDS_ROWS: [&str; 3] = ["kinds-bytes", "kinds-threads", "kinds-time"];
-/// The number of CustomResourceDefinitions, and of the API groups that contain them.
+/// The number of CustomResourceDefinitions. They are spread over `GROUPS` API groups.
 const KINDS: usize = 2_000;
 const GROUPS: usize = 100;
-/// How long to wait for a ready collector to start watching every kind.
+/// How long a collector runs after it is ready, so that it watches every kind before it is measured.
 const WATCHING_FOR: Duration = Duration::from_secs(20);
 
 /// Whether a row is measured by [`kinds()`].

@@ -10,7 +10,7 @@ use crate::bench::{CONTENDERS, Plan, Results};
 use crate::failure::Failure;
 use crate::kinds;
 
-/// How many dependents each owner has in the filled cluster.
+/// How many dependents each owner has in the populated cluster.
 const EACH: usize = 20;
 /// How long a collector runs in the empty cluster before its memory is measured.
 const EMPTY: Duration = Duration::from_secs(10);

@@ -18,7 +18,7 @@ use crate::rig::{Binaries, Extras, Rig};
 const NO_AUDIT: &str =
     r#"{ "apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{ "level": "None" }] }"#;
 
-/// A collector is idle if it uses at most this much CPU time in each of two successive intervals.
+/// A collector is idle if it uses at most this much CPU time per `POLL_INTERVAL`, twice in a row.
 const QUIET: Duration = Duration::from_millis(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout for becoming idle. kube-controller-manager stays busy for several seconds after its initial lists.
@@ -102,7 +102,7 @@ impl<'b> Testbed<'b> {
         format!("bench-{}", self.count)
     }
 
-    /// Returns the path of a file or a directory that does not exist.
+    /// Returns an unused path in the directory of this run. Does not create a file or directory there.
     pub fn fresh_path(&mut self) -> PathBuf {
         self.dir.join(format!("{}-{}", self.rig.address().port(), self.fresh_name()))
     }

@@ -1,8 +1,8 @@
 //! Measures how expired Jobs are deleted: the delay, the requests and the memory. There are two thousand Jobs, and most
 //! of them expire.
 //!
-//! There is no garbage collector. A Job that is deleted with the policy Foreground therefore stays, with a
-//! deletionTimestamp, until the end of the round.
+//! No garbage collector runs in this benchmark. A Job that is deleted with the Foreground policy therefore stays, with
+//! a deletionTimestamp, until the benchmark removes its finalizer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -180,7 +180,8 @@ fn lateness(
     Ok(late)
 }
 
-/// Checks which Jobs are left, and deletes them all.
+/// Checks that exactly the Jobs that must not expire have survived. Then removes all Jobs, including the terminating
+/// ones.
 fn sweep(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<(), Failure> {
     let (mut going, mut staying) = (Vec::new(), BTreeSet::new());
     load::each_page(testbed.api(), &kinds::job(), namespace, |item| {

@@ -64,7 +64,8 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
     Ok(is_met)
 }
 
-/// Creates the objects, and deletes an owner and the namespace. Returns the UID of the owner.
+/// Creates `objects` custom objects, and a ConfigMap `owner` whose dependent has a finalizer. Then deletes the owner,
+/// its dependent and the namespace, which all stay terminating. Returns the UID of the owner.
 fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String, Failure> {
     let api = testbed.api();
     api.create_namespace(NAMESPACE)?;

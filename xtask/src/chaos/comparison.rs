@@ -1,4 +1,4 @@
-//! Compares the existing objects with the plan.
+//! Compares the objects on the API server with the final state that a scenario's plan expects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ const NAMED: usize = 5;
 pub struct Comparison {
     /// Objects that must be deleted, but still exist.
     pub lingering: Vec<String>,
-    /// Objects that exist as planned, but have owner references that should have been removed.
+    /// Objects that must stay and still exist, but have owner references that should have been removed.
     pub unreleased: Vec<String>,
     /// Objects that must stay, but were deleted or replaced, are being deleted, or lack a required owner reference.
     pub wronged: Vec<String>,

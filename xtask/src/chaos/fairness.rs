@@ -28,15 +28,15 @@ const CASCADE_MAX: Duration = Duration::from_secs(1);
 /// The limit for the slowest cascade. It is higher than the limit for the median, because the attacker, the servers and
 /// gc-daemon share two cores.
 const LONGEST_CASCADE_MAX: Duration = Duration::from_secs(3);
-/// How much the daemon's memory may grow.
+/// How much gc-daemon's resident memory may grow during an attack, in bytes.
 const MEMORY_MAX: u64 = 64 << 20;
 /// How many cascades each call of `Attack::measure` times.
 const SAMPLES: usize = 9;
-/// The timeout after which a cascade counts as stalled.
+/// The timeout for one cascade in the namespace that is not attacked, and for an attack to take effect.
 const STOPPED_AFTER: Duration = Duration::from_secs(60);
 /// How many threads the attacker uses.
 pub(super) const ATTACKERS: usize = 8;
-/// The typical latency between two nearby cloud regions.
+/// The delay that the proxy adds to each request in some scenarios. It is typical for two nearby cloud regions.
 const LATENCY: Duration = Duration::from_millis(10);
 /// The namespace that is not attacked.
 const OTHERS: &str = "fair-others";
@@ -68,7 +68,7 @@ pub fn hanging_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     Ok(figures)
 }
 
-/// The API server responds with 429 to each read of a Secret.
+/// A hundred objects have Secrets as owners, and the API server responds with 429 whenever gc-daemon reads a Secret.
 pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 100;
     let mut attack = Attack::start(setup, "fair-busy", false)?;
@@ -113,7 +113,8 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// Twenty ConfigMaps have more than a thousand absent owners each. A proxy delays every request by 10 ms.
+/// Twenty ConfigMaps have `Setup::objects` absent owners each, by default more than a thousand. A proxy delays every
+/// request by 10 ms.
 pub fn absent_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 20;
     let owners = setup.objects;
@@ -156,7 +157,8 @@ pub fn large_cascade(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 pub fn rewritten_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OWNERS: usize = 2_500;
     const WRITERS: usize = 6;
-    // On two cores, the API server needs 0.1 s for such a write. More writes would slow down the server itself.
+    // On two cores, the API server needs 0.1 s to write an object with this many owners. At a higher rate, the test
+    // would measure an overloaded server instead of gc-daemon.
     const WRITE_INTERVAL: Duration = Duration::from_millis(150);
     let mut attack = Attack::start(setup, "fair-rewritten", false)?;
     let path = kinds::config_map().path(attack.namespace, "");
@@ -188,7 +190,8 @@ pub(super) struct Attack<'p> {
     /// The namespace of the attacker.
     pub namespace: &'static str,
     collector: Collector,
-    /// The timeout for deleting the attacker's garbage.
+    /// The timeout for gc-daemon to delete the attacker's garbage, or to remove the finalizers of the attacker's
+    /// objects.
     collected_within: Duration,
     dir: &'p std::path::Path,
     resident_before: u64,
@@ -240,13 +243,13 @@ impl<'p> Attack<'p> {
         self.notes.push(what);
     }
 
-    /// Creates a ConfigMap in the attacker's namespace, and returns a reference to it.
+    /// Creates a ConfigMap in the attacker's namespace, and returns an owner reference to it.
     pub(super) fn create(&self, name: &str, owners: &[Value]) -> Result<Value, Failure> {
         create(&self.api, self.namespace, name, owners)
     }
 
-    /// Times cascades in another namespace while threads call `write` in a loop with an increasing counter. Returns the
-    /// number of calls.
+    /// Calls `write` in a loop on `threads` threads, with an increasing counter, for at least the duration `lasts`.
+    /// Meanwhile, times cascades in the namespace that is not attacked. Returns the number of calls.
     pub(super) fn while_writing(
         &mut self,
         threads: usize,
@@ -296,7 +299,7 @@ impl<'p> Attack<'p> {
         Ok(())
     }
 
-    /// Times cascades in another namespace until gc-daemon has sent `objects` finalizer patches.
+    /// Times cascades in the namespace that is not attacked, until gc-daemon has sent `objects` finalizer patches.
     pub(super) fn wait_for_finalizers(&mut self, objects: usize) -> Result<(), Failure> {
         let start = Instant::now();
         while self.collector.metric("gc_patches_total", "op=\"finalizers\"")? < objects as f64 {
@@ -325,7 +328,7 @@ impl<'p> Attack<'p> {
         Ok(start.elapsed())
     }
 
-    /// Times cascades in another namespace until the attacker's garbage is deleted.
+    /// Times cascades in the namespace that is not attacked, until the attacker's garbage is deleted.
     fn wait_until_collected(&mut self) -> Result<(), Failure> {
         let path = format!("{}?limit=1", kinds::config_map().path(self.namespace, ""));
         let start = Instant::now();
@@ -371,19 +374,19 @@ impl<'p> Attack<'p> {
     }
 }
 
-/// Creates a ConfigMap and returns a reference to it.
+/// Creates a ConfigMap and returns an owner reference to it.
 pub(super) fn create(api: &Api, namespace: &str, name: &str, owners: &[Value]) -> Result<Value, Failure> {
     let (config_map, metadata) = (kinds::config_map(), json!({ "name": name, "ownerReferences": owners }));
     let created = api.create_bare(&config_map, namespace, &metadata)?;
     Ok(kinds::reference_to(&config_map, &created, false))
 }
 
-/// References to `count` objects that never existed.
+/// Owner references to `count` objects that never existed.
 pub(super) fn absent_owner_references(resource: &ApiResource, first: usize, count: usize) -> Vec<Value> {
     (first..first + count).map(|i| reference(resource, &format!("nobody-{i}"), i)).collect()
 }
 
-/// A reference to an object that never existed.
+/// An owner reference with a UID that no object has. The UID is derived from `number`.
 pub(super) fn reference(resource: &ApiResource, name: &str, number: usize) -> Value {
     kinds::owner_reference(resource, name, &format!("00000000-fa12-4000-8000-{number:012x}"), false)
 }

@@ -20,15 +20,15 @@ use crate::process::check_log;
 
 /// The size of each list.
 const BODY_BYTES: u64 = 300 << 20;
-/// The UID of the first object in the long list. All objects, including the first, name this UID as their owner. This
-/// makes the test harder, because owner references need memory in the graph.
+/// The UID of the first object in `List::OfManyObjects`. All objects, including the first, name this UID as their
+/// owner. This makes the test harder, because owner references need memory in the graph.
 const OWNER: &str = "00000000-0000-4000-8000-000000000000";
-/// The size of one object in the long list, similar to a real object with its managed fields.
+/// The size of the filler in each object of `List::OfManyObjects`. It makes the object about as large as a real one
+/// with its managed fields.
 const OBJECT_BYTES: usize = 1_600;
-/// The timeout for reading the list, which usually takes seconds. On a slow machine, gc-daemon starts collecting after
-/// 30 s even if the list is incomplete.
+/// The timeout for gc-daemon to read or reject a list, which usually takes seconds.
 const DEADLINE: Duration = Duration::from_secs(120);
-/// The maximum CPU time for reading a list.
+/// The maximum CPU time that gc-daemon may use to read a list.
 const LIST_CPU_MAX: Duration = Duration::from_secs(60);
 const IDLE: Duration = Duration::from_secs(3);
 
@@ -41,8 +41,8 @@ enum List {
     OfOneObject,
 }
 
-/// Checks that memory stays bounded for any list. Each normal object takes only a few bytes in the graph, and an object
-/// that is too large is not stored.
+/// Checks that gc-daemon's memory stays bounded when it receives a 300 MiB list. gc-daemon must keep only the metadata
+/// that the graph needs, and must reject an object that is too large.
 pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let mut figures = Figures::default();
     for list in [List::OfManyObjects, List::OfOneObject] {

@@ -1,10 +1,10 @@
 //! `cargo xtask chaos`: users create and delete thousands of objects on a real API server while gc-daemon, its servers
 //! and its connections fail. A seed chooses the moments of the failures.
 //!
-//! Each scenario (see [`scenarios`]) has its own namespace, gc-daemon and plan. The plan (see [`plan`]) consists of
-//! families of objects whose final state does not depend on timing. Users (see [`users`]) carry it out while the
-//! scenario causes faults. After the last fault, all objects must be as planned within [`RECOVERY`]. Then the scenario
-//! checks that:
+//! Most faults are tested with a *plan* (see [`plan`]): groups of objects whose final state does not depend on timing.
+//! Each such scenario (see [`scenarios`]) has its own namespace, gc-daemon and plan. Threads that act as users (see
+//! [`users`]) carry out the plan while the scenario injects faults. After the last fault, all objects must be as
+//! planned within [`RECOVERY`]. Then the scenario checks that:
 //!
 //! - every object whose owners are all gone is deleted, and references to deleted owners are removed
 //! - every other object still exists, with the same UID and the planned references
@@ -47,9 +47,9 @@ use crate::suite::{self, Tally};
 pub const RECOVERY: Duration = Duration::from_secs(60);
 /// The maximum resident memory of gc-daemon.
 pub const PEAK_BYTES_MAX: u64 = 128 << 20;
-/// The maximum CPU usage while a server is down, as a share of one core.
+/// The maximum CPU usage of gc-daemon while a fault keeps it from using the API server, as a share of one core.
 pub const QUIET_CPU_MAX: f64 = 0.1;
-/// The maximum CPU usage when there is nothing to do.
+/// The maximum CPU usage of gc-daemon when it has nothing to do, as a share of one core.
 pub const IDLE_CPU_MAX: f64 = 0.05;
 /// The request budget: an allowance per planned object, plus an allowance per second. Without faults, an object needs
 /// only a few requests. While connections are cut, each of about sixty watches may restart every second.
@@ -67,9 +67,9 @@ const AUDIT_POLICY: &str = r#"{
     ]
 }"#;
 
-/// The default number of objects per scenario, and the default duration of a process pause.
+/// The default number of objects per scenario, and the default duration of a process pause or a proxy fault.
 const SHORT: (usize, Duration) = (1_200, Duration::from_secs(4));
-/// The number of objects and the pause for runs with `--minutes`.
+/// Like `SHORT`, for runs with `--minutes`.
 const LONG: (usize, Duration) = (4_000, Duration::from_secs(60));
 
 /// Runs the scenarios. Returns whether all passed.

@@ -18,7 +18,7 @@ pub struct Pki {
     dir: PathBuf,
     servers: [Authority; 2],
     clients: [Authority; 2],
-    /// The indexes of the active server CA and client CA.
+    /// The index of the active server CA.
     server: Cell<usize>,
     client: Cell<usize>,
 }
@@ -37,7 +37,7 @@ impl Pki {
         Ok(pki)
     }
 
-    /// The flags that make kube-apiserver use these files.
+    /// The flags that make kube-apiserver use the generated server certificate and client CA.
     pub fn apiserver_flags(&self) -> Vec<String> {
         let flag = |name: &str, file: &str| format!("--{name}={}", self.dir.join(file).display());
         vec![
@@ -84,7 +84,7 @@ impl Pki {
         write(&self.dir.join("clients.crt"), &self.clients[which].pem())
     }
 
-    /// Writes a client certificate for gc-daemon, and its key.
+    /// Writes a client certificate for gc-daemon, signed by the client CA with index `which`, and its key.
     pub fn write_client(&self, which: usize, certificate: &Path, key: &Path) -> Result<(), Failure> {
         let mut params = CertificateParams::default();
         // The common name is the user name, which alone determines gc-daemon's permissions.

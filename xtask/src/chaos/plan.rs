@@ -1,5 +1,6 @@
-//! What the users of a scenario do, and which objects must exist at the end. The plan consists of families of objects.
-//! Each family is created and deleted in a fixed way, so that the result does not depend on timing.
+//! What the users of a scenario do, and which objects must exist at the end. The plan consists of *families*: groups of
+//! objects that are connected only to each other by owner references. Each family is created and deleted in a fixed
+//! way, so that the result does not depend on timing.
 
 use gc_client::ApiResource;
 
@@ -7,7 +8,7 @@ use crate::api::Policy;
 use crate::kinds;
 use crate::random::Random;
 
-/// The kinds in the plan. No other controller acts on ConfigMaps and Secrets.
+/// The kinds of the objects in a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// `v1` ConfigMap, namespaced.
@@ -40,7 +41,7 @@ pub enum Owner {
     Member {
         /// Its index in the family.
         index: usize,
-        /// `blockOwnerDeletion`.
+        /// The value of `blockOwnerDeletion` in the owner reference.
         blocks: bool,
     },
     /// A ConfigMap that has never existed.
@@ -59,7 +60,7 @@ pub struct Member {
     pub owners: Vec<Owner>,
     /// The owners at the end, or `None` if the object must be deleted by then.
     pub in_the_end: Option<Vec<Owner>>,
-    /// The propagation policy if a user deletes this object, after the whole family has been created.
+    /// If set, a user deletes this object with this propagation policy after the whole family has been created.
     pub deleted: Option<Policy>,
 }
 
@@ -72,7 +73,7 @@ pub fn families(random: &mut Random, objects: usize, prefix: &str) -> Vec<Family
     let mut planned = 0;
     while planned < objects {
         let name = format!("{prefix}-{}", families.len());
-        // Start with one family of each type, so that even small scenarios cover all types.
+        // Use each function in `MAKERS` once before choosing at random, so that even small scenarios cover them all.
         let kind = if families.len() < MAKERS.len() {
             families.len()
         } else {
@@ -125,7 +126,7 @@ impl Maker<'_> {
         }
     }
 
-    /// The owner is deleted with the Orphan policy. Its dependents, and their dependents, must survive.
+    /// Adds an owner that is deleted with the Orphan policy. Its dependents, and their dependents, must survive.
     fn orphans(&mut self) {
         let root = self.add(Kind::ConfigMap, &[], None);
         self.family[root].deleted = Some(Policy::Orphan);
@@ -137,7 +138,8 @@ impl Maker<'_> {
         }
     }
 
-    /// A chain: one owner, and eight levels of dependents below it.
+    /// Adds an owner with a chain of eight dependents below it. The owner is deleted, so the whole chain must be
+    /// deleted.
     fn chain(&mut self) {
         let mut last = self.add(Kind::Widget, &[], None);
         self.family[last].deleted =
@@ -160,7 +162,8 @@ impl Maker<'_> {
         }
     }
 
-    /// No object of this family is deleted.
+    /// Adds objects that must all survive: an owner that is not deleted, its dependents, and objects whose owner has a
+    /// kind that is not served.
     fn untouched(&mut self) {
         let alone = self.add(Kind::ConfigMap, &[], Some(&[]));
         for _ in 0..3 {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::failure::{Doing, Failure};
 use crate::random::Random;
 
-/// How often an idle connection checks whether the mode has changed.
+/// How often a connection's threads check whether it was closed or a stall has ended.
 const TICK: Duration = Duration::from_millis(20);
 /// The stack size of the proxy's threads. It can be small, because they only copy bytes.
 const STACK_BYTES: usize = 128 << 10;
@@ -28,7 +28,7 @@ pub enum Mode {
     Far(Duration),
     /// Closes all connections, and each new one immediately.
     Cut,
-    /// Accepts connections and reads data, but forwards it only after this mode has ended.
+    /// Accepts connections, but delays all data until the mode changes.
     Stall,
     /// Closes each connection after a random number of bytes from the server.
     Truncate,
@@ -61,7 +61,8 @@ struct State {
 struct Connection {
     client: TcpStream,
     server: TcpStream,
-    /// How many more bytes from the server are forwarded.
+    /// How many more bytes from the server may be forwarded before the connection is closed or falls silent.
+    /// `UNLIMITED` except in the modes `Truncate` and `FallSilent`.
     left: AtomicU64,
     /// Nothing is forwarded any more, but the connection stays open.
     is_silent: AtomicBool,
@@ -172,7 +173,7 @@ impl Shared {
             let (shared, connection) = (self.clone(), connection.clone());
             let thread = thread::Builder::new().name("proxied".into()).stack_size(STACK_BYTES);
             thread.spawn(move || {
-                // Ends when either side closes the connection.
+                // When forwarding ends in one direction, for any reason, close both directions.
                 shared.forward(&connection, is_from_server).ok();
                 connection.close();
             })?;
@@ -180,7 +181,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Copies bytes in one direction until one side closes the connection.
+    /// Copies bytes in one direction, and applies the current mode. Returns when the connection must be closed.
     fn forward(&self, connection: &Connection, is_from_server: bool) -> std::io::Result<()> {
         let (mut from, mut to) = match is_from_server {
             true => (&connection.server, &connection.client),
@@ -250,7 +251,7 @@ impl Connection {
 
     fn close(&self) {
         self.is_closed.store(true, Ordering::Relaxed);
-        // Either connection may be closed already.
+        // Ignore errors, because either socket may be closed already.
         self.client.shutdown(Shutdown::Both).ok();
         self.server.shutdown(Shutdown::Both).ok();
     }

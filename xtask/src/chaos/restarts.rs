@@ -22,9 +22,11 @@ use crate::rig::Rig;
 const DEFINITIONS: usize = 300;
 /// The number of owners that are deleted with each policy in a round. Each has a dependent of another kind.
 const OWNERS: usize = 6;
-/// The maximum time until a restarted server is ready and gc-daemon has listed all resources again.
+/// The timeout of each wait: for a restarted server to become ready, for a resource to be served, and for an object to
+/// be deleted.
 const DEADLINE: Duration = Duration::from_secs(180);
-/// The longest time between a start and the next fault. All custom resources are served by then.
+/// The upper bound of the random waits between restarts. It is longer than the server needs to serve all CRDs, so that
+/// a restart can happen at any stage of the server's startup.
 const WAIT_MS_MAX: u64 = 9_000;
 
 /// How many times a CRD is changed after a server restart. Together, the changes take about as long as the server needs
@@ -194,7 +196,8 @@ impl Scene {
         Ok(())
     }
 
-    /// Owners with one dependent each, of random kinds.
+    /// Creates `OWNERS` ConfigMaps, each with one dependent of a random custom kind. If `what` is "blocked", the
+    /// dependents have a finalizer.
     fn families(&mut self, round: u32, what: &str) -> Result<Vec<Family>, Failure> {
         (0..OWNERS).map(|n| self.family(&format!("{what}-{round}-{n}"), what == "blocked")).collect()
     }

@@ -16,7 +16,8 @@ use crate::failure::{Doing, Failure};
 use crate::interrupt::sleep;
 use crate::kinds;
 
-/// How long the server and gc-daemon have no matching credentials.
+/// How long each phase lasts in which gc-daemon cannot use the server. Also the limit for the random wait before a
+/// rotation.
 const IN_BETWEEN: Duration = Duration::from_secs(4);
 /// How long to wait after revoking a token. The server's cache may accept the token for up to 10 s.
 const REVOKED: Duration = Duration::from_secs(12);
@@ -89,7 +90,8 @@ pub fn authority(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     check_collection(run, &late)
 }
 
-/// Creates garbage while gc-daemon cannot connect, so gc-daemon does not know of it yet.
+/// Creates a garbage object and returns its path. Called after gc-daemon has lost access, so the object can only be
+/// deleted once gc-daemon uses the new credentials.
 fn late_garbage(run: &mut ScenarioRun<'_, '_>) -> Result<String, Failure> {
     run.canary("default", Kind::Secret)
 }
@@ -106,7 +108,8 @@ fn check_collection(run: &mut ScenarioRun<'_, '_>, path: &str) -> Result<(), Fai
     Ok(())
 }
 
-/// Creates a token for gc-daemon. It is valid until the returned Secret is deleted.
+/// Creates a token for gc-daemon that is bound to a new Secret, and returns the Secret's path and the token. Deleting
+/// the Secret revokes the token.
 fn new_token(run: &mut ScenarioRun<'_, '_>) -> Result<(String, String), Failure> {
     let (api, secrets) = (run.setup.api, Kind::Secret.resource());
     let name = format!("token-{}", run.random.below(u64::MAX));

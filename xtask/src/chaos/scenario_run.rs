@@ -27,7 +27,8 @@ use crate::rig::{Audit, Delete, Rig};
 
 /// The timeout for a killed server to become ready again, with a margin for busy machines.
 const READY_DEADLINE: Duration = Duration::from_secs(90);
-/// The users' creation rate. It keeps them busy for about as long as the faults of a short run last.
+/// The rate at which the users create objects. At this rate, they are busy for about as long as the faults last in a
+/// run without `--minutes`.
 const OBJECTS_PER_SECOND: f64 = 200.0;
 /// The grace period between the start of a fault and the measurement of gc-daemon's CPU usage.
 const UNTIL_QUIET: Duration = Duration::from_millis(1_500);
@@ -50,7 +51,7 @@ pub struct Setup<'g> {
     pub seed: u64,
     /// How many objects the scenario has.
     pub objects: usize,
-    /// How long a process is paused.
+    /// How long a process is paused, or a proxy fault lasts.
     pub pause: Duration,
     /// How many times the API server restarts in the scenario `restarts`.
     pub restarts: u32,
@@ -72,7 +73,7 @@ pub struct ScenarioRun<'s, 'g> {
 /// The results of a scenario, which are printed.
 #[derive(Default)]
 pub struct Figures {
-    /// Descriptions of the faults.
+    /// Descriptions of the faults, and other notes about the run.
     pub faults: Vec<String>,
     /// How many objects had to be deleted, and how many had to stay.
     pub objects: (usize, usize),
@@ -80,7 +81,7 @@ pub struct Figures {
     pub recovered: (Duration, Duration),
     /// The peak memory of gc-daemon, over all its processes in the scenario.
     pub peak_bytes: u64,
-    /// The highest CPU usage while a server was down, as a share of one core.
+    /// gc-daemon's highest CPU usage while a fault kept it from using the API server, as a share of one core.
     pub quiet_cpu: Option<f64>,
     /// The CPU usage when all work was done, as a share of one core.
     pub idle_cpu: Option<f64>,
@@ -179,7 +180,7 @@ impl ScenarioRun<'_, '_> {
         Ok(())
     }
 
-    /// Checks that the result stays correct, and that gc-daemon is idle.
+    /// After the recovery, checks that gc-daemon becomes idle and that the objects still match the plan.
     fn rest(&mut self, namespace: &str, plan: &[Family], users: &Users<'_>) -> Result<(), Failure> {
         let api = self.setup.api.clone();
         // Create one garbage object per kind. Its deletion shows that gc-daemon has processed the kind's earlier
@@ -226,7 +227,7 @@ impl ScenarioRun<'_, '_> {
 
 /// Controls gc-daemon.
 impl ScenarioRun<'_, '_> {
-    /// Adds the description of a fault to the results.
+    /// Adds a note, such as the description of a fault, to the printed results.
     pub fn note(&mut self, what: impl Into<String>) {
         self.figures.faults.push(what.into());
     }

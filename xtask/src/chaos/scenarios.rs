@@ -87,8 +87,8 @@ const fn long(name: &'static str, sentence: &'static str, fault: Fault) -> Scena
     Scenario { is_long: true, ..with_users(name, sentence, fault) }
 }
 
-/// Kills and pauses each process once. gc-daemon must recover from each fault before the next one, so that a later
-/// fault cannot hide a failure.
+/// Kills and pauses each of gc-daemon, etcd and the API server once, in random order. gc-daemon must recover from each
+/// fault before the next one, so that a later fault cannot hide a failure.
 fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     run.start_daemon()?;
     let mut faults = Vec::new();

@@ -29,7 +29,7 @@ use crate::suite::Tally;
 
 /// The time limit for each step. It is long, because this command does not measure speed, and the machine may be busy.
 const DEADLINE: Duration = Duration::from_secs(300);
-/// How often a round begins, unless the machine is too slow.
+/// The minimum duration of a round. A faster round waits for the rest of this time.
 const ROUND: Duration = Duration::from_secs(30);
 /// The number of objects in a round, and the time in which users create them.
 const OBJECTS: (usize, Duration) = (2_000, Duration::from_secs(10));
@@ -72,7 +72,7 @@ struct Soak {
     random: Random,
 }
 
-/// The size of everything that could grow, by name.
+/// The measurements after one round, by name: memory, threads, open files, and the sizes of the graph and the caches.
 type Sample = BTreeMap<String, f64>;
 
 impl Soak {
@@ -131,7 +131,8 @@ impl Soak {
 const MEMORY: &str = "resident memory";
 /// The metrics with the sizes of the graph and of all caches.
 const SIZES: [&str; 2] = ["gc_graph_nodes", "gc_cache_entries"];
-/// Bounded caches, whose entry counts may grow. Only the check of resident memory covers them.
+/// Caches with a size limit. They may grow until they are full, so their entry counts are not checked. The check of
+/// resident memory still covers them.
 const LIMITED: [&str; 5] =
     ["absent_owners", "journal", "orphaned_owners", "unconfirmed_absences", "waiting_owners"];
 

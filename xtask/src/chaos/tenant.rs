@@ -67,7 +67,7 @@ pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// Six objects have as many owner references as fit into etcd. One of their owners is deleted with Orphan.
+/// Six objects have as many owner references as fit into etcd. One of their owners is deleted with the Orphan policy.
 pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 6;
     const OWNERS: usize = 45_000;
@@ -91,7 +91,8 @@ pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// An owner in another namespace is deleted with the Orphan policy, while the attacker keeps adding references to it.
+/// An owner outside the attacker's namespace is deleted with the Orphan policy, while the attacker keeps adding
+/// references to it. The references are invalid, because they cross namespaces.
 pub fn foreign_dependents(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     name_again(setup, "fair-foreign", &kinds::config_map(), "default")
 }
@@ -174,7 +175,7 @@ pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// A hundred owners with the same 300 dependents are deleted with Orphan at once.
+/// A hundred owners with the same 300 dependents are deleted at once with the Orphan policy.
 pub fn shared_dependents(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OWNERS: usize = 100;
     const DEPENDENTS: usize = 300;

@@ -28,7 +28,7 @@ const LATER: usize = 2 * USERS;
 /// The UID of an owner that never existed.
 const ABSENT_OWNER_UID: &str = "00000000-dead-4bad-8bad-000000000000";
 
-/// The users, the plan, and what they have created so far.
+/// The threads that create and delete the objects of a plan, and the UIDs of the objects that they have created so far.
 pub struct Users<'p> {
     api: Api,
     namespace: String,
@@ -73,8 +73,8 @@ impl<'p> Users<'p> {
         })
     }
 
-    /// The UID of an object, or `None` if it has not been created yet. It is empty if the object was deleted too early
-    /// to read its UID.
+    /// The UID of an object, or `None` if the object has not been created yet. The string is empty if the object was
+    /// deleted before its UID could be read.
     pub fn uid(&self, family: usize, index: usize) -> Option<String> {
         let uids = self.uids[family].lock().unwrap_or_else(PoisonError::into_inner);
         uids.get(index).cloned()
@@ -104,7 +104,7 @@ impl<'p> Users<'p> {
             let path = resource.path(&self.namespace, &member.name);
             let created =
                 retry_for_a_while(|| match self.api.create_bare(&resource, &self.namespace, &metadata) {
-                    // An earlier attempt created the object, but its response was lost.
+                    // A conflict means that an earlier try created the object, but its response was lost.
                     Err(failure) if failure.is_conflict() => self.api.get(&path),
                     other => other.map(Some),
                 })?;

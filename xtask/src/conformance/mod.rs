@@ -1,5 +1,5 @@
-//! `cargo xtask conformance`: runs Kubernetes' own tests of garbage collection and of namespaces against gc-daemon,
-//! without changes.
+//! `cargo xtask conformance`: runs Kubernetes' own, unmodified tests of garbage collection and of namespaces against
+//! gc-daemon.
 //!
 //! Only gc-daemon collects garbage and deletes namespaces. kube-controller-manager runs its other controllers, except
 //! the two that would evict Pods from a node without a kubelet. The tests need a node to start, so there is a Node
@@ -59,7 +59,8 @@ pub fn run(flags: &Conformance) -> Result<bool, Failure> {
     Ok(outcome.tally.finish())
 }
 
-/// The running servers and controllers. The fields are dropped in this order, so that clients stop before their server.
+/// The running servers and controllers. Fields are dropped in the order of their declaration, so the clients come
+/// first: they must stop before their server.
 struct Suite {
     collector: Collector,
     controllers: Process,
@@ -150,7 +151,7 @@ fn run_pods(api: &Api) -> Result<(), Failure> {
         {
             let ready = json!([{ "type": "Ready", "status": "True" }]);
             let status = json!({ "status": { "phase": "Running", "conditions": ready } });
-            // `None` means that the Pod was deleted in the meantime, which is fine.
+            // Ignore a result of `None`, which means that the Pod was deleted after it was listed.
             api.merge_patch(&format!("{}/status", kinds::pod().path(namespace, name)), &status)?;
         }
     }
@@ -195,7 +196,8 @@ fn start_controllers(rig: &Rig, run_dir: &RunDir) -> Result<Process, Failure> {
     command.args(["--kube-api-qps=500", "--kube-api-burst=1000"]);
     command.arg("--kubeconfig").arg(rig.admin_kubeconfig());
     command.arg("--service-account-private-key-file").arg(rig.service_account_key());
-    // The tests wait until each namespace has a ConfigMap with this certificate.
+    // The tests wait until each namespace has a ConfigMap with the root CA, which kube-controller-manager creates from
+    // this file.
     command.arg("--root-ca-file").arg(&reference.certificate);
     let log = run_dir.file("kube-controller-manager.log");
     let mut process = Process::start("kube-controller-manager", command, &log)?;

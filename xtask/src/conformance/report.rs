@@ -8,7 +8,8 @@ use crate::suite::Tally;
 /// The results of a run.
 #[derive(Debug, Default)]
 pub struct Outcome {
-    /// One line for each selected spec, in the order in which they ran.
+    /// One line for each spec that ran and each failed setup or cleanup step, in the order of the report. If selected
+    /// specs never ran, a last line counts them.
     pub lines: Vec<String>,
     /// The numbers of passed and failed specs. A failed setup or cleanup step also counts as a failure.
     pub tally: Tally,

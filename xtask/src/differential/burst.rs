@@ -1,5 +1,5 @@
-//! Decides which steps may follow each other without a wait. They must not cause a race, with each other or with a
-//! collector, that changes the result.
+//! Decides which steps may follow each other without waiting for the collector. Such steps must not race with each
+//! other or with the collector in a way that changes the result.
 //!
 //! Usually, the order of steps does not matter: an object is deleted if and only if a user deletes it or all its owners
 //! are deleted, and a surviving object loses its references to deleted owners. The rules below exclude the cases in
@@ -30,7 +30,7 @@ pub struct Circumstances {
     pub has_kill: bool,
     /// A kind whose definition was deleted and will be created again.
     pub unserved: Option<Kind>,
-    /// Whether all new owner references must be resolvable.
+    /// Whether steps that add an unresolvable owner reference are rejected, see `Burst::cannot_be_decided`.
     pub is_decidable: bool,
     /// Namespaces that are being deleted.
     pub ended: BTreeSet<Place>,
@@ -45,7 +45,8 @@ enum Done {
     Reparented,
     /// The object was deleted, or may have no live owner left. The collector may be changing related objects.
     Doomed,
-    /// The change to this object would race with other steps on related objects, so the burst allows no such steps.
+    /// The change to this object would race with further steps on related objects (those connected to it by owner
+    /// references), so the burst rejects such steps.
     Alone,
 }
 
@@ -135,8 +136,8 @@ impl Burst {
         }
     }
 
-    /// Whether the namespace `place` can be deleted without a race. If a group of related objects may get stuck during
-    /// deletion, at most one object of the group may be in that namespace.
+    /// Whether the namespace `place` can be deleted without a race. In a group of related objects that may get stuck
+    /// during deletion, the order of deletions matters, so at most one object of the group may be in that namespace.
     fn allows_end_of_namespace(&self, place: Place) -> bool {
         let inside = |number: &u32| self.objects.get(number).is_some_and(|o| o.identity.place == place);
         let mut numbers = self.objects.keys().copied().filter(inside);
@@ -167,8 +168,8 @@ impl Burst {
             return false;
         };
         let place = object.identity.place;
-        // If an object has an unresolvable owner reference, only allow removing all its references. Otherwise the
-        // collectors differ on purpose, see the script "undecidable" in `intended`.
+        // If an object has an unresolvable owner reference, only allow removing all its references. After other
+        // changes, the collectors differ on purpose, see the script "undecidable" in `intended`.
         if self.cannot_be_decided(place, &object.owners) && !owners.is_empty() {
             return false;
         }
@@ -335,8 +336,8 @@ impl Burst {
         self.closure([number], |number| self.dependents(number).map(|(dependent, _)| dependent).collect())
     }
 
-    /// The objects that a deletion of `root` may change: its dependents, the owners that wait for it, and their
-    /// dependents.
+    /// The objects that a deletion of `root` may change: `root`, its dependents, its owners that are in foreground
+    /// deletion, and so on recursively.
     fn affected(&self, root: u32) -> BTreeSet<u32> {
         self.closure([root], |number| {
             let waiting = |owner: &u32| self.objects.get(owner).is_some_and(Object::is_waiting);

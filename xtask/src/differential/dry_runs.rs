@@ -19,11 +19,12 @@ use crate::interrupt;
 use crate::kubeconfig;
 use crate::rig::{Audit, Rig};
 
-/// The delay added to each request of kube-controller-manager. The dry run needs a head start of a few milliseconds.
+/// The delay added to each request of kube-controller-manager, so that the dry run can check an object before it is
+/// deleted. The dry run needs a head start of a few milliseconds.
 const LATENCY: Duration = Duration::from_millis(300);
 /// How long the dry run may take after kube-controller-manager has finished.
 const DEADLINE: Duration = Duration::from_secs(15);
-/// The time between two checks.
+/// The pause between two comparisons of the dry run's journal with the audit log.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// A dry run beside kube-controller-manager.
@@ -37,7 +38,7 @@ pub struct DryRun {
     pub compared: usize,
 }
 
-/// A history, and the objects that its users have deleted.
+/// The name of a history, and the numbers of the objects that its steps have deleted. These objects are not compared.
 pub struct Users<'a> {
     pub history: &'a str,
     pub deleted: BTreeSet<u32>,

@@ -1,10 +1,10 @@
-//! Tests an intended difference in what the collectors accept as proof that an owner is absent. It cannot be a script,
-//! because it has to change a CustomResourceDefinition.
+//! Tests an intended difference in what the collectors accept as proof that an owner is absent. This test cannot be one
+//! of the scripts in `intended`, because it has to change the versions of a CustomResourceDefinition.
 //!
 //! A custom resource has two versions, and a dependent names its owner by the version that the collector does not
-//! watch. When this version is no longer served, its paths return 404. That does not prove the owner absent: it still
-//! exists. kube-controller-manager accepts any 404 as a proof until its next discovery (every 30 s), and deletes the
-//! dependent. gc-daemon does not.
+//! watch. When this version is no longer served, requests for the owner return 404, although the owner still exists.
+//! kube-controller-manager accepts any 404 as proof of absence until its next discovery (every 30 s), and deletes the
+//! dependent. gc-daemon keeps the dependent.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ const SERVED_DEADLINE: Duration = Duration::from_secs(30);
 /// has already rerun discovery.
 const DECIDED_DEADLINE: Duration = Duration::from_secs(3);
 
-/// The definitions, one for each try. They must exist before the collectors start.
+/// The CRDs of this test, one for each try. They must exist before the collectors start.
 pub fn definitions() -> Vec<(ApiResource, Value)> {
     let define = |number| {
         let resource = resource(number, "v2");

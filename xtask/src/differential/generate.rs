@@ -16,13 +16,14 @@ use crate::differential::model::{
 use crate::differential::parse;
 use crate::random::Random;
 
-/// The number of steps in a history.
+/// The range from which the number of random steps in a history is chosen.
 const STEPS: std::ops::RangeInclusive<u64> = 10..=30;
-/// A history ends after this number of bursts, even if it has fewer steps than planned.
+/// A history generates no more random steps from this burst on, even if it has fewer steps than planned.
 const BURSTS_MAX: u32 = 14;
-/// The maximum number of objects. With more objects, most would be unrelated to each other.
+/// The number of objects at which a history usually stops creating more. With more objects, most would be unrelated to
+/// each other.
 const OBJECTS_MAX: usize = 14;
-/// A burst ends after this number of rejected steps.
+/// A burst ends after this number of failed attempts to generate an allowed step.
 const REJECTED_MAX: u32 = 30;
 /// Object names. The pool is small, so that deleted objects are often created again under the same name.
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -61,7 +62,8 @@ pub struct Generator {
     bursts: u32,
     ending: Ending,
     is_over: bool,
-    /// The scripted bursts that precede the random bursts, in reverse order.
+    /// The scripted bursts that precede the random bursts. They are in reverse order, so that `pop` returns the next
+    /// one.
     opening: Vec<Vec<Step>>,
     /// All objects that have ever existed.
     identities: BTreeMap<u32, Identity>,
@@ -174,7 +176,8 @@ impl Generator {
         self.last_steps(now)
     }
 
-    /// Removes the finalizers of other controllers at the end of the history, or leaves them there.
+    /// Returns the next of the final bursts, which remove the finalizers of other controllers as [`Ending`] specifies.
+    /// Returns `None` if there is nothing more to remove.
     fn last_steps(&mut self, now: &Snapshot) -> Option<Vec<Step>> {
         let releases = releases(now);
         let one = match self.ending {
@@ -274,7 +277,8 @@ impl Generator {
         usize::try_from(usual).unwrap_or(1).min(self.steps_left)
     }
 
-    /// Records the situations that a step causes. `now` contains the objects before the step.
+    /// Records the effects of a step: the objects that it creates or orphans, the namespace that it deletes, and each
+    /// [`Feature`] that it covers. `now` contains the objects before the step.
     fn note(&mut self, step: &Step, now: &Snapshot) {
         match step {
             Step::Create { number, identity, owners, .. } => {
@@ -358,8 +362,8 @@ impl Generator {
         }
     }
 
-    /// Creates an object whose owner cannot be resolved until the CRD is recreated. Every `Definitions` history has
-    /// such an object, unless its namespace was deleted.
+    /// Returns a step that creates a dependent of a deleted widget. The collector cannot resolve this owner until the
+    /// CRD is recreated. Every `Definitions` history has such a dependent, unless its namespace was deleted.
     fn child_of_gone_widget(&mut self, burst: &Burst) -> Option<Step> {
         let place = Place::One;
         let owner = self.gone_widget(place)?;
@@ -397,8 +401,8 @@ impl Generator {
         Some(Step::Create { number, identity: Identity { kind, place, name }, owners, finalizers })
     }
 
-    /// Deletes `number` with a random policy. One time in four, picks an object that is already terminating instead, if
-    /// there is any.
+    /// Returns a step that deletes the object `number` with a random policy. One time in four, the step instead deletes
+    /// an object that is already terminating, if there is any.
     fn delete(&mut self, burst: &Burst, number: u32) -> Step {
         let again = if self.random.below(4) == 0 {
             self.any(burst.objects(), |object| object.deleting).map(|(number, _)| number)
@@ -548,7 +552,7 @@ impl Generator {
         Reference { uid: Uid::Nobody(self.next_nobody), ..Reference::to(0, &identity) }
     }
 
-    /// A reference with an existing UID, and usually with an error in another field.
+    /// Generates a reference with the UID of an existing object, but usually with a wrong name, kind or namespace.
     fn wrong(&mut self, burst: &Burst, dependent: u32, place: Place) -> Option<Reference> {
         let orphaned = self.orphaned.clone();
         let (number, object) = self
@@ -620,7 +624,8 @@ const CUSTOM_RESOURCES: &str = "
     create widget/d#5 @one owners=[cm/d#4!]
     create secret/e#6 @one owners=[widget/d#5, cm/d#4]";
 
-/// Parses bursts and returns them in reverse order. Parse errors are ignored, because a test validates the scripts.
+/// Parses a script into bursts, in the reverse order that `Generator::opening` needs. Parse errors are ignored, because
+/// a test validates the scripts.
 fn of_text(text: &str) -> Vec<Vec<Step>> {
     let mut bursts = parse::bursts(text).unwrap_or_default();
     bursts.reverse();
@@ -636,9 +641,9 @@ fn is_deleting_around(object: &Object, now: &Snapshot) -> bool {
     object.deleting || object.owners.iter().any(is_deleting)
 }
 
-/// Generates the first bursts. In more than half of the histories, they set up a situation that random steps rarely
-/// reach, usually a chain of blocking references whose root is deleted with the Foreground policy. The chain often ends
-/// in an object with a finalizer, or forms a cycle.
+/// Generates the first bursts, in reverse order. In more than half of the histories, they set up a situation that
+/// random steps rarely reach, usually a chain of blocking references whose root is deleted with the Foreground policy.
+/// The chain often ends in an object with a finalizer, or forms a cycle.
 fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     let shape = random.below(16);
     if let 10..12 = shape {

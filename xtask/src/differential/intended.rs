@@ -155,7 +155,7 @@ const SCRIPTS: &[Script] = &[
     },
 ];
 
-/// Runs all scripts, and returns how many had an unexpected result.
+/// Runs all scripts and the test in [`evidence`]. Returns how many of them had an unexpected result.
 pub fn run(pair: &mut Pair) -> Result<u64, Failure> {
     let mut failed = run_scripts(pair)?;
     if let Some(failure) = evidence::run(pair)? {

@@ -76,12 +76,13 @@ use crate::interrupt;
 use crate::rig::{Rig, binaries};
 use crate::suite::Tally;
 
-/// How many histories run at the same time: enough to amortize the waits, and few enough for fast responses.
+/// How many histories run at the same time. They share the wait after each burst, which saves time, but too many would
+/// slow down the servers.
 const AT_ONCE: usize = 30;
 /// In a run with at least this number of histories, each [`Feature`] must occur.
 const MANY: u64 = 60;
-/// The timeouts of the wait after each burst. A collector finishes within seconds, so they leave room for several
-/// retries with back-off.
+/// The timeouts of the wait after each burst. A collector normally finishes within seconds, so these timeouts leave
+/// room for several retries with back-off.
 const SETTLE_TIMES: SettleTimes = SettleTimes {
     quiet: Duration::from_secs(1),
     stale: Duration::from_secs(15),
@@ -111,7 +112,7 @@ pub fn run(flags: &flags::Differential) -> Result<bool, Failure> {
     Ok(counts.tally.finish())
 }
 
-/// What is checked after each history, besides the objects that are left.
+/// The optional checks after each history, which `--previews` and `--dry-runs` enable.
 struct Checks {
     /// The program kubectl-gc, whose previews are checked.
     cli: Option<PathBuf>,

@@ -1,5 +1,5 @@
-//! Objects, owner references and steps, as data and as text. Objects are identified by their order of creation, because
-//! their UIDs differ between the two servers.
+//! The objects, owner references and steps of a history, and their text format. Objects are identified by their order
+//! of creation, because their UIDs differ between the two servers.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write as _};
@@ -22,7 +22,7 @@ pub const HOLDS: [&str; 2] = ["history.example/x", "history.example/y"];
 /// The finalizer of an object in foreground deletion.
 pub const FOREGROUND: &str = "foregroundDeletion";
 
-/// A name that no object can have, because it is not a valid path segment.
+/// A name that no object can have, because it is not a valid segment of a URL path.
 pub const IMPOSSIBLE_NAME: &str = "im%2Fpossible";
 
 /// The kinds used in histories. They cover built-in and custom kinds, both namespaced and cluster-scoped.
@@ -84,7 +84,7 @@ pub enum Place {
 }
 
 impl Place {
-    /// The name of the namespace. It is empty for cluster-scoped objects.
+    /// The name of this namespace in the given history. Empty for `Place::Cluster`.
     pub fn namespace(self, history: &str) -> String {
         match self {
             Place::One => format!("{history}-one"),
@@ -152,7 +152,8 @@ impl Reference {
         }
     }
 
-    /// Switches a reference to a custom resource to `OTHER_VERSION`. References to built-in kinds stay unchanged.
+    /// Changes the API version to `OTHER_VERSION` if the owner is a custom resource. References to built-in kinds stay
+    /// unchanged.
     pub fn by_other_version(self) -> Reference {
         if self.named_kind().is_some_and(Kind::is_custom) {
             return Reference { api_version: format!("{GROUP}/{OTHER_VERSION}"), ..self };
@@ -219,7 +220,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// The path of the object on the server.
+    /// The object's URL path on the API server.
     pub fn path(&self, history: &str) -> String {
         let name = full_name(self.kind.is_namespaced(), history, &self.name);
         self.kind.resource().path(&self.place.namespace(history), &name)
@@ -326,7 +327,7 @@ pub enum Step {
     /// Deletes a namespace, and then its objects like the namespace controller does: one kind after the other, with the
     /// policy Background.
     EndNamespace { place: Place },
-    /// Kills the collector. It starts again at the end of the burst.
+    /// Kills the collector. The test restarts the collector at the end of the burst.
     Kill,
     /// Deletes the CRD of [`Kind::Widget`], and with it all widgets. Waits until the collector notices the removal.
     Undefine,

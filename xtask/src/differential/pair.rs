@@ -9,10 +9,10 @@ use crate::differential::side::Side;
 use crate::failure::{Doing, Failure};
 use crate::interrupt;
 
-/// The pause between two checks. Each check lists five kinds on both servers.
+/// The pause between two polls of the servers. Each poll lists five kinds on both servers.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// How long to wait until the objects no longer change.
+/// The timeouts of a wait for the objects to stop changing.
 #[derive(Clone, Copy, Debug)]
 pub struct SettleTimes {
     /// How long the objects must stay in the expected state before the wait succeeds.
@@ -23,7 +23,7 @@ pub struct SettleTimes {
     pub deadline: Duration,
 }
 
-/// kube-controller-manager's server on the left, gc-daemon's server on the right.
+/// The two servers under comparison. `left` has kube-controller-manager as its collector, and `right` has gc-daemon.
 pub struct Pair {
     left: Side,
     right: Side,
@@ -51,7 +51,8 @@ impl Settled {
 }
 
 impl Pair {
-    /// Creates a pair from two sides.
+    /// Creates a pair from kube-controller-manager's side and gc-daemon's side, in that order. Returns `None` if there
+    /// are fewer than two sides.
     pub fn new(sides: Vec<Side>) -> Option<Pair> {
         let mut sides = sides.into_iter();
         Some(Pair { left: sides.next()?, right: sides.next()? })
@@ -72,7 +73,7 @@ impl Pair {
         self.both(|side| histories.iter().try_for_each(|history| side.begin(history))).map(|_| ())
     }
 
-    /// Deletes the remaining objects of `histories`.
+    /// Deletes the remaining objects and the namespaces of `histories`.
     pub fn end(&mut self, histories: &[String]) -> Result<(), Failure> {
         self.both(|side| {
             let left = side.snapshots()?;
@@ -83,9 +84,11 @@ impl Pair {
     }
 
     /// Executes one burst per history, sequentially, so that the steps of a burst run back to back. Returns an error
-    /// message for each history in which a server refused a step. If bursts contain a [`Step::Kill`], all histories
-    /// first run up to the kill, and then run their remaining steps. Finally, the collectors are restarted on this
-    /// thread (see [`crate::process`]).
+    /// message for each history in which a server refused a step.
+    ///
+    /// If any burst contains a [`Step::Kill`], all histories first run up to the kill, and then run their remaining
+    /// steps. The collectors are then restarted on the calling thread, because they die with the thread that started
+    /// them (see [`crate::process`]).
     pub fn execute(&mut self, bursts: &[(String, Vec<Step>)]) -> Result<BTreeMap<String, String>, Failure> {
         let is_kill = |step: &Step| *step == Step::Kill;
         let parts = |(history, steps): &(String, Vec<Step>)| {
@@ -120,15 +123,16 @@ impl Pair {
         Ok(refused)
     }
 
-    /// Waits until both sides have the same objects in `histories`, nothing has changed for long enough, and both
-    /// collectors are idle. At the deadline, it returns the objects as they are, and the caller compares them.
+    /// Waits until both sides have the same objects in `histories`, nothing has changed for `times.quiet`, and both
+    /// collectors are idle. A timeout is not an error: the caller must compare the returned objects.
     pub fn settle(&mut self, histories: &[String], times: SettleTimes) -> Result<Settled, Failure> {
         let is_equal = |now: &Settled| histories.iter().all(|name| now.left(name) == now.right(name));
         self.settle_when(is_equal, times)
     }
 
-    /// Waits until the objects satisfy `is_good` and are unchanged for `quiet`, and both collectors are idle. At the
-    /// `deadline`, or after no change for `stale`, it gives up and returns the objects as they are.
+    /// Waits until the objects satisfy `is_good` and are unchanged for `quiet`, and both collectors are idle. Gives up
+    /// at the `deadline`, or if the collectors are idle and nothing has changed for `stale`. Returns the objects in
+    /// every case.
     pub fn settle_when(
         &mut self,
         is_good: impl Fn(&Settled) -> bool,

@@ -1,4 +1,4 @@
-//! Parses steps from text. The format is the same as in the output, so scripts look like printed histories.
+//! Parses scripts of steps. Scripts use the format in which `cargo xtask differential` prints the steps of a history.
 
 use crate::api::Policy;
 use crate::differential::model::{Identity, Kind, OTHER_VERSION, Place, Reference, Step, Uid};

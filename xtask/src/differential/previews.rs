@@ -1,5 +1,6 @@
 //! `cargo xtask differential --previews`: `kubectl gc preview delete` must predict what kube-controller-manager's
-//! garbage collector deletes. After each history, one of its objects is deleted.
+//! garbage collector deletes. After a history, the test previews the deletion of one object, deletes that object, and
+//! compares the result with the preview.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,7 +18,8 @@ const POLICIES: [Policy; 3] = [Policy::Background, Policy::Foreground, Policy::O
 /// The longest retry delay that a collector can have built up for an object by the end of a history.
 const BACK_OFF: Duration = Duration::from_secs(60);
 
-/// A deletion after a history, and the objects that the preview predicts it will delete.
+/// A deletion that the test performs after a history. `predicted` contains the objects that will be deleted according
+/// to the preview.
 struct Deletion {
     history: String,
     number: u32,
@@ -72,7 +74,7 @@ pub fn check(
     Ok(wrong)
 }
 
-/// Chooses an object, preferably an owner, and how it is deleted.
+/// Chooses an object to delete, preferably an owner, and a propagation policy.
 fn choose(before: &Snapshot, seed: u64) -> Option<(u32, Policy)> {
     let living: Vec<u32> = before.keys().copied().filter(|it| is_living(before, *it)).collect();
     let is_owner = |number: &u32| {

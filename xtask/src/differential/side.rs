@@ -18,8 +18,8 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;
 
-/// The timeout for noticing a CRD change. kube-controller-manager runs discovery every 30 s, and then lists the new
-/// resources.
+/// How long a collector may take to notice that a CRD was created or deleted. kube-controller-manager runs discovery
+/// every 30 s, and then lists the new resources.
 const DISCOVERED_DEADLINE: Duration = Duration::from_secs(75);
 /// The maximum number of attempts for a patch that conflicts with writes by the collector. More conflicts in a row
 /// indicate a bug.
@@ -39,7 +39,8 @@ pub struct Side {
     rig: Rig,
 }
 
-/// The UIDs of a history's objects on this server.
+/// Maps the numbers of a history's objects to their identities and to their UIDs on this server, and the UIDs back to
+/// numbers.
 #[derive(Default)]
 struct Known {
     uids: BTreeMap<u32, String>,
@@ -377,7 +378,8 @@ fn history_of(kind: Kind, item: &Value) -> Option<String> {
     Some(history.to_owned())
 }
 
-/// Ignores a conflict: the object was replaced by another one with the same name, or is already being deleted.
+/// Treats 409 Conflict as success. It means that the object was replaced by another one with the same name, or is
+/// already being deleted.
 fn unless_conflict(result: Result<(), Failure>) -> Result<(), Failure> {
     match result {
         Err(failure) if failure.is_conflict() => Ok(()),
@@ -385,7 +387,7 @@ fn unless_conflict(result: Result<(), Failure>) -> Result<(), Failure> {
     }
 }
 
-/// Defines a kind with two versions. Collectors watch `v1`.
+/// Creates the CRD of `kind` with the versions `v1` and `OTHER_VERSION`. Collectors watch `v1`.
 fn define_kind(api: &Api, kind: Kind) -> Result<(), Failure> {
     let versions = [kinds::version("v1", true), kinds::version(OTHER_VERSION, false)];
     let resource = kind.resource();

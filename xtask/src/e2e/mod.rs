@@ -73,8 +73,8 @@ impl Suite {
     }
 
     fn run(&mut self, scenario: &Scenario) -> Result<(), Failure> {
-        // If the shared collector has died, an earlier scenario has already reported that. Replace it for this
-        // scenario.
+        // Replace a dead collector instead of failing this scenario too. An earlier scenario has already reported its
+        // exit.
         let is_dead = self.collector.as_mut().is_some_and(|collector| collector.check_alive().is_err());
         if is_dead || !scenario.shares_collector {
             self.collector = None;

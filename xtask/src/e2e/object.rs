@@ -20,7 +20,7 @@ pub struct Object {
     pub namespace: String,
     pub name: String,
     pub uid: String,
-    /// The path on the server.
+    /// The object's URL path on the API server.
     pub path: String,
 }
 
@@ -118,7 +118,8 @@ pub struct Draft<'w> {
 }
 
 impl<'w> Draft<'w> {
-    /// An object without owners, finalizers or contents.
+    /// Creates a builder for an object without owners, finalizers or contents. If the object will need cleanup after
+    /// the scenario, `create` adds its URL path to `leftovers`.
     pub fn new(
         api: &'w Api,
         leftovers: &'w mut Vec<String>,
@@ -144,7 +145,7 @@ impl<'w> Draft<'w> {
         self
     }
 
-    /// Adds the controller of this object as an owner, see [`Object::controller_reference`].
+    /// Adds `owner` as the controller of this object, see [`Object::controller_reference`].
     pub fn controller(mut self, owner: &Object) -> Self {
         self.owners.push(owner.controller_reference());
         self
@@ -162,7 +163,7 @@ impl<'w> Draft<'w> {
         self
     }
 
-    /// Sets the labels, which selectors need.
+    /// Sets the object's labels.
     pub fn labels(mut self, labels: Value) -> Self {
         self.labels = labels;
         self

@@ -115,8 +115,8 @@ impl World<'_> {
         self.api.define(resource, definition)
     }
 
-    /// Registers `path` for deletion after the scenario. Use it for cluster-scoped objects that were not created with
-    /// [`World::object`].
+    /// Registers the object at the URL path `path` for deletion after the scenario. Objects from [`World::object`] and
+    /// [`World::define`] do not need this call.
     pub fn remove_at_the_end(&mut self, path: String) {
         self.leftovers.push(path);
     }
@@ -222,9 +222,9 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits until the collector has processed all earlier events, by creating garbage and waiting for its deletion.
-    /// Both ConfigMaps and ClusterRoles are used, because each kind has its own watch. A second round covers items that
-    /// were still queued during the first.
+    /// Waits until the collector has processed all earlier events for ConfigMaps and ClusterRoles. Each watch delivers
+    /// events in order, so it is enough to create garbage of both kinds and to wait for its deletion. A second round
+    /// covers work that was still queued during the first.
     pub fn settle(&mut self) -> Result<(), Failure> {
         for _ in 0..2 {
             for resource in [kinds::config_map(), kinds::cluster_role()] {
@@ -263,8 +263,8 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Like [`World::start_collector`], but with only two workers. Cascades then take so long that the collector can be
-    /// killed in the middle.
+    /// Like [`World::start_collector`], but with only two workers. Cascades then take so long that a scenario can
+    /// disrupt them, for example by killing the collector.
     pub fn start_slow_collector(&mut self) -> Result<(), Failure> {
         self.launcher.set_workers(2);
         let started = self.start_collector();
@@ -272,7 +272,7 @@ impl World<'_> {
         started
     }
 
-    /// Like [`World::start_collector`], but with other controllers.
+    /// Like [`World::start_collector`], but runs the controllers that `duty` selects.
     pub fn start_for_duty(&mut self, duty: Duty) -> Result<(), Failure> {
         let duty = self.launcher.set_duty(duty);
         let started = self.start_collector();
@@ -280,12 +280,13 @@ impl World<'_> {
         started
     }
 
-    /// Starts an additional collector with `flags`, and waits until it is ready. The caller must stop it.
+    /// Starts an additional collector with `flags`, and waits until it is ready. The collector runs until the caller
+    /// stops or drops it.
     pub fn start_instance(&mut self, flags: &[&str]) -> Result<Collector, Failure> {
         self.launcher.start_with(flags)
     }
 
-    /// Starts a dry run, and waits until it is ready.
+    /// Starts an additional gc-daemon with `--dry-run`, and waits until it is ready.
     pub fn start_dry_run(&mut self) -> Result<Collector, Failure> {
         let duty = self.launcher.set_duty(Duty::Garbage);
         let started = self.start_instance(&["--dry-run"]);

@@ -17,7 +17,7 @@ const START: &str = r#"{"kind":"Event","apiVersion":"audit.k8s.io/v1","#;
 /// The collector's requests, as far as the audit policy records them.
 #[derive(Default)]
 pub struct Audit {
-    /// The number of all requests, including watches.
+    /// The number of recorded requests of any verb, including watches.
     pub requests: usize,
     pub deletes: Vec<Delete>,
 }
@@ -29,7 +29,7 @@ pub struct Delete {
     pub resource: String,
     pub namespace: String,
     pub name: String,
-    /// The request's body, if the audit policy records it.
+    /// The request's body (`DeleteOptions`), or null if the audit log does not contain it.
     pub options: Value,
     pub is_accepted: bool,
     /// Whether the collector disconnected before the server answered. The server may still have deleted the object.

@@ -130,7 +130,7 @@ impl Binaries {
         Ok(())
     }
 
-    /// Builds in a temporary path and renames the result, so that an interrupted build never looks finished.
+    /// Builds `program` under a temporary name and then renames it, so that an interrupted build never looks finished.
     fn build(&self, program: Program) -> Result<(), Failure> {
         let module = self.module(program);
         let source = module.write_source()?;
@@ -161,7 +161,8 @@ impl Binaries {
     }
 }
 
-/// Returns the servers that the flags select, after building them and the programs in `more` if necessary.
+/// Returns the binaries that `servers` selects. First builds the storage, kube-apiserver and the programs in `more`,
+/// unless they are cached.
 pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries, Failure> {
     let Release(version) = servers.kubernetes.clone().unwrap_or_default();
     let binaries = Binaries { version, storage: servers.storage.unwrap_or_default() };
@@ -174,12 +175,13 @@ pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries, Fail
     Ok(binaries)
 }
 
-/// Returns the default servers and kube-controller-manager.
+/// Returns the binaries of the default release with etcd, including kube-controller-manager. Builds them if necessary.
 pub fn binaries() -> Result<Binaries, Failure> {
     binaries_of(&Servers::default(), &[Program::KubeControllerManager])
 }
 
-/// Builds the program that measures client-go's work queue, in the version of the default release. This takes seconds.
+/// Builds the benchmark of client-go's work queue, with the client-go of the default Kubernetes release, and returns
+/// its path. The build takes seconds.
 pub fn queue() -> Result<PathBuf, Failure> {
     let _lock = lock()?;
     let module = Module { path: KUBERNETES, version: DEFAULT_RELEASE };
@@ -315,8 +317,8 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     fs::write(path, text).doing(|| format!("cannot write {}", path.display()))
 }
 
-/// Linker flags that stamp the version; without them a server says `v0.0.0-master+$Format:%H$`, which kubectl cannot
-/// parse.
+/// Linker flags that embed the Kubernetes version. Without them, a server reports `v0.0.0-master+$Format:%H$`, which
+/// kubectl cannot parse.
 fn version_stamp(version: &str) -> Result<String, Failure> {
     let mut numbers = version.trim_start_matches('v').split('.');
     let (Some(major), Some(minor)) = (numbers.next(), numbers.next()) else {

@@ -1,7 +1,8 @@
-//! A real API server on loopback: kube-apiserver with etcd or kine, and kube-controller-manager where it is needed.
+//! The *rig*: a real API server on the loopback interface. It consists of kube-apiserver with etcd or kine, and
+//! kube-controller-manager where a test needs it.
 //!
-//! No garbage collector, no scheduler, no kubelet and no namespace controller run here. A deleted namespace therefore
-//! stays `Terminating`.
+//! The rig itself starts no garbage collector, scheduler, kubelet or namespace controller. A deleted namespace
+//! therefore stays `Terminating`, unless a test starts a namespace controller.
 
 mod audit;
 mod build;
@@ -39,10 +40,11 @@ const AUDIT_POLICY: &str = r#"{
 /// The user name of gc-daemon. `deploy/rbac.yaml` gives permissions to this service account.
 pub const DAEMON_USER: &str = "system:serviceaccount:kube-system:gc-daemon";
 
-/// The readiness timeout. The server needs 3 s on two idle cores, but longer while builds are running.
+/// How long kube-apiserver may take to become ready. It needs 3 s on two idle cores, but longer while builds are
+/// running.
 const READY_DEADLINE: Duration = Duration::from_secs(90);
 
-/// Options of the servers.
+/// Optional settings for kube-apiserver.
 #[derive(Default)]
 pub struct Extras {
     /// The audit policy, as JSON. The default records each deletion with its body.
@@ -148,7 +150,7 @@ impl Rig {
         &self.binaries
     }
 
-    /// The version of the servers.
+    /// The Kubernetes version of kube-apiserver, for example `v1.36.3`.
     pub fn version(&self) -> &str {
         &self.binaries.version
     }
@@ -158,7 +160,7 @@ impl Rig {
         self.dir.path()
     }
 
-    /// The audit log, see [`Audit`].
+    /// The path of kube-apiserver's audit log, which [`Audit`] reads.
     pub fn audit_log(&self) -> PathBuf {
         self.dir.file("audit.log")
     }
@@ -208,7 +210,8 @@ impl Instance {
     }
 }
 
-/// Finds free ports. This is racy: if another process takes a port first, the server logs that it cannot bind.
+/// Finds `N` free ports. Another process may take one of them before the caller's server does, and that server then
+/// logs that it cannot bind.
 pub fn free_ports<const N: usize>() -> Result<[u16; N], Failure> {
     let mut ports = [0; N];
     // All listeners stay open until the end, otherwise the same port could be returned twice.
@@ -262,14 +265,15 @@ fn start_etcd(binary: &Path, dir: &RunDir, client_port: u16, peer_port: u16) -> 
     Process::start("etcd", etcd, &dir.file("etcd.log"))
 }
 
-/// As in k3s, kine stores its SQLite database in the working directory. It runs in etcd's data directory, so that
-/// checks can back up and restore either storage in the same way.
+/// Starts kine, which stores its SQLite database in its working directory. That directory is the same as etcd's data
+/// directory, so that tests can back up and restore either storage in the same way.
 fn start_kine(binary: &Path, dir: &RunDir, client_port: u16) -> Result<Process, Failure> {
     let data = dir.file("etcd");
     fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
     let mut kine = tied(binary);
     kine.current_dir(&data).args(["--listen-address", &format!("127.0.0.1:{client_port}")]);
-    // By default, kine retains the last 1000 revisions, so checks could not force a resourceVersion to expire.
+    // By default, compaction in kine retains the last 1000 revisions, so tests could not force a resourceVersion to
+    // expire.
     kine.args(["--metrics-bind-address", "0", "--compact-min-retain", "0"]);
     Process::start("kine", kine, &dir.file("kine.log"))
 }
@@ -284,7 +288,7 @@ fn start_apiserver(
     let mut apiserver = tied(binaries.path(Program::KubeApiserver));
     apiserver.args(["--etcd-servers", &format!("http://{etcd}")]);
     apiserver.args(["--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1"]);
-    // Without this, Kubernetes 1.37 refuses to advertise a loopback address.
+    // With the endpoint reconciler enabled, Kubernetes 1.37 refuses to advertise a loopback address.
     apiserver.args(["--endpoint-reconciler-type", "none"]);
     apiserver.args(["--secure-port", &port.to_string(), "--service-cluster-ip-range", "10.96.0.0/16"]);
     apiserver.arg("--audit-policy-file").arg(dir.file("audit-policy.yaml"));

@@ -1,4 +1,5 @@
-//! Each line of a script is the outcome of the last request, followed by the next request. Time is virtual.
+//! Scripted tests of `ListWatch`, in virtual time. Each line of a script has the outcome of the last request, a colon,
+//! and the expected events, back-off and next request.
 
 use std::fmt::Write as _;
 
@@ -22,7 +23,7 @@ fn error(words: &[&str]) -> Error {
     }
 }
 
-/// Appends to the trace the events that cannot be inferred from the requests.
+/// Appends `event` to the trace, unless it can be inferred from the requests.
 fn write_event(text: &mut String, event: &WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
     match event {
         WatchEvent::VersionDecreased(version) => write!(text, " went back to {version},").unwrap(),
@@ -34,7 +35,7 @@ fn write_event(text: &mut String, event: &WatchEvent<MetaRef<'_>>) -> ControlFlo
     ControlFlow::Continue(())
 }
 
-/// Carries out one line of the script.
+/// Reports the outcome in one line of a script, such as `failed 410`, to `list_watch`.
 fn apply(list_watch: &mut ListWatch, line: &str, text: &mut String) {
     let words: Vec<&str> = line.split_whitespace().collect();
     let sink = &mut |event: WatchEvent<MetaRef<'_>>| write_event(text, &event);
@@ -292,8 +293,8 @@ fn kube_rs_577_backoff_grows_up_to_a_limit() {
     "#]]);
 }
 
-/// The list must restart if the server is restored from a backup between two pages. Otherwise it mixes objects from
-/// both states, as the simulation found.
+/// The list must restart if the server is restored from a backup between two pages. Otherwise the list would mix
+/// objects from before and after the restore.
 #[test]
 fn s7_restore_between_pages_restarts_list() {
     check(&expect![[r#"

@@ -8,8 +8,8 @@ use memchr::memchr2;
 use crate::wire::WireError;
 use crate::wire::source::Source;
 
-/// The size limit for one value. By default etcd stores objects of at most 1.5 MiB. In JSON they can be several times
-/// as long, since one character may take six bytes.
+/// The size limit for one JSON value. By default etcd stores objects of at most 1.5 MiB. In JSON they can be several
+/// times as long, since an escaped character takes six bytes.
 const VALUE_BYTES_MAX: usize = 64 << 20;
 
 /// Consumes the next value and returns it. The value is not validated; the caller parses it.
@@ -67,7 +67,8 @@ fn check_next<R: Read>(source: &mut Source<R>, byte: u8, what: &str) -> Result<(
     }
 }
 
-/// Whether another member or element follows. Consumes the comma before it, or else the closing bracket.
+/// Whether the current object or array has another member or element. If so, consumes the comma before it, unless it is
+/// the first. Otherwise consumes the closing bracket `close`.
 pub(super) fn has_next<R: Read>(
     source: &mut Source<R>,
     is_first: &mut bool,

@@ -1,4 +1,4 @@
-//! Tests of requested fields.
+//! Tests of reading fields besides the metadata, such as `status.conditions`, from JSON objects.
 
 use std::fmt::Write as _;
 use std::io::Read;

@@ -1,4 +1,4 @@
-//! Tests of the decoders. Both formats must give the same results, and invalid input must be an error.
+//! Tests of the decoders. JSON and protobuf must give the same results, and a corrupted response must be an error.
 
 mod fields;
 pub(super) mod pieces;
@@ -468,7 +468,8 @@ fn s9_wrong_type_affects_one_object() {
     let at = |what: &[u8]| object.windows(what.len()).position(|window| window == what).unwrap();
     let (name, finalizer) = (at(b"\x0a\x01x"), at(b"\x72\x071234567"));
     let mut damaged = object.clone();
-    // A two-byte varint keeps the length of the field unchanged.
+    // Encode the varint in two bytes, so that the field keeps its size and the lengths of the enclosing messages stay
+    // valid.
     damaged[name..name + 3].copy_from_slice(b"\x08\x81\x00");
     damaged[finalizer] = 0x71;
     expect![[r#"
@@ -515,7 +516,7 @@ fn huge_unwanted_content_is_skipped() {
     let huge = "x".repeat(3 * METADATA_BYTES_MAX);
     let annotations = [("note", huge.as_str())];
     let meta = EncodeMeta { name: "a", annotations: &annotations, ..EncodeMeta::default() };
-    // A full object with a huge field 2.
+    // Encode `huge` as protobuf field 2, which follows the metadata in a full object.
     let mut rest = vec![0x12];
     let mut length = huge.len();
     while length >= 0x80 {

@@ -37,7 +37,7 @@ const fn counts(worlds: u64, states: u64, steps: u64, at_rest: u64) -> Counts {
     Counts { worlds, states, steps, at_rest }
 }
 
-/// The bounds of `cargo test`.
+/// The bounds that `cargo test` searches, each with its expected counts.
 pub const BOUNDS: [(Bound, Counts); 4] = [
     (held(bound(1, 2, 1)), counts(18, 7_764, 17_038, 151)),
     (reading(held(bound(1, 2, 1))), counts(18, 7_868, 17_276, 151)),
@@ -45,7 +45,7 @@ pub const BOUNDS: [(Bound, Counts); 4] = [
     (reading(bound(3, 1, 1)), counts(7, 4_770, 11_758, 82)),
 ];
 
-/// The additional bounds of `cargo xtask simulate --small-worlds`.
+/// The additional bounds that `cargo xtask simulate --small-worlds` searches.
 pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
     (custom(held(bound(1, 2, 1))), counts(18, 24_489, 59_834, 169)),
     (reading(custom(held(bound(1, 2, 1)))), counts(18, 22_945, 55_732, 169)),
@@ -65,7 +65,7 @@ pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
     (reading(bound(3, 2, 1)), counts(58, 211_250, 608_471, 815)),
 ];
 
-/// The additional bounds of `cargo xtask simulate --small-worlds all`.
+/// The additional bounds that `cargo xtask simulate --small-worlds all` searches.
 pub const LARGE_BOUNDS: [(Bound, Counts); 9] = [
     (held(bound(2, 2, 2)), counts(113, 13_216_024, 44_162_662, 10_096)),
     (reading(held(bound(2, 2, 2))), counts(113, 13_228_203, 44_426_828, 8_579)),

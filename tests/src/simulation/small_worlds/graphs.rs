@@ -5,7 +5,8 @@ use gc_graph::fixture::permutations;
 /// The maximum number of objects in any bound.
 pub(super) const OBJECTS_MAX: usize = 3;
 
-/// An ownership graph, and the object that has a finalizer of another controller.
+/// The initial state of a small cluster: an ownership graph, in which one object may have another controller's
+/// finalizer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct World {
     pub objects: usize,
@@ -54,8 +55,9 @@ impl World {
     }
 }
 
-/// Returns all worlds within these limits, up to renumbering of the objects. With `holds`, one object may have a
-/// finalizer of another controller.
+/// Returns all worlds with `objects` objects and at most `references_max` owner references. Of the worlds that differ
+/// only in the numbering of their objects, one is returned. With `holds`, one object may have a finalizer of another
+/// controller.
 pub(super) fn worlds(objects: usize, references_max: usize, holds: bool) -> Vec<World> {
     let mut found = Vec::new();
     let orders = permutations(objects);

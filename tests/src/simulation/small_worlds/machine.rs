@@ -19,8 +19,8 @@ use super::super::worker::{check_preconditions, show_reply, show_request};
 use super::Time;
 use super::server::{Contents, GONE, NAMESPACE, Server, bit_of, name};
 
-/// The duration of a step with `Time::Passes`. It exceeds the lifetime of every proof of absence, and every delay
-/// before a second read.
+/// The duration of a step with `Time::Passes`. It is longer than a proof that an owner is absent stays valid, and
+/// longer than the collector waits before it confirms a 404 with a second read.
 const TICK: Duration = Duration::from_secs(10);
 
 /// The items that a step has added to the queues, one bit per item.
@@ -32,7 +32,7 @@ pub(super) struct Due {
     pub found: u8,
 }
 
-/// A change of the graph.
+/// An input to the graph: a watch event, a relist, or a worker's report that an owner is absent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Change {
     /// An object was observed. The fields are the object's index and its content number (see `server.rs`).
@@ -146,7 +146,8 @@ impl CollectorTable {
         state.ok_or_else(|| Violation::new(Check::Panic, "no such state"))
     }
 
-    /// Clones state `number` for the next step. Also returns the step count and the virtual time of that step.
+    /// Clones the state with the ID `number`, so that the next step can modify it. Also returns the step count and the
+    /// virtual time of that step.
     fn take(&self, number: u32) -> Result<(State, u32, Duration), Violation> {
         let state = self.state(number)?.clone();
         let steps = self.states.get(number as usize).map_or(0, |(_, steps)| steps + 1);
@@ -225,7 +226,7 @@ impl CollectorTable {
         Ok(due)
     }
 
-    /// A worker takes an item from its queue.
+    /// Computes the step in which a worker takes `item` from its queue and starts an attempt, in the state `from`.
     pub(super) fn start(
         &mut self,
         from: u32,
@@ -248,7 +249,8 @@ impl CollectorTable {
         Ok(worked)
     }
 
-    /// A worker sends one of its requests and processes the reply.
+    /// Computes the step in which a worker sends the pending request number `which` of `attempt`, and processes the
+    /// reply.
     pub(super) fn work(
         &mut self,
         from: u32,
@@ -282,13 +284,14 @@ impl CollectorTable {
         Ok(worked)
     }
 
-    /// The description of a step that was already computed.
+    /// Describes a worker's request and its reply. If the step has no cached result, describes only the request.
     pub(super) fn text(&self, from: u32, attempt: u32, which: usize, contents: Contents) -> Option<String> {
         let request = self.request(attempt, which).map(show_request);
         self.works.get(&(from, attempt, which, contents)).map(|worked| worked.text.clone()).or(request)
     }
 
-    /// Handles the result of a step, like a worker.
+    /// Converts the result of an attempt's step to a `Worked`. If the attempt has ended, its outcome determines which
+    /// items are queued.
     fn ended(
         &mut self,
         (state, steps): (State, u32),
@@ -402,7 +405,8 @@ impl Doing {
     }
 }
 
-/// Each object has its own watch.
+/// The ID of the watch that delivers this object's events. Each object has its own watch, so that events of different
+/// objects can arrive in any order.
 fn source_of(object: usize) -> SourceId {
     SourceId(u16::try_from(object).unwrap_or(u16::MAX))
 }
@@ -474,7 +478,8 @@ fn releasing(
 
 /// Prints every field of an attempt that can matter later, with sets and maps sorted.
 fn print(doing: &Doing) -> String {
-    // Ignore the request time and the facts for the journal, so that otherwise equal attempts are merged.
+    // Omit the request time and the facts for the journal, so that attempts that differ only in these count as the same
+    // state.
     let printed = without(&format!("{doing:?}"), "request_evidence: Evidence", '}');
     in_order(&without(&printed, "facts: [", ']'), "released: {")
 }

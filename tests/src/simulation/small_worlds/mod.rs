@@ -14,17 +14,17 @@
 //!   the other controller's finalizer from an object that is being deleted.
 //! - The graph receives the next event of an object. The events of one object stay in order. Events of different
 //!   objects interleave freely, as if each object had a separate watch. At the start, no event has been received.
-//! - With some bounds, a watch is lost, and a list replaces the events that were not received. The list shows only the
-//!   last state of each object, and no objects that were deleted in the meantime.
+//! - If `Bound::relists` is set, a watch can break, and a relist replaces its undelivered events. The list contains
+//!   only the latest state of the object, or nothing if the object has been deleted.
 //! - One of two workers takes any item from either queue. The queues are sets here, because every order is tried and a
 //!   back-off can take any time.
 //! - A worker sends its request and receives the reply, in one step. In an Orphan deletion, it can release the
 //!   dependents in any order.
 //! - The graph receives the report of a worker that an owner is absent.
 //!
-//! There are two variants of time. Either no time passes: proofs never expire, and no absence is confirmed by waiting.
-//! Or ten seconds pass with each step: every proof has expired before it is used, and the next read confirms each
-//! absence.
+//! Time is modeled in one of two ways. If no time passes, a proof that an owner is absent never expires, and the delay
+//! before a read that confirms a 404 never ends. If ten seconds pass with each step, every proof expires before it is
+//! used, and the next read confirms each 404.
 //!
 //! # The checks
 //!
@@ -48,7 +48,8 @@
 //!   and caches, the events that were not received yet, the queues, each field of the running attempts, and the parts
 //!   of the history that the safety rules need. The order of dependents in the graph is ignored, because it affects
 //!   only the order of effects, and the queues are sets.
-//! - The number of an object's content serves as its resourceVersion (see `server.rs`).
+//! - An object's resourceVersion is derived from its metadata, so it does not depend on the order of writes to other
+//!   objects (see `server.rs`).
 //!
 //! `bounds.rs` has the expected counts of worlds, states and steps. These commands fail if a count changes:
 //!
@@ -75,7 +76,7 @@ use super::truth::{Check, Violation};
 pub use bounds::{BOUNDS, LARGE_BOUNDS, MORE_BOUNDS};
 use search::Search;
 
-/// How time passes.
+/// How virtual time advances between steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Time {
     /// No time passes.
@@ -97,7 +98,7 @@ pub struct Bound {
     pub holds: bool,
     /// Whether the objects are custom resources, which get JSON patches.
     pub custom: bool,
-    /// How time passes.
+    /// How virtual time advances between steps.
     pub time: Time,
     /// Whether watches can break and be replaced by a relist.
     pub relists: bool,
@@ -118,12 +119,12 @@ pub struct Counts {
     pub at_rest: u64,
 }
 
-/// A check that failed.
+/// A failed check, with the world and the steps that lead to the failure.
 #[derive(Clone, Debug)]
 pub struct Found {
     /// A description of the world.
     pub world: String,
-    /// The check.
+    /// The failed check, and what happened.
     pub violation: Violation,
     /// The shortest sequence of steps to the failure.
     pub way: Vec<String>,

@@ -32,13 +32,14 @@ struct Node {
     found: u8,
     /// How many deletions users have started.
     deletions: u8,
-    /// The objects that have been in foreground deletion at any time.
+    /// A bit set of the objects that were ever in foreground deletion.
     was_waiting: u8,
     /// Bit sets of the objects that were ever in Orphan deletion, and of the objects whose `orphan` finalizer the
     /// collector has removed.
     was_orphaning: u8,
     orphaned: u8,
-    /// The jobs of both workers, sorted, because it does not matter which worker has which job.
+    /// The running attempts of both workers. They are sorted, because it does not matter which worker runs which
+    /// attempt.
     workers: [Option<Job>; WORKERS],
 }
 
@@ -93,7 +94,7 @@ pub(super) struct Search<'w> {
     machine: CollectorTable,
     numbers: HashMap<Node, u32>,
     nodes: Vec<Node>,
-    /// The state and the step from which each state was first reached.
+    /// For each state in `nodes`: the state from which it was first reached, and the step that led there.
     reached: Vec<(u32, Option<Move>)>,
     /// The reversed edges of the state graph, as (to, from), without user actions.
     steps_back: Vec<(u32, u32)>,
@@ -458,7 +459,8 @@ impl Search<'_> {
         node.contents.get(owner).is_some_and(|&number| number != GONE)
     }
 
-    /// Checks that no dependent still blocks the removal of a finalizer. Dependents with undelivered events are exempt.
+    /// If the next request of `job` removes a finalizer from an owner, checks that the owner has no dependent left that
+    /// it must wait for. Dependents with undelivered events are exempt, because the collector's view of them is stale.
     fn judge_finalizer(&self, node: &Node, job: &Job) -> Result<(), Violation> {
         let Some(finalizer) = self.machine.takes_finalizer(job.attempt) else { return Ok(()) };
         let owner = 1_u8.checked_shl(job.item.into()).unwrap_or_default();
@@ -476,8 +478,8 @@ impl Search<'_> {
     }
 }
 
-/// Only the finalizers of garbage collection may be added or removed, and they may be removed only from an object that
-/// is being deleted.
+/// Checks that a write of the collector neither added nor removed the other controller's finalizer, and that a patch
+/// did not make an object disappear unless the object was already being deleted.
 fn check_finalizers(
     object: usize,
     before: &Content,

@@ -3,8 +3,8 @@
 //!
 //! A state consists of the *content* of each object: its metadata without the resourceVersion, and how often a user has
 //! changed it. An object never returns to an earlier content, because the collector only removes references and
-//! finalizers, nothing can undo a deletion, and changes by users are counted. So the number of a content can serve as
-//! its resourceVersion.
+//! finalizers, nothing can undo a deletion, and changes by users are counted. So each distinct content of an object
+//! gets a *content number*, from which its resourceVersion is derived.
 
 use hashbrown::HashMap;
 use std::sync::Arc;
@@ -25,7 +25,8 @@ pub(super) const NAMESPACE: &str = "default";
 pub(super) const HOLD: &str = "example.com/hold";
 /// The content number of an object that does not exist.
 pub(super) const GONE: u8 = u8::MAX;
-/// A resourceVersion that no object has.
+/// A resourceVersion that no object has on the simulated server. It replaces a stale precondition in a request, so that
+/// the server rejects the request.
 const STALE: &str = "1";
 
 /// For each object, the number that identifies its current `Content`, or `GONE`.
@@ -163,8 +164,8 @@ impl Server {
             references.fold(0, |bits, r| bits | bit_of(&self.uids, &r.uid))
         };
         let (names, blocks) = (bits(false), bits(true));
-        // Content numbers follow the order of the search, not the order of changes. So the number of user changes gets
-        // a large weight, which makes the resourceVersion increase with each of them.
+        // Content numbers follow the order in which the search finds the contents, so a later change can have a lower
+        // number. Adding 1,000 per user change ensures that each user change increases the resourceVersion.
         meta.resource_version = (1_000 * usize::from(user_changes) + known.len() + 1).to_string();
         known.push(Content { meta, user_changes, names, blocks });
         u8::try_from(known.len() - 1).unwrap_or(GONE)
@@ -182,7 +183,8 @@ impl Server {
             .filter_map(|(object, number)| Some((object, self.content(object, number)?)))
     }
 
-    /// Carries out an action of a user. The contents stay the same if it has no effect.
+    /// Applies a user's action to the state `from`, and returns the resulting state. This is `from` again if the action
+    /// has no effect.
     pub(super) fn act(&mut self, from: Contents, act: Act) -> Contents {
         if let Some(&to) = self.acts.get(&(from, act)) {
             return to;
@@ -207,7 +209,8 @@ impl Server {
         to
     }
 
-    /// Handles a request of the collector.
+    /// Handles a request of the collector in the state `from`, and returns the reply and the resulting state.
+    /// Translates between the synthetic resourceVersions that the collector sees and those of the simulated server.
     pub(super) fn answer(&mut self, from: Contents, request: &Request) -> (Reply, Contents) {
         self.set_back(from);
         let object = self.object_of(request);
@@ -257,7 +260,7 @@ impl Server {
     }
 }
 
-/// Whether two objects are equal apart from their resourceVersion.
+/// Whether two versions of an object have the same deletion state, finalizers and owner references.
 fn is_same(a: &ObjectMeta, b: &ObjectMeta) -> bool {
     a.being_deleted == b.being_deleted
         && a.finalizers == b.finalizers

@@ -1,4 +1,5 @@
-//! Aggregated APIs that behave unlike kube-apiserver, in ways that real ones do.
+//! Scenarios with aggregated API servers that behave differently from kube-apiserver. Each difference also occurs in
+//! real servers.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,7 +17,8 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::ttl_kinds::{End, TtlKind};
 
-/// S9: Calico's API server lists an object without a UID. The other objects of its kind must be collected.
+/// S9: an aggregated API lists an object without a UID, as Calico's API server does. The other objects of that kind
+/// must still be collected.
 pub fn object_without_uid(world: &mut World<'_>) -> Result<(), Failure> {
     let server = Server::start(world, Store::of(parts("no-uid")))?;
     let owner = world.config_map("owner").create()?;
@@ -30,7 +32,8 @@ pub fn object_without_uid(world: &mut World<'_>) -> Result<(), Failure> {
     server.wait_for_objects(&["default-allow"], DEADLINE)
 }
 
-/// D18: OpenShift's `processedtemplates` has the same kind as `templates`, but can only be created.
+/// D18: two resources have the same kind, but one of them supports only `create`, like OpenShift's `templates` and
+/// `processedtemplates`. The collector must use the other resource, both to collect objects and to look up owners.
 pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<(), Failure> {
     let resource = parts("same-kind");
     let absent = Object::nonexistent(&resource, world.namespace());
@@ -57,7 +60,7 @@ pub fn versions_restart(world: &mut World<'_>) -> Result<(), Failure> {
         server.wait_for_objects(&[], DEADLINE)?;
     }
     world.settle()?;
-    // gc-daemon logs this at its start, and again after each pause.
+    // gc-daemon logs "collecting: " once at startup, and again after each pause.
     if collector.process().whole_log().matches("collecting: ").count() != 1 {
         return Err(Failure::new(format!("collection was paused\n{}", collector.log_tail())));
     }
@@ -74,7 +77,7 @@ pub fn wrong_date_header(world: &mut World<'_>) -> Result<(), Failure> {
     let server = Server::start(world, Store { date, ..Store::of(tasks.resource) })?;
     server.add(&expired);
     world.start_collector()?;
-    // gc-daemon reads the object again after a minute.
+    // Wait longer than usual: after the wrong date, gc-daemon reads the object again only a minute later.
     server.wait_for_objects(&[], DEADLINE + Duration::from_secs(30))
 }
 
@@ -90,7 +93,8 @@ struct Store {
     namespace: String,
     objects: Vec<Value>,
     version: u64,
-    /// Whether discovery first lists another resource with the same kind.
+    /// Whether discovery lists a second resource with the same kind before `resource`. That resource supports only
+    /// `create`.
     has_twin: bool,
     /// The `Date` header for the next response that contains a single object.
     date: Option<&'static str>,

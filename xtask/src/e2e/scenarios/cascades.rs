@@ -11,7 +11,8 @@ use crate::failure::{Doing, Failure};
 use crate::kinds;
 use crate::poll::Poll;
 
-/// Short Lease timings, because the leader sees the annotation that releases a cascade only when it renews its Lease.
+/// The Lease timings are short, because the leader sees the annotation that releases a cascade only when it renews its
+/// Lease.
 const FLAGS: [&str; 5] = [
     "--leader-elect",
     "--leader-elect-lease-duration=6s",
@@ -110,7 +111,8 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
     }
     let dependents: Vec<&Object> = dependents.iter().collect();
     let instance = world.start_instance(&FLAGS)?;
-    // The finalizers block the owners' deletion until gc-daemon has observed that the CRD is being deleted.
+    // The test removes the owners' finalizers only after gc-daemon has observed that the CRD is being deleted.
+    // Otherwise the owners could disappear first.
     world.api().delete(
         &format!("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{widgets}"),
         Policy::Background,
@@ -185,7 +187,8 @@ fn release_in_log(world: &mut World<'_>, instance: &Collector) -> Result<String,
     })
 }
 
-/// Checks that the annotation survives a renewal, in which the leader rewrites the whole Lease.
+/// Checks that the annotation that releases a cascade survives a Lease renewal, in which the leader rewrites the whole
+/// Lease.
 fn keeps_annotation(world: &mut World<'_>, release: &str) -> Result<(), Failure> {
     let mut first_version = None;
     world.eventually("the Lease is renewed again", |api| {

@@ -24,8 +24,8 @@ pub fn background(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&bystander.deployment, &bystander.replica_set, &bystander.pod])
 }
 
-/// The objects disappear from the bottom up. While a finalizer blocks the Pod's deletion, the ReplicaSet and the
-/// Deployment stay in foreground deletion.
+/// Foreground deletion removes the objects bottom-up. While a finalizer blocks the Pod's deletion, the ReplicaSet and
+/// the Deployment stay in foreground deletion.
 pub fn foreground(world: &mut World<'_>) -> Result<(), Failure> {
     let chain = Chain::create_held(world, "chain")?;
     world.delete(&chain.deployment, Policy::Foreground)?;
@@ -40,7 +40,8 @@ pub fn foreground(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&[&chain.pod, &chain.replica_set, &chain.deployment])
 }
 
-/// The Deployment is deleted, the ReplicaSet loses its owner reference, and the Pod does not change.
+/// The Deployment is deleted with the Orphan policy. The ReplicaSet loses its owner reference, and the Pod does not
+/// change.
 pub fn orphan(world: &mut World<'_>) -> Result<(), Failure> {
     let chain = Chain::create(world, "chain")?;
     world.delete(&chain.deployment, Policy::Orphan)?;
@@ -102,8 +103,8 @@ impl Chain {
     }
 }
 
-/// Waits until the collector has seen the whole chain. Creates a ReplicaSet and a Pod whose owner does not exist, and
-/// waits until both are deleted. Both kinds are needed, because each kind has its own watch.
+/// Waits until the collector has seen the chain's ReplicaSet and Pod. Each watch delivers events in order, so it is
+/// enough to create one more object of each kind, with a nonexistent owner, and to wait for its deletion.
 fn is_seen(world: &mut World<'_>, name: &str, pod_spec: &Value) -> Result<(), Failure> {
     let nobody = Object::nonexistent(&kinds::config_map(), world.namespace());
     let name = format!("{name}-later");

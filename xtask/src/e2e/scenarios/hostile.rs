@@ -76,8 +76,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
     let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
     in_parallel(16, PAGE_SIZE - 1, create)?;
-    // Each `~` becomes a byte that is not valid UTF-8. The long name sorts before `c~`, so it ends the page in the
-    // second round.
+    // There is room for one more object on the first page. In the first round, this is `c~`, whose `~` becomes a byte
+    // that is not valid UTF-8. In the second round, it is the long name, which sorts before `c~`.
     for (round, name) in ["c~".to_owned(), "b".repeat(7_000)].iter().enumerate() {
         let meta =
             EncodeMeta { api_version: "policy/v1", kind: &budgets.kind, name, ..EncodeMeta::default() };
@@ -105,7 +105,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
 /// decode it.
 pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
-    // This scenario creates an object that cannot be deleted, so its CRD is not registered for cleanup.
+    // Do not use `World::define`, which deletes the CRD after the scenario: one of its objects cannot be deleted.
     world.api().define(&gadgets, &kinds::simple_definition(&gadgets))?;
     let hostile = world.second_namespace()?;
     let neighbor = world.object(&gadgets, "neighbor").in_namespace(&hostile).create()?;
@@ -125,8 +125,8 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&[&grandchild])?;
     world.all_stay(&[&kept])?;
 
-    // After a restart, the collector can never list this kind completely. In a foreground deletion, owners must still
-    // wait for their blocking dependents of this kind.
+    // After a restart, the undecodable object prevents the collector from listing all Gadgets. Owners in foreground
+    // deletion must still wait for the Gadgets that block them.
     world.kill_collector();
     world.start_collector()?;
     let owner = world.config_map("waiting").create()?;

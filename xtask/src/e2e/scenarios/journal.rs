@@ -29,7 +29,7 @@ pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<(), Failure> {
     if found == entry { Ok(()) } else { Err(Failure::new(format!("{id} leads to {found}"))) }
 }
 
-/// Waits until the journal records that the object is gone, and returns the newest entry that matches `query`.
+/// Waits until a journal entry that matches `query` records that its object is gone. Returns the newest matching entry.
 fn find(world: &mut World<'_>, query: &str) -> Result<Value, Failure> {
     let path = format!("/debug/journal?{query}");
     let page = world.wait_for_page(&path, "\"gone\": \"2")?;

@@ -10,7 +10,8 @@ const GROUP: &str = "gc-e2e-many.example";
 /// The number of CRDs. Together with the built-in kinds, the collector has more than 300 kinds to watch.
 const DEFINITIONS: usize = 260;
 
-/// Each watched kind needs a connection, so 256 file descriptors are not enough.
+/// The collector must keep working with a limit of 256 open files. That is too few to watch all kinds, because each
+/// watch needs its own connection.
 pub fn few_open_files(world: &mut World<'_>) -> Result<(), Failure> {
     define_many(world)?;
     // The collector can raise a soft limit, so everything works.

@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::kinds;
 use crate::poll::Poll;
 
-/// A placeholder for a byte that is not valid UTF-8.
+/// A placeholder that `create_in_protobuf` replaces with the byte 0xFF, which is not valid UTF-8.
 const INVALID: &str = "~";
 
 /// A malformed object, and an owner whose deletion it blocks.
@@ -40,7 +40,8 @@ pub fn do_not_stop_collection(world: &mut World<'_>) -> Result<(), Failure> {
     }
     all.push(create_with_invalid_name(world)?);
     for Malformed { object, owner } in &all {
-        // Wait until the collector has seen the dependent, or it would not block the owner's deletion.
+        // The Event shows that the collector has seen the dependent. Until then, the dependent would not block its
+        // owner's deletion.
         world.event(object, "MalformedObject")?;
         world.delete(owner, Policy::Foreground)?;
     }
@@ -154,7 +155,8 @@ fn create_in_protobuf(
     Ok(Object { api_version, kind, namespace, name, uid, path })
 }
 
-/// Replaces the metadata with valid metadata. An object with an invalid name can only be deleted.
+/// Gives a malformed object valid finalizers and owner references. If its name is invalid, deletes the object instead,
+/// because a name cannot be changed.
 fn repair(world: &mut World<'_>, object: &Object, owner: &Object) -> Result<(), Failure> {
     if object.name.contains(INVALID) {
         world.api().delete(&object.path, Policy::Background)?;

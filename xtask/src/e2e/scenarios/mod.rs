@@ -33,9 +33,10 @@ pub struct Scenario {
     /// Whether the scenario uses the shared collector with default settings. Otherwise, the scenario starts and stops
     /// collectors itself.
     pub shares_collector: bool,
-    /// Whether kube-controller-manager can pass the scenario too.
+    /// Whether kube-controller-manager can pass the scenario too. If not, `--collector reference` skips the scenario.
     pub suits_reference: bool,
-    /// Whether the scenario compares responses verbatim with recordings from the default Kubernetes release.
+    /// Whether the scenario runs only with the default Kubernetes release, because it compares responses verbatim with
+    /// recordings from that release.
     pub needs_default_release: bool,
 }
 
@@ -74,7 +75,8 @@ pub const ALL: &[Scenario] = &[
     own("job_that_ends_watches", hostile::job_that_ends_watches),
     // kube-controller-manager may delete the dependents that this scenario expects to survive.
     own("unreadable_owners", hostile::unreadable_owners).not_for_reference(),
-    // kube-controller-manager does not hit the limit, because it multiplexes all watches over one connection.
+    // kube-controller-manager does not reach the limit on open files, because it multiplexes all watches over one
+    // connection.
     own("few_open_files", limits::few_open_files).not_for_reference(),
     own("namespace_contents", namespaces::contents),
     own("orphan_1000_killed_half_way", survival::orphan_thousand),
@@ -95,8 +97,8 @@ pub const ALL: &[Scenario] = &[
     own("dry_run", dry_run::changes_nothing).not_for_reference(),
     // kube-controller-manager sometimes sends only the UID precondition.
     own("every_delete_is_conditional", safety::every_delete_is_conditional).not_for_reference(),
-    // Regression tests for former bugs of gc-daemon. They must run after `every_delete_is_conditional`, because the
-    // audit log lacks the bodies of requests to aggregated APIs.
+    // Regression tests for former bugs of gc-daemon. They must run after `every_delete_is_conditional`, which would
+    // otherwise fail: the audit log does not record the preconditions of requests to aggregated APIs.
     own("aggregated_object_without_uid", aggregated::object_without_uid).not_for_reference(),
     own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind).not_for_reference(),
     own("aggregated_versions_restart", aggregated::versions_restart).not_for_reference(),
@@ -106,10 +108,11 @@ pub const ALL: &[Scenario] = &[
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)
     },
-    // Runs late, because it leaves 5,000 objects behind. kube-controller-manager fails it, because it uses corrupted
-    // continue tokens.
+    // Runs late, because it leaves 5,000 objects behind. kube-controller-manager uses corrupted continue tokens, so it
+    // fails this scenario.
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
-    // Runs last, because it breaks its kind permanently. kube-controller-manager stops collecting that kind.
+    // Runs last, because it leaves an object behind that the API server cannot decode or delete.
+    // kube-controller-manager stops collecting that object's kind.
     own("undecodable_object", hostile::undecodable_object).not_for_reference(),
 ];
 

@@ -11,7 +11,8 @@ use crate::poll::Poll;
 
 const GROUP: &str = "gc-e2e-namespaces.example";
 
-/// Pods are deleted first. Objects with finalizers block the namespace's deletion, and its conditions report them.
+/// When a namespace is deleted, its Pods must be gone before other objects are deleted. Objects with finalizers block
+/// the namespace's deletion, and the namespace's conditions must report them.
 pub fn contents(world: &mut World<'_>) -> Result<(), Failure> {
     let widgets = kinds::namespaced(GROUP, "v1", "widgets", "Widget");
     world.define(&widgets, &simple_definition(&widgets))?;

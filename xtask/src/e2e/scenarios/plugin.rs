@@ -41,7 +41,8 @@ pub fn of_kubectl(world: &mut World<'_>) -> Result<(), Failure> {
     expect(world, 2, &format!("gc why ns {shop}"), "Finalizer article.example/hold on configmap/held\n")
 }
 
-/// Runs kubectl in the scenario's namespace, and checks its exit status and a part of its output.
+/// Runs `kubectl COMMAND` in the scenario's namespace. Checks that kubectl exits with `status` and that its output
+/// contains `expected`.
 fn check(
     world: &World<'_>,
     program: &Path,

@@ -28,7 +28,7 @@ pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<(), Failure> 
 /// The owner is deleted and recreated under the same name. Only the dependents of the old owner are garbage.
 pub fn owner_replaced(world: &mut World<'_>) -> Result<(), Failure> {
     let old = world.config_map("owner").create()?;
-    // The finalizer blocks this object's deletion until the new owner exists.
+    // The finalizer keeps `child_of_old` in existence until the new owner has been created.
     let child_of_old = world.config_map("child-of-old").owner(&old).held().create()?;
     world.delete(&old, Policy::Background)?;
     let new = world.config_map("owner").create()?;
@@ -40,8 +40,8 @@ pub fn owner_replaced(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&new, &child_of_new])
 }
 
-/// A cluster-scoped object cannot have a namespaced owner. It must not be deleted, even after the owner is deleted, and
-/// must not be retried in a loop.
+/// A cluster-scoped object references a namespaced owner, which is invalid. The collector must not delete the object,
+/// even after the owner is deleted, and must not retry it in a loop.
 pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<(), Failure> {
     let owner = world.config_map("owner").create()?;
     let child = world.object(&kinds::cluster_role(), "child").owner(&owner).create()?;
@@ -55,7 +55,7 @@ pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// Checks that the idle collector is not in a retry loop. The back-off starts at 5 ms and doubles, so a loop that has
-/// just begun retries nine times in this window.
+/// just begun would retry nine times within `WINDOW`.
 fn no_loop(world: &mut World<'_>) -> Result<(), Failure> {
     const WINDOW: Duration = Duration::from_millis(2_600);
     // Tolerate a few retries for unrelated objects in the cluster.

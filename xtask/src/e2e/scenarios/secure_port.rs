@@ -11,7 +11,8 @@ use crate::poll::Poll;
 use crate::rig::free_ports;
 use crate::{kinds, kubeconfig};
 
-/// Two service accounts. Only one is bound to the role from `deploy/rbac.yaml`.
+/// Manifests for two service accounts. Only `prometheus` is bound to the role in `deploy/rbac.yaml` that allows reading
+/// metrics.
 const ACCOUNTS: &str = "
 apiVersion: v1
 kind: ServiceAccount

@@ -1,12 +1,12 @@
-//! Checks the simulated API server, on which many tests rely.
+//! Checks that the simulated API server, on which many tests rely, behaves like the real one.
 
 use gc_tests::conversation::{Real, differences};
 
 use crate::e2e::world::World;
 use crate::failure::Failure;
 
-/// Replays all recorded requests against the real server, and compares the responses. `cargo test` does the same with
-/// the simulator.
+/// Sends all recorded requests to the real API server, and compares its responses with the recorded responses.
+/// `cargo test` checks the simulator against the same recordings.
 pub fn answers_as_the_server_does(world: &mut World<'_>) -> Result<(), Failure> {
     let differences = differences(|| Real::new(world.api().client()));
     if differences.is_empty() {

@@ -28,8 +28,8 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     world.api().merge_patch(&path, &broken)?;
     let preferred = "/apis/gc-e2e-broken.example/v2/gadgets";
     world.eventually("lists of the preferred version fail", |api| {
-        // Match the message, because the status varies: first 404, then 429 (storage is initializing) or 500, depending
-        // on the server's version.
+        // Match the error message, because the HTTP status varies: first 404, then 429 (storage is initializing) or
+        // 500, depending on the server's version.
         Ok(match api.get(preferred) {
             Err(failure) if failure.to_string().contains("conversion webhook") => Poll::Done(()),
             other => Poll::NotYet(format!("{other:?}")),
@@ -116,7 +116,7 @@ pub fn aggregated_api_down(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&child])
 }
 
-/// Checks that other objects are still collected.
+/// Checks that background and foreground deletion still work for a Deployment, its ReplicaSet and its Pod.
 fn collects(world: &mut World<'_>, name: &str) -> Result<(), Failure> {
     for (policy, suffix) in [(Policy::Background, "background"), (Policy::Foreground, "foreground")] {
         let chain = Chain::create(world, &format!("{name}-{suffix}"))?;

@@ -1,4 +1,5 @@
-//! TTLs of finished jobs. The tests of gc-core check which TTLs and finish times lead to a deletion, and when.
+//! Deletion of finished jobs after their TTL. The tests of gc-core cover the details: which TTLs and finish times lead
+//! to a deletion, and when.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
