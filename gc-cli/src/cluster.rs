@@ -58,7 +58,7 @@ pub(crate) struct Cluster {
     /// API version that discovery reported as unavailable.
     pub(crate) broken: BTreeMap<String, String>,
     /// Namespaces with more than `OWNER_READS_MAX` missing owners. The owners beyond the limit were not read.
-    unread: BTreeSet<String>,
+    pub(crate) unread: BTreeSet<String>,
     /// Clock skew: how many seconds the API server's clock is ahead of the local clock.
     clock_difference_s: i64,
 }

@@ -45,7 +45,8 @@ pub(crate) fn write(
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
     let not_included = cluster.forbidden.iter().chain(cluster.broken.keys());
-    fields["notIncluded"] = not_included.map(String::as_str).collect();
+    let unread = cluster.unread.iter().map(|place| format!("missing owners in {place}"));
+    fields["notIncluded"] = not_included.cloned().chain(unread).collect();
     match format {
         Format::Yaml => write!(out, "{}", yaml(&fields)?)?,
         Format::Name => write_names(cluster, &fields, out)?,

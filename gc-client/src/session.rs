@@ -365,7 +365,9 @@ mod tests {
         std::fs::write(&path, "new").unwrap();
         assert_eq!(header_after(&session, Duration::from_secs(1)), "Bearer old");
         assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
-        // While the file is missing, the last token stays in use.
+        // While the file is empty or missing, as after a failed rotation, the last token stays in use.
+        std::fs::write(&path, "").unwrap();
+        assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
         std::fs::remove_file(&path).unwrap();
         assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
     }

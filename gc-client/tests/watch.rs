@@ -174,7 +174,7 @@ fn s5_watch_resumes_at_last_version() {
 }
 
 #[test]
-fn s5_truncated_event_is_received_after_a_relist() {
+fn s5_truncated_event_is_received_again() {
     let frame = event("ADDED", "b", "6");
     let half = &frame[..frame.len() / 2];
     expect![[r#"
@@ -279,11 +279,11 @@ fn s5_unknown_content_type_is_an_error() {
         whole("application/json", br#"{"kind":"Status","apiVersion":"v1","code":501,"message":"odd"}"#),
         list(&[], "5", ""),
         whole(PROTOBUF_WATCH, b"\0\0\0\x03abc"),
-status(500, "InternalError"),
+        status(500, "InternalError"),
         whole(PROTOBUF_WATCH, &event("VANISHED", "a", "6")),
-status(500, "InternalError"),
+        status(500, "InternalError"),
         whole("application/json", br#"{"type":"ADDED"}"#),
-status(500, "InternalError"),
+        status(500, "InternalError"),
         list(&[], "6", ""),
     ]));
 }

@@ -35,7 +35,9 @@ const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
 /// Owners with a longer UID are exempt from cascade limits. Real UIDs have 36 bytes, so such an owner never existed and
 /// cannot have been deleted by mistake.
 const UID_BYTES_MAX: usize = 256;
+/// The maximum number of stored counts of allowed cascades. If they are cleared, the cascades are counted again.
 const ADMITTED_MAX: usize = 1_000;
+/// The maximum number of held cascades. If one is evicted, its next deletion causes a new count.
 const HELD_MAX: usize = 1_000;
 /// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every
 /// renewal of the Lease.

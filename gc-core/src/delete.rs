@@ -646,15 +646,15 @@ impl Decision {
         }
     }
 
-    /// If one owner is orphaning the object, and only the graph says that another owner exists, returns the index of
-    /// that other owner. It must be read, because the graph may be stale. If it is gone and its reference stays, the
-    /// orphaned object becomes garbage (O1).
+    /// The index of the first owner that exists according to the graph, if a read must confirm it. The graph may be
+    /// stale. If this owner is gone, an orphan would become garbage (O1), or another owner would stop waiting for the
+    /// object too early (D3).
     fn unconfirmed_owner(&self) -> Option<usize> {
+        let mut facts = self.classes.iter().zip(&self.facts);
         let is_confirmed =
-            |(class, fact): (&Class, &OwnerFact)| *class == Class::Solid && fact.source == FactSource::Read;
-        let is_at_risk = self.classes.contains(&Class::Orphaned)
-            && !self.classes.iter().zip(&self.facts).any(is_confirmed);
-        self.classes.iter().position(|class| is_at_risk && *class == Class::Solid)
+            facts.any(|(class, fact)| *class == Class::Solid && fact.source == FactSource::Read);
+        let is_at_risk = self.classes.iter().any(|class| matches!(class, Class::Orphaned | Class::Waiting));
+        self.classes.iter().position(|class| is_at_risk && !is_confirmed && *class == Class::Solid)
     }
 
     /// Adds the class of the next owner reference.

@@ -829,9 +829,11 @@ fn context_name(text: &str) -> Result<String, String> {
 
 /// Validates the name of an object or a namespace (RFC 1123).
 fn object_name(text: &str) -> Result<String, String> {
-    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '.');
-    if text.is_empty() || NAME_LENGTH_MAX < text.len() || !text.chars().all(is_allowed) {
-        return Err("must be a name of lowercase letters, digits, hyphens and dots".to_owned());
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    let is_label = |it: &str| !it.is_empty() && it.trim_matches('-') == it && it.chars().all(is_allowed);
+    if NAME_LENGTH_MAX < text.len() || !text.split('.').all(is_label) {
+        return Err("must be a name of lowercase letters, digits, hyphens and dots, such as my-name.example"
+            .to_owned());
     }
     Ok(text.to_owned())
 }
@@ -1215,7 +1217,7 @@ mod tests {
             --leader-elect perhaps: must be true or false
             --leader-elect-lease-duration 5s: must be longer than --leader-elect-renew-deadline 10s; change one of them
             --leader-elect-retry-period 6s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them
-            --leader-elect-retry-period 0: --leader-elect-retry-period 0s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them
+            --leader-elect-retry-period 0: --leader-elect-retry-period 0s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them, such as my-name.example
             --leader-elect-resource-name a/b: must be a name of lowercase letters, digits, hyphens and dots
             --v 11: must be a whole number from 0 to 10
             -v loud: --v loud: must be a whole number from 0 to 10

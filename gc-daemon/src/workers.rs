@@ -25,7 +25,7 @@ use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead};
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
-use crate::threads::lock;
+use crate::threads::{STACK_BYTES, lock};
 
 /// The maximum number of dependents that are orphaned concurrently, divided among the owners in progress.
 /// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
@@ -520,7 +520,8 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(
     std::thread::scope(|scope| {
         for i in 1..threads.min(items.len()) {
             // If a thread cannot be started, the others process its items.
-            let _ = std::thread::Builder::new().name(format!("{name}-{i}")).spawn_scoped(scope, worker);
+            let thread = std::thread::Builder::new().name(format!("{name}-{i}")).stack_size(STACK_BYTES);
+            let _ = thread.spawn_scoped(scope, worker);
         }
         worker();
     });

@@ -130,7 +130,7 @@ pub struct Simulate {
     #[arg(long, conflicts_with_all = ["seeds", "from", "minutes", "trace", "skip", "small_worlds"])]
     pub previews: bool,
     /// Instead of seeds: check that the simulation finds each known mistake
-    #[arg(long, conflicts_with_all = ["seeds", "from", "minutes", "trace", "skip", "small_worlds"])]
+    #[arg(long, conflicts_with_all = ["seeds", "from", "minutes", "trace", "skip", "small_worlds", "previews"])]
     pub mistakes: bool,
     /// Stop after this many minutes, even if seeds are left
     #[arg(long, value_name = "M")]

@@ -14,9 +14,8 @@ use crate::{Reply, Request, Step, Target, policy_of_finalizers};
 /// took too long. At the limit, the attempt fails and is repeated after a back-off.
 const DECISIONS_MAX: u32 = 4;
 /// A read that took longer than this is repeated, because the server may have been restored from a backup during the
-/// read. A restored server can reuse a resourceVersion for a different state of the object (S7). The value equals
-/// `PROOF_AGE_MAX`.
-const READ_AGE_MAX_MS: i64 = 5_000;
+/// read. A restored server can reuse a resourceVersion for a different state of the object (S7).
+const READ_AGE_MAX_MS: i64 = crate::evidence::PROOF_AGE_MAX.as_secs().cast_signed() * 1_000;
 /// The maximum delay before rereading a job that is due by our clock but not by the server's (T6). The server's clock
 /// may have been wrong only briefly, for example at 1970 during a boot.
 const SKEWED_CLOCK_RECHECK_MS: i64 = 60_000;

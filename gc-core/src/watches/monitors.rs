@@ -67,7 +67,7 @@ pub struct Monitor {
     /// True if the reader must be replaced: its URL returned 404, its thread died or did not start, or it was failing
     /// when its resource reappeared in discovery. The next discovery response that contains the resource starts a new
     /// reader, without back-off.
-    is_unserved: bool,
+    needs_new_reader: bool,
     /// Whether an aggregated API server has ever served this version. Its APIService may be gone by now.
     is_aggregated: bool,
 }
@@ -137,14 +137,14 @@ impl Monitor {
     /// Records that the reader has panicked or could not be started. It is restarted only at the next discovery
     /// response, so that repeated panics cannot cause a busy loop.
     pub(crate) fn reader_ended(&mut self) {
-        self.is_unserved = true;
+        self.needs_new_reader = true;
     }
 
     /// Records that a list is complete, with its resourceVersion.
     pub(crate) fn listed(&mut self, version: &str, notices: &mut Vec<Notice>) -> Listed {
         self.last_error = None;
         self.lost = 0;
-        self.is_unserved = false;
+        self.needs_new_reader = false;
         let version = parse_version(version).unwrap_or(self.version);
         let is_older = version < std::mem::replace(&mut self.version, version);
         let version_decreased = is_older && self.is_restore(notices);
@@ -180,7 +180,8 @@ impl Monitor {
             self.lost = self.lost.saturating_add(1);
             is_newly_lost = self.is_synced && self.lost == LOST_MIN;
         }
-        self.is_unserved = matches!(error, Error::Status(status) if status.code == 404 && !status.is_status);
+        self.needs_new_reader =
+            matches!(error, Error::Status(status) if status.code == 404 && !status.is_status);
         let error = error.to_string();
         let is_other = self.last_error.as_ref() != Some(&error);
         self.last_error = Some(error);
@@ -311,7 +312,7 @@ impl Monitors {
             }
             !is_given_up
         });
-        let is_settled = |monitor: &Monitor| !monitor.is_unserved && monitor.missing_since.is_none();
+        let is_settled = |monitor: &Monitor| !monitor.needs_new_reader && monitor.missing_since.is_none();
         if self.last != *discovery || !self.failing_since.is_empty() || !self.iter().all(is_settled) {
             self.last.clone_from(discovery);
             self.apply_discovery(discovery, &failed, now, &mut updated, notices);
@@ -491,7 +492,7 @@ impl Monitors {
                 // If the resource has just reappeared in discovery and its reader is failing, replace the reader
                 // instead of waiting for its back-off.
                 let was_missing = monitor.missing_since.take().is_some();
-                monitor.is_unserved |= was_missing && monitor.last_error.is_some();
+                monitor.needs_new_reader |= was_missing && monitor.last_error.is_some();
                 continue;
             }
             let since = *monitor.missing_since.get_or_insert(now);
@@ -519,12 +520,14 @@ impl Monitors {
     }
 
     /// Starts a watch. An existing reader is replaced if the resource has changed, if the watch is marked
-    /// `is_unserved`, or if `is_restart` is set.
+    /// `needs_new_reader`, or if `is_restart` is set.
     fn start(&mut self, resource: ApiResource, is_restart: bool, notices: &mut Vec<Notice>) {
         let (mut version, mut restores) = (0, 0);
         let mut is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);
         let source = match self.monitor_of(&resource) {
-            Some(monitor) if monitor.resource == resource && !monitor.is_unserved && !is_restart => return,
+            Some(monitor) if monitor.resource == resource && !monitor.needs_new_reader && !is_restart => {
+                return;
+            }
             // The reader is also replaced when the preferred version has changed (G5b). Objects that are missing in the
             // new reader's first list are deleted from the graph.
             Some(monitor) => {
@@ -552,7 +555,7 @@ impl Monitors {
             version,
             restores,
             missing_since: None,
-            is_unserved: false,
+            needs_new_reader: false,
             is_aggregated,
         };
         self.by_source.insert(source, monitor);

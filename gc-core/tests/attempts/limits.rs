@@ -478,3 +478,15 @@ fn f2_d9_namespaced_dependent_unblocks_no_cluster_scoped_owner() {
         > = deleted (Foreground)
     "#]]);
 }
+
+/// `lost` is gone, but still in the graph. If `d` lost its reference to `o` instead of being deleted, `o` would go first.
+#[test]
+fn d3_late_watch_unblocks_no_waiting_owner() {
+    let mut world = World::new(
+        "graph cm/lost @ns uid=l
+         both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
+         both cm/d @ns uid=d owners=[cm/o#o! cm/lost#l]",
+    );
+    let end = world.attempt("d");
+    assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
+}

@@ -19,7 +19,6 @@
 //! #2 conflict                   the second request gets this reply, whatever the server has
 //! after #2 both job/pi …        happens after the second request, before its answer arrives
 //! server -30                    from now on, reads report the server's time: our time plus this many seconds
-//! take 5                        from now on, up to this many jobs are taken at once
 //! ```
 //!
 //! Kinds: `job` (batch/v1), `vcjob` (Volcano), `build` (an invented kind with its own profile). An object has
@@ -202,7 +201,6 @@ pub struct World {
     answers: BTreeMap<usize, String>,
     after: BTreeMap<usize, Vec<String>>,
     server_ahead_ms: Option<i64>,
-    take: usize,
     transcript: String,
 }
 
@@ -224,7 +222,6 @@ impl World {
             answers: BTreeMap::new(),
             after: BTreeMap::new(),
             server_ahead_ms: None,
-            take: 5,
             transcript: String::new(),
         }
     }
@@ -261,7 +258,6 @@ impl World {
             "end" => self.engine().end_list(),
             "stop" => self.engine().stop(),
             "server" => self.server_ahead_ms = Some((rest.parse::<f64>().unwrap() * 1_000.0) as i64),
-            "take" => self.take = rest.parse().unwrap(),
             "show" => self.show_jobs(),
             "after" => {
                 let (request, event) = rest.split_once(' ').unwrap();
@@ -317,7 +313,7 @@ impl World {
             };
             self.now_ms = self.now_ms.max(due_ms);
             let mut due = Vec::new();
-            self.kinds[kind].engine.take_due(self.now_ms, self.take, &mut due);
+            self.kinds[kind].engine.take_due(self.now_ms, 5, &mut due);
             assert!(!due.is_empty(), "the timer rang for nothing");
             due.into_iter().for_each(|due| self.attempt_of(kind, due));
         }

@@ -23,7 +23,7 @@ fn s4_s7_collection_starts_after_all_watches_reconnect() {
 /// After a disconnect, the first watch that reconnects must not resume collection, because the others may still detect
 /// a restore. `widgets` never reconnects, so collection resumes 30 s after the first reconnect.
 #[test]
-fn s7_collection_resumes_after_all_watches_reconnect() {
+fn s7_first_reconnect_does_not_resume_collection() {
     check(expect![[r#"
         discovery names configmaps secrets widgets
         > watches configmaps; watches secrets; watches widgets

@@ -7,7 +7,7 @@ use expect_test::expect;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::{Value, json};
 
-use crate::process::{Daemon, command, kubeconfig, write_kubeconfig};
+use crate::process::{command, kubeconfig, write_kubeconfig};
 use crate::world::{World, for_daemon, path_of, write};
 
 pub const JOBS: &str = "/apis/batch/v1/namespaces/ns/jobs";
@@ -266,5 +266,4 @@ fn t1_ttl_list_shows_jobs_and_changes_nothing() {
     assert_eq!((words[1][5], words[1][6].contains("(in 59m")), ("3600s", true), "{printed}");
     assert_eq!(words[2], ["jobs.batch", "ns", "running", "-", "-", "5s", "not finished"]);
     let _ = std::fs::remove_file(file);
-    let _: &Daemon = &world.daemon;
 }

@@ -83,7 +83,10 @@ fn check_kubeconfig(input: &[u8]) -> Result<String, String> {
             }
         };
         let shown = format!("{config:?}");
-        ensure(!shown.contains(&format!("token: {SECRET}")), || format!("a secret is shown: {shown}"))?;
+        let is_shown = |before: &str| shown.contains(&format!("{before}{SECRET}"));
+        ensure(!["Bearer ", "token: ", "token: \"", "token: Some(\""].into_iter().any(is_shown), || {
+            format!("a secret is shown: {shown}")
+        })?;
         // Skip HTTPS servers: they need the system's root certificates, which take milliseconds to read.
         if config.server().starts_with("http://")
             && let Err(error) = Client::new(&config, &Options::default())

@@ -68,10 +68,10 @@ fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes 
         let path = resource.path(namespace, &name);
         let created =
             ask::create(api, &resource.path(namespace, ""), &object(resource, &name, Value::Null)).ok();
+        thread::sleep(PAUSE);
         let Some(created) = created else { continue };
         let uid = meta(&created, "uid").to_owned();
         changes.versions.push(version_of(&created));
-        thread::sleep(PAUSE);
         let changed = patch(api, &path, &json!({ "metadata": { "labels": { "changed": "yes" } } })).ok();
         changes.versions.extend(changed.as_ref().map(version_of));
         if is_over {

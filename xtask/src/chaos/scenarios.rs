@@ -148,8 +148,8 @@ impl ScenarioRun<'_, '_> {
         let (pause, before) = (self.setup.pause, self.proxy.accepted());
         self.proxy.set(mode);
         let outcome = if mode == Mode::Stall { self.quiet(pause) } else { sleep(pause) };
-        outcome?;
         self.proxy.set(Mode::Pass);
+        outcome?;
         let new = self.proxy.accepted() - before;
         if new == 0 && matches!(mode, Mode::Cut | Mode::Truncate) {
             return Err(Failure::new("gc-daemon has not connected again, so no connection was closed"));

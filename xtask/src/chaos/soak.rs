@@ -154,6 +154,10 @@ fn define_new_kinds(api: &Api, namespace: &str, round: usize) -> Result<Vec<ApiR
 /// is within the limits. The first quarter is skipped, because the journal and the caches are still filling.
 fn report(samples: &[Sample]) -> bool {
     let quarter = samples.len() / 4;
+    if quarter == 0 {
+        println!("FAILED: {} rounds are too few to compare; raise --minutes", samples.len());
+        return false;
+    }
     let (second, last) = (&samples[quarter..2 * quarter], &samples[samples.len() - quarter..]);
     let names: BTreeSet<&String> = last.iter().flat_map(BTreeMap::keys).collect();
     let mut tally = Tally::default();

@@ -677,14 +677,14 @@ fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     }
 }
 
-fn pick<'t, T>(random: &mut Random, from: &'t [T]) -> Option<&'t T> {
+pub(super) fn pick<'t, T>(random: &mut Random, from: &'t [T]) -> Option<&'t T> {
     let index = random.below(u64::try_from(from.len()).unwrap_or_default());
     from.get(usize::try_from(index).unwrap_or_default())
 }
 
 /// The steps that remove all finalizers of other controllers. Afterwards, only an unresolvable owner reference can
 /// stall a deletion.
-fn releases(now: &Snapshot) -> Vec<Step> {
+pub(super) fn releases(now: &Snapshot) -> Vec<Step> {
     let each = now.iter().flat_map(|(number, object)| {
         let held = object.finalizers.iter().filter(|name| HOLDS.contains(&name.as_str()));
         held.map(|finalizer| Step::Release { number: *number, finalizer: finalizer.clone() })

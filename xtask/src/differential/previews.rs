@@ -7,8 +7,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::api::Policy;
-use crate::differential::generate::Class;
-use crate::differential::model::{HOLDS, Snapshot, Step, Uid, text};
+use crate::differential::generate::{Class, pick, releases};
+use crate::differential::model::{Snapshot, Step, Uid, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
 use crate::failure::Failure;
 use crate::random::Random;
@@ -84,23 +84,9 @@ fn choose(before: &Snapshot, seed: u64) -> Option<(u32, Policy)> {
     let owners: Vec<u32> = living.iter().copied().filter(is_owner).collect();
     let mut random = Random::new(seed);
     let from = if owners.is_empty() { &living } else { &owners };
-    Some((pick(&mut random, from)?, pick(&mut random, &POLICIES)?))
+    Some((*pick(&mut random, from)?, *pick(&mut random, &POLICIES)?))
 }
 
 fn is_living(snapshot: &Snapshot, number: u32) -> bool {
     snapshot.get(&number).is_some_and(|object| !object.deleting)
-}
-
-/// The steps that remove the finalizers of other controllers.
-fn releases(snapshot: &Snapshot) -> Vec<Step> {
-    let held = snapshot.iter().flat_map(|(number, object)| {
-        let finalizers = object.finalizers.iter().filter(|it| HOLDS.contains(&it.as_str()));
-        finalizers.map(|finalizer| Step::Release { number: *number, finalizer: finalizer.clone() })
-    });
-    held.collect()
-}
-
-fn pick<T: Copy>(random: &mut Random, from: &[T]) -> Option<T> {
-    let limit = u64::try_from(from.len()).unwrap_or(u64::MAX);
-    from.get(usize::try_from(random.below(limit)).unwrap_or_default()).copied()
 }

@@ -57,7 +57,6 @@ pub fn orphan_with_absent_owner(world: &mut World<'_>) -> Result<(), Failure> {
         .iter()
         .fold(world.config_map("shared").owner(&orphaned), |it, owner| it.owner(owner))
         .create()?;
-    world.kill_collector();
     for owner in &many {
         world.delete(owner, Policy::Background)?;
     }
