@@ -46,7 +46,7 @@ fn x1_namespace_after_cert_manager_was_uninstalled() {
         > Finalizer finalizer.acme.cert-manager.io on challenge.acme.cert-manager.io/web-1, challenge.acme.cert-manager.io/web-2
         >   Holds        namespace/shop
         >   Controller   cert-manager, which is not running: it has no pod, and the Lease kube-system/cert-manager-controller was last renewed 3d ago
-        >   Fix          install cert-manager again with its webhook, and delete all Challenges before you uninstall it
+        >   Fix          reinstall cert-manager with its webhook; uninstall it only after all Challenges are deleted
         >   If removed   the DNS record or the Ingress for the challenge stays
         > exit status 2
     "#]]);

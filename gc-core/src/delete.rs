@@ -704,8 +704,8 @@ fn has_stopped_waiting(state: &State, decision: &Decision) -> bool {
     })
 }
 
-/// Reclassifies owners whose deletion with the Orphan policy was observed during this attempt's reads. Their dependents
-/// must survive even if the owner is already gone (kubernetes/kubernetes#131307).
+/// Marks an owner as `Orphaned` if gc-daemon learned, while this attempt was reading, that the owner was deleted with
+/// the Orphan policy. Its dependents must survive even if the owner is already gone (kubernetes/kubernetes#131307).
 fn keep_orphaned_dependents(state: &mut State, item: &Item, decision: &mut Decision) {
     for (class, reference) in decision.classes.iter_mut().zip(&decision.live.owner_references) {
         if matches!(class, Class::Dangling | Class::Waiting)

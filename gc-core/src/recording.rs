@@ -257,7 +257,7 @@ pub struct Replay {
     /// lacks the start of another recent attempt, which may have changed the caches.
     pub unknown: usize,
     subject: Subject,
-    /// The UIDs that the subject has selected so far.
+    /// The UIDs of the objects that have matched `subject` so far.
     subjects: HashSet<Uid>,
     state: Option<State>,
     builder: GraphBuilder,

@@ -4,21 +4,21 @@
 //! blocking dependents are known. It waits for a limited time: only the order of deletions is at stake, and a broken
 //! kind must not stop the others (S3).
 //!
-//! An owner that was deleted with the Orphan policy does not rely on watches, because a dependent that they missed
-//! would be garbage collected. It waits until a search of all expected kinds shows no dependent
+//! An owner that was deleted with the Orphan policy does not rely on watches: if a watch missed a dependent, that
+//! dependent would be garbage collected. The owner waits until a search of all expected kinds finds no dependent
 //! ([`DependentSearch`](crate::DependentSearch)).
 //!
-//! A watch is *caught up* to a moment when everything that happened on the server before it has reached the graph:
+//! A watch is *caught up* to the time T if the graph has every change that the server made before T:
 //!
-//! - A complete list shows everything that happened before it began.
-//! - An event or a bookmark shows that the connection is alive and that nothing older is still to come.
-//! - A watch that has been open for [`REPLAYED_WITHIN`] counts as caught up. This is an assumption: a connection that
-//!   has died silently looks the same until its next bookmark is overdue.
-//! - A watch that ends normally counts as caught up to shortly before its end. This is the same assumption: a server
-//!   whose cache is stale ends watches on time, too, and the next watch delivers the missing events.
+//! - After a complete list, T is the start of the list.
+//! - Once a watch has been open for [`REPLAYED_WITHIN`], each event or bookmark moves T to its arrival time.
+//! - Such a watch also counts as caught up while it is silent. This can be wrong: a dead connection is noticed only
+//!   when a bookmark is overdue.
+//! - When a watch ends normally, T is shortly before its end. This can be wrong too: a server with a stale cache also
+//!   ends watches normally, and the missing events arrive only in the next watch.
 //!
-//! In a cluster with hundreds of kinds, some watch ends every second. Since a normal end counts as progress, an owner
-//! waits for two seconds at most, unless a watch is broken.
+//! With hundreds of kinds, some watch is always reconnecting. Because a normal end counts as progress, an owner in
+//! foreground deletion still waits two seconds at most, unless a watch is broken.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

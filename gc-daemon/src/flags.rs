@@ -1217,8 +1217,8 @@ mod tests {
             --leader-elect perhaps: must be true or false
             --leader-elect-lease-duration 5s: must be longer than --leader-elect-renew-deadline 10s; change one of them
             --leader-elect-retry-period 6s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them
-            --leader-elect-retry-period 0: --leader-elect-retry-period 0s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them, such as my-name.example
-            --leader-elect-resource-name a/b: must be a name of lowercase letters, digits, hyphens and dots
+            --leader-elect-retry-period 0: --leader-elect-retry-period 0s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them
+            --leader-elect-resource-name a/b: must be a name of lowercase letters, digits, hyphens and dots, such as my-name.example
             --v 11: must be a whole number from 0 to 10
             -v loud: --v loud: must be a whole number from 0 to 10
             --log-format yaml: must be text or json

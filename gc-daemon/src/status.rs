@@ -16,7 +16,7 @@ use crate::cascades;
 use crate::metrics::Sources;
 use crate::threads::lock;
 
-/// The maximum number of items in each section of the page, and of objects that [`Failures`] tracks.
+/// The maximum number of items in each section of `/status`. `Failures` also tracks at most this many objects.
 const NAMED_MAX: usize = 100;
 /// After this many failures in a row, `/status` lists an object as failing. Workers also log a warning at each multiple
 /// of this number.

@@ -87,7 +87,7 @@ fn d3_foreground_with_one_blocking_dependent_is_linear() {
 }
 
 /// Each dependent has a second, live owner, so it only loses its reference to the deleted owner. Each patch needs a
-/// read of the dependent and a read of the owner.
+/// read of the dependent and of both owners.
 #[test]
 fn d8_releasing_dependents_of_a_waiting_owner_is_linear() {
     let dependent = Object { owners: vec![(0, true), (1, true)], ..Object::default() };
@@ -99,7 +99,7 @@ fn d8_releasing_dependents_of_a_waiting_owner_is_linear() {
         assert!(world.objects[0].is_gone && world.objects[2..].iter().all(|o| o.owners == [(1, true)]));
         work
     };
-    is_linear(run, 100, 200, 3.1);
+    is_linear(run, 100, 200, 4.1);
 }
 
 /// Each object is owned by all later objects, and finalizers keep all objects in foreground deletion. The cycle search

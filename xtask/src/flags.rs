@@ -335,7 +335,7 @@ pub struct Differential {
     /// How many histories to run
     #[arg(long, value_name = "N", default_value_t = 300)]
     pub histories: u64,
-    /// The seed of the first history; each other history has the next seed
+    /// The seed of the first history; the following histories use S+1, S+2, and so on
     #[arg(long, value_name = "S", default_value_t = 1)]
     pub from: u64,
     /// Print each history with its result, not only those that fail

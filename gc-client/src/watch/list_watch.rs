@@ -356,8 +356,8 @@ impl ListWatch {
     }
 
     /// Handles the idle timeout of a watch. This is not a failure: kube-apiserver sends no bookmarks for a resource
-    /// that has not changed since the watch began. But the connection may be dead, so the next call reads the server's
-    /// current resourceVersion.
+    /// that has not changed since the watch began. But the connection may be dead, so the next request asks the
+    /// server for its current resourceVersion.
     pub fn timed_out(&mut self, lasted: Duration) {
         self.count_missing_bookmark();
         self.plan_after_watch(false, lasted);

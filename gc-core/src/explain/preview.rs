@@ -17,7 +17,8 @@ pub struct Preview {
     pub deleted: Vec<Uid>,
     /// The dependents that stay and lose an owner reference.
     pub released: Vec<Uid>,
-    /// The dependents whose fate depends on an owner that could not be read, or whose kind is not served.
+    /// The dependents for which the result is unknown, because an owner could not be read or the owner's kind is not
+    /// served.
     pub unknown: Vec<Uid>,
     /// The objects that get stuck in foreground deletion, because the garbage collector does not delete a
     /// blocking dependent.

@@ -87,9 +87,9 @@ impl GraphBuilder {
         state.set_now(now);
     }
 
-    /// Checks whether `event` is a response from an API server, even an error status. If collection is paused because
-    /// no server responded, the first response restarts the pause's timeout, so that the other watches have time to
-    /// reconnect. A watch that merely stays open does not count, because its connection may have died silently.
+    /// If collection is paused because no API server responded, the first response restarts the [`FIRST_LISTS_WITHIN`]
+    /// timeout, so that the other watches have time to reconnect. An error status counts as a response. An open but
+    /// silent watch does not, because its connection may be dead.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,

@@ -1196,8 +1196,8 @@ fn d7_g9_observed_owner_is_not_queued_again() {
     assert_eq!(world.effects(), "");
 }
 
-/// The owner is referred to by an unserved kind and as a Node. The Node's absence is cached without a namespace, and
-/// must still be found for a namespaced dependent.
+/// Two dependents name the same owner UID: `a` with an unserved kind, `b` with the kind Node. Nodes are cluster-scoped,
+/// so the absence is cached without a namespace. The lookup for the namespaced `b` must still find that entry.
 #[test]
 fn d7_g9_absence_of_cluster_scoped_alternative_is_remembered() {
     check(expect![[r#"
