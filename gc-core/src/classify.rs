@@ -147,11 +147,9 @@ impl State {
 
     /// Whether the owner in a reference was deleted with the policy Orphan.
     pub(crate) fn is_orphaned(&self, reference: &OwnerReference, item_namespace: &str) -> bool {
-        let OwnerReference { api_version, kind, name, uid, .. } = reference;
-        let uid = Uid::new(uid);
+        let uid = Uid::new(&reference.uid);
         // Check the graph first: the cache may have evicted an owner that still has the finalizer `orphan`.
-        let owner = self.graph.get(&uid).filter(|owner| !owner.is_virtual() && owner.is_orphaning());
-        if owner.is_some_and(|owner| owner.is_found_by([api_version, kind, name], item_namespace)) {
+        if self.graph.get(&uid).is_some_and(|owner| orphans_namespace(owner, item_namespace)) {
             return true;
         }
         if !self.owners.is_uid_orphaned(&uid) {
@@ -223,6 +221,12 @@ impl State {
             resources: resources.filter(is_possible).collect(),
         }
     }
+}
+
+/// Whether `owner` is orphaning its dependents in `namespace`. They lose all references with its UID, even those with a
+/// wrong name or kind. Checks and patches must agree on this, or a patch could remove a reference that a check relied on.
+pub(crate) fn orphans_namespace(owner: Node<'_>, namespace: &str) -> bool {
+    owner.is_orphaning() && ["", namespace].contains(&owner.namespace())
 }
 
 /// Whether `name` can be used as a segment of a request path (`IsValidPathSegmentName` in apimachinery). Names from

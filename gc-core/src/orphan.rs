@@ -14,7 +14,7 @@ use gc_graph::{Coordinate, Node, OwnerState, Uid};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-use crate::classify::{Known, is_possible_name};
+use crate::classify::{Known, is_possible_name, orphans_namespace};
 use crate::evidence::Evidence;
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
@@ -438,7 +438,7 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
 /// references must be removed too, or the dependent would be garbage collected after its release. Always false for a
 /// terminating or malformed dependent.
 fn has_other_owners(dependent: Node<'_>) -> bool {
-    let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if owner.is_orphaning());
+    let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if orphans_namespace(owner, dependent.namespace()));
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
 }
 
@@ -550,28 +550,24 @@ impl ReleaseAttempt {
         // 5xx, a 404 without proof, many conflicts) are retried, so that the dependent is not garbage collected later.
         let reads = self.other_owners.as_ref().map(|it| it.next_owner_reads(state, 1)).unwrap_or_default();
         let is_unwatched = reads.iter().any(|owner| !owner.resource.can_watch);
-        let may_succeed_later = !is_unwatched
-            && !matches!(reply, Some(Reply::Refused(_) | Reply::UnsupportedMediaType | Reply::Malformed(_)));
+        let is_refused = matches!(reply, Some(Reply::Refused(_) | Reply::UnsupportedMediaType));
+        let is_unreadable =
+            is_unwatched || is_refused && self.other_owners.as_ref().is_some_and(|it| it.reads_owner());
         if is_unwatched && matches!(reply, Some(Reply::Failed(_) | Reply::TooManyRequests { .. })) {
             (self.other_owners, reply) = (None, None);
         }
         if let Some(attempt) = &mut self.other_owners {
             match attempt.step(state, now, reply.take()) {
-                Step::Call(Request::Delete { .. })
-                    if !state.graph().get(&self.owner).is_some_and(Node::is_orphaning) =>
-                {
+                Step::Call(Request::Delete { .. }) => {
                     return Step::Done(Outcome::Retry("its owner is no longer being orphaned".into()));
                 }
-                // The nested attempt has decided to delete the dependent, because the reference to the orphaning owner
-                // has a wrong name or kind. Discard the DELETE and continue with the patch.
-                Step::Call(Request::Delete { .. }) => self.other_owners = None,
                 Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)))
                     if state.owners.is_uid_orphaned(&self.owner) =>
                 {
                     return Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)));
                 }
                 step @ (Step::Call(_) | Step::Done(Outcome::RetryAfter(..))) => return step,
-                step @ Step::Done(Outcome::Retry(_)) if may_succeed_later => return step,
+                step @ Step::Done(Outcome::Retry(_)) if !is_unreadable => return step,
                 Step::Done(_) => self.other_owners = None,
             }
         }

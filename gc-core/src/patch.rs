@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use gc_graph::{Node, OwnerState, Uid};
 use serde_json::{Value, json};
 
+use crate::classify::orphans_namespace;
 use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State, Target};
 
 /// An object with more owner references than this gets JSON patches. For a strategic merge patch, even of a single
@@ -123,7 +124,9 @@ pub(crate) fn remove_owners(
     let node = state.graph().get(owner)?;
     let references = || state.graph().get(dependent).into_iter().flat_map(Node::named_owners).enumerate();
     let removed = references().filter_map(|(i, (_, state))| match state {
-        OwnerState::Observed(it) | OwnerState::Virtual(it) if it == node || it.is_orphaning() => {
+        OwnerState::Observed(it) | OwnerState::Virtual(it)
+            if it == node || orphans_namespace(it, &target.namespace) =>
+        {
             Some((i, it.uid()))
         }
         _ => None,

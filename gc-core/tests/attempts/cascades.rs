@@ -627,9 +627,9 @@ fn r5_o1_held_cascade_keeps_no_orphaned_owner() {
         both node/n uid=n finalizers=[orphan] deleting
         both cm/5 @ns uid=5 owners=[cm/owner#o node/wrong#n]
         orphan n
-        > read ns/5 -> 5 v1; read nodes wrong -> 404
-        > patch ns/5 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"n"}],"uid":"5"}} -> 5 v1'
-        > - 5: stays; 1 owner references removed; read nodes n -> n v1; patch nodes n n v1 remove finalizers/0 -> n v1'
+        > read ns/5 -> 5 v1
+        > patch ns/5 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"n"}],"resourceVersion":"1","uid":"5"}} -> 5 v1'
+        > - 5: stays; 2 owner references removed; read nodes n -> n v1; patch nodes n n v1 remove finalizers/0 -> n v1'
         > = finalizer orphan removed
     "#]]);
 }

@@ -490,3 +490,43 @@ fn d3_late_watch_unblocks_no_waiting_owner() {
     let end = world.attempt("d");
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
+
+/// Whatever its other references are, an orphaned dependent must not be garbage once the watches have caught up. The
+/// paddings exceed the limits of 16 and of 1,000 references.
+#[test]
+fn o1_no_mix_of_references_gets_an_orphan_deleted() {
+    const OWNERS: &str = "both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/second @ns uid=s finalizers=[orphan] deleting
+        both cm/foreign @other uid=f finalizers=[orphan] deleting
+        both cm/waits @ns uid=w finalizers=[foregroundDeletion] deleting
+        both cm/alive @ns uid=a
+        graph cm/lost @ns uid=l";
+    const REFERENCES: &str =
+        "cm/alive#a cm/absent#x cm/lost#l cm/waits#w cm/second#s late/second#s cm/foreign#f
+        late/foreign#f cm/wrong#o late/o#o late/unserved#u";
+    let paddings = [String::new(), ["cm/absent#x"; 16].join(" "), ["cm/o#o"; 1_000].join(" ")];
+    let pairs =
+        REFERENCES.split_whitespace().flat_map(|a| REFERENCES.split_whitespace().map(move |b| (a, b)));
+    for (first, second) in pairs {
+        for padding in &paddings {
+            let mut world = World::new(&format!(
+                "{OWNERS}\nboth cm/d @ns uid=d owners=[cm/o#o {padding} {first} {second}]"
+            ));
+            world.orphan("o");
+            world.line(&["relist".into()]);
+            let end = world.attempt("d");
+            assert!(!matches!(end, Outcome::Forget(Why::Deleted(_))), "{first} {second} {padding:.20}");
+        }
+    }
+}
+
+#[test]
+fn o1_refused_patch_does_not_skip_other_owners() {
+    let mut world = World::new(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/d @ns uid=d owners=[cm/o#o cm/absent#x]
+         #3 403",
+    );
+    let end = world.orphan("o");
+    assert_eq!(patches(world, &end), 1);
+}

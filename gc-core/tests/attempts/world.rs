@@ -680,7 +680,7 @@ impl World {
                 retry_after: Duration::from_secs(7),
                 message: "the server answered 429".into(),
             },
-            Some("403") => Reply::Failed("the server answered 403 Forbidden".into()),
+            Some("403") => Reply::Refused("the server answered 403 Forbidden".into()),
             Some(text) if text.starts_with("shows ") => {
                 let shown = object(&words(text)[1..]);
                 self.put(shown.clone());
