@@ -8,7 +8,7 @@ use gc_graph::{Coordinate, Node, OwnerState, Uid, group_of};
 use crate::api::NAME_BYTES_MAX;
 use crate::evidence::WAITING_AGE_MAX;
 use crate::state::{State, from_proof_time};
-use crate::{ApiResource, Class, DependentSearch, OwnerReference, Target};
+use crate::{ApiResource, Class, DependentSearch, ObjectMeta, OwnerReference, Target};
 
 /// The result of classifying an owner from the graph and the caches, without an API request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -125,18 +125,31 @@ impl State {
         reference: &OwnerReference,
         item_namespace: &str,
     ) -> Option<Coordinate> {
-        let OwnerReference { api_version, kind, .. } = reference;
-        let coordinate_in = |resource: &ApiResource| {
-            let namespace = if resource.namespaced { item_namespace } else { "" };
-            Coordinate { api_version: resource.api_version(), ..reference.coordinate_in(namespace) }
-        };
-        if let Some(resource) = self.kinds.resolve(api_version, kind) {
-            return Some(coordinate_in(resource));
-        }
-        let owner = coordinate_in(self.kinds.resolve_any_version(api_version, kind)?);
-        let is_known =
-            self.graph_holds_in_any_version(&owner) || self.absent_since_in_any_version(&owner).is_some();
+        let owner = self.coordinate_in_any_version(reference, item_namespace)?;
+        let is_known = self.kinds.resolve(&reference.api_version, &reference.kind).is_some()
+            || self.graph_holds_in_any_version(&owner)
+            || self.absent_since_in_any_version(&owner).is_some();
         is_known.then_some(owner)
+    }
+
+    /// Like [`State::owner_coordinate`], but falls back to another version for an unknown owner too.
+    pub(crate) fn coordinate_in_any_version(
+        &self,
+        reference: &OwnerReference,
+        item_namespace: &str,
+    ) -> Option<Coordinate> {
+        let OwnerReference { api_version, kind, .. } = reference;
+        let resource = self
+            .kinds
+            .resolve(api_version, kind)
+            .or_else(|| self.kinds.resolve_any_version(api_version, kind))?;
+        let namespace = if resource.namespaced { item_namespace } else { "" };
+        Some(Coordinate { api_version: resource.api_version(), ..reference.coordinate_in(namespace) })
+    }
+
+    /// How many references of an object name owners that were deleted with the policy Orphan.
+    pub(crate) fn orphaned_len(&self, object: &ObjectMeta, namespace: &str) -> usize {
+        object.owner_references.iter().filter(|it| self.is_orphaned(it, namespace)).count()
     }
 
     /// When an owner was last proved absent, in any version of its API group.
@@ -145,11 +158,16 @@ impl State {
         in_graph.max(self.owners.absent_since_in_any_version(owner))
     }
 
+    /// Whether the graph has this owner, and it is orphaning its dependents in `namespace`.
+    pub(crate) fn is_orphaning(&self, owner: &Uid, namespace: &str) -> bool {
+        self.graph.get(owner).is_some_and(|owner| orphans_namespace(owner, namespace))
+    }
+
     /// Whether the owner in a reference was deleted with the policy Orphan.
     pub(crate) fn is_orphaned(&self, reference: &OwnerReference, item_namespace: &str) -> bool {
         let uid = Uid::new(&reference.uid);
         // Check the graph first: the cache may have evicted an owner that still has the finalizer `orphan`.
-        if self.graph.get(&uid).is_some_and(|owner| orphans_namespace(owner, item_namespace)) {
+        if self.is_orphaning(&uid, item_namespace) {
             return true;
         }
         if !self.owners.is_uid_orphaned(&uid) {

@@ -12,6 +12,7 @@ use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
 use crate::patch::{Edit, edit_references};
 use crate::patch_attempt::{Change, PatchAttempt};
+use crate::request::NO_UID;
 use crate::state::State;
 use crate::watch_progress::Wait;
 use crate::{
@@ -26,6 +27,8 @@ const COPIED_REFERENCES_MAX: usize = 1_000;
 /// The maximum number of decisions in one attempt, if the object keeps changing (D11). After that, the item returns to
 /// the queue with back-off.
 const DECISIONS_MAX: u32 = 10;
+/// How long an attempt may read absent owners between the read of a waiting owner and the DELETE.
+const WAITING_DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// The retry delay while it is unknown whether an owner's kind still exists. Usually the reason is that the CRD watch
 /// is interrupted, or that another kind of the same API group is missing from discovery. The delay is fixed, without
@@ -105,9 +108,19 @@ struct Decision {
     /// True if a read has found an owner that the graph has only as a virtual node, with wrong coordinates from another
     /// dependent's reference. The graph could miss this owner's deletion, so the item must be retried.
     has_untracked_owner: bool,
-    /// If true, owners are read even if the graph says that they exist. Cleared when a read finds an existing owner;
-    /// see [`Decision::unconfirmed_owner`].
-    must_confirm_owner: bool,
+    /// How many references named orphaning or orphaned owners when the decision began.
+    orphaned_len: usize,
+    confirmation: Confirmation,
+}
+
+/// Whether more than the graph, which may be stale, shows that one of the owners keeps the object alive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Confirmation {
+    NotStarted,
+    /// Owners that exist according to the graph are read, until one of them is found.
+    Needed,
+    /// A read has found an owner, or an owner cannot be read at all.
+    Done,
 }
 
 /// Where an object's metadata comes from.
@@ -283,7 +296,7 @@ impl DeleteAttempt {
         };
         let item = Item { coordinate, target, is_virtual };
         match seen {
-            Some(live) => self.classify(state, item, Decision::new(live, Source::Graph)),
+            Some(live) => self.begin_decision(state, item, live, Source::Graph),
             None => self.read_item(item),
         }
     }
@@ -392,7 +405,8 @@ impl DeleteAttempt {
         }
         self.decisions += 1;
         if DECISIONS_MAX < self.decisions {
-            let is_orphaned = |it: &OwnerReference| state.is_orphaned(it, &item.target.namespace);
+            let is_orphaned =
+                |it: &OwnerReference| state.is_orphaning(&Uid::new(&it.uid), &item.target.namespace);
             let is_solid =
                 |it: &OwnerReference| self.solid_owner.as_ref() == Some(&it.uid) && !is_orphaned(it);
             let references = &live.owner_references;
@@ -406,7 +420,21 @@ impl DeleteAttempt {
             return retry(format!("{} not deleted: another client keeps changing it", item.target));
         }
         self.evidence = self.request_evidence;
-        self.classify(state, item, Decision::new(live, Source::Read))
+        self.begin_decision(state, item, live, Source::Read)
+    }
+
+    fn begin_decision(&mut self, state: &mut State, item: Item, live: ObjectMeta, source: Source) -> Step {
+        let decision = Decision {
+            orphaned_len: state.orphaned_len(&live, &item.target.namespace),
+            live,
+            source,
+            classes: Vec::new(),
+            facts: Vec::new(),
+            verdict: Verdict::Keep,
+            has_untracked_owner: false,
+            confirmation: Confirmation::NotStarted,
+        };
+        self.classify(state, item, decision)
     }
 
     /// Classifies the remaining owner references (D5), and then executes the verdict. Returns a read request if the
@@ -422,6 +450,9 @@ impl DeleteAttempt {
                 Known::NeedsRead(target) => {
                     self.stage = Stage::ReadOwner(item, decision);
                     return Step::Call(Request::Read(target));
+                }
+                Known::KindNotServed | Known::Unresolvable if 0 < decision.orphaned_len => {
+                    decision.add_unreadable(state.now());
                 }
                 Known::KindNotServed => {
                     return self.wait_for_kind(state, &reference.api_version, &reference.kind);
@@ -452,8 +483,14 @@ impl DeleteAttempt {
             return Known::Class(Class::Orphaned);
         }
         match state.classify(reference, namespace, decision.source == Source::Graph) {
-            Known::Class(Class::Solid) if decision.must_confirm_owner => {
+            Known::Class(Class::Solid) if decision.confirmation == Confirmation::Needed => {
                 state.classify_without_graph(reference, namespace)
+            }
+            // Only the version is not served. A late watch could still show this owner's deletion, and the orphan would
+            // then be garbage.
+            Known::KindNotServed if 0 < decision.orphaned_len => {
+                let owner = state.coordinate_in_any_version(reference, namespace);
+                owner.and_then(|it| state.target(&it)).map_or(Known::KindNotServed, Known::NeedsRead)
             }
             known => known,
         }
@@ -464,9 +501,14 @@ impl DeleteAttempt {
         let Some(reference) = decision.live.owner_references.get(decision.classes.len()) else {
             return retry(Reply::describe(Some(reply)));
         };
-        let Some(owner) = state.owner_coordinate(reference, &item.target.namespace) else {
+        let namespace = &item.target.namespace;
+        let Some(owner) = state.coordinate_in_any_version(reference, namespace) else {
             return retry("the owner's kind has just stopped being served".into());
         };
+        if 0 < decision.orphaned_len && is_unreadable(state, &owner, &reply) {
+            decision.add_unreadable(state.now());
+            return self.classify(state, item, decision);
+        }
         let class = match reply {
             Reply::Object(live) | Reply::Malformed(live) if live.uid == reference.uid => {
                 // An owner with the finalizer `orphan` counts as existing here. The owner's `OrphanAttempt` removes the
@@ -479,6 +521,16 @@ impl DeleteAttempt {
                     state.owners.record_waiting(owner, is_waiting, self.request_evidence.since());
                 }
                 if is_waiting { Class::Waiting } else { Class::Solid }
+            }
+            // The reference has another version than the read, so this proves no absence (D7). The object loses the
+            // reference, but is never deleted because of it.
+            Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true }
+                if state.owner_coordinate(reference, namespace).is_none() =>
+            {
+                if decision.orphaned_len == 0 {
+                    return retry("the owner's version has just stopped being served".into());
+                }
+                Class::Orphaned
             }
             Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true } => {
                 if !state.is_proved_absent(&owner) {
@@ -504,12 +556,18 @@ impl DeleteAttempt {
     /// (D15). For a patch, the object is read first.
     fn execute(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         keep_orphaned_dependents(state, &item, &mut decision);
+        if decision.classes.contains(&Class::Solid)
+            && decision.orphaned_len < state.orphaned_len(&decision.live, &item.target.namespace)
+        {
+            // The existing owner may have been deleted after it was read, and before the orphaning began.
+            return self.read_item(item);
+        }
         if decision.source == Source::Read
             && let Some(index) = decision.unconfirmed_owner()
         {
             decision.classes.truncate(index);
             decision.facts.truncate(index);
-            return self.classify(state, item, Decision { must_confirm_owner: true, ..decision });
+            return self.classify(state, item, Decision { confirmation: Confirmation::Needed, ..decision });
         }
         if self.is_before_release {
             let mut owners = decision.classes.iter().zip(&decision.live.owner_references);
@@ -531,6 +589,11 @@ impl DeleteAttempt {
             has_dependent_in_foreground_deletion: node.is_some_and(may_be_in_a_cycle),
             finalizer_policy,
         });
+        if let Verdict::Delete { .. } = decision.verdict
+            && let Some(indexes) = decision.slow_references(state.now())
+        {
+            decision.verdict = Verdict::RemoveReferences(indexes);
+        }
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);
         match decision.verdict {
             Verdict::Keep if decision.has_untracked_owner => {
@@ -633,33 +696,37 @@ impl DeleteAttempt {
 }
 
 impl Decision {
-    fn new(live: ObjectMeta, source: Source) -> Decision {
-        let (classes, facts, verdict) = (Vec::new(), Vec::new(), Verdict::Keep);
-        Decision {
-            live,
-            source,
-            classes,
-            facts,
-            verdict,
-            has_untracked_owner: false,
-            must_confirm_owner: false,
-        }
-    }
-
     /// The index of the first owner that exists according to the graph, if a read must confirm it. The graph may be
     /// stale. If this owner is gone, an orphan would become garbage (O1), or another owner would stop waiting for the
     /// object too early (D3).
     fn unconfirmed_owner(&self) -> Option<usize> {
-        let mut facts = self.classes.iter().zip(&self.facts);
-        let is_confirmed =
-            facts.any(|(class, fact)| *class == Class::Solid && fact.source == FactSource::Read);
+        let is_confirmed = self.confirmation == Confirmation::Done;
         let is_at_risk = self.classes.iter().any(|class| matches!(class, Class::Orphaned | Class::Waiting));
         self.classes.iter().position(|class| is_at_risk && !is_confirmed && *class == Class::Solid)
     }
 
+    /// Counts the next owner as existing, although it cannot be read. Its reference stays and keeps the object alive.
+    /// Otherwise such a reference would block the deletion of an owner that orphans the object (O1).
+    fn add_unreadable(&mut self, now: Duration) {
+        self.add(Class::Solid, FactSource::Watch, now);
+        self.confirmation = Confirmation::Done;
+    }
+
+    /// The indexes of the dangling references, if reading them took so long that a waiting owner may have changed its
+    /// policy. They are removed first, so that the next attempt reads only the waiting owners.
+    fn slow_references(&self, now: Duration) -> Option<Vec<usize>> {
+        let mut facts = self.classes.iter().zip(&self.facts);
+        facts.find(|(class, fact)| **class == Class::Waiting && fact.since + WAITING_DELAY_MAX < now)?;
+        let dangling: Vec<usize> =
+            (0..self.classes.len()).filter(|i| self.classes[*i] == Class::Dangling).collect();
+        (!dangling.is_empty()).then_some(dangling)
+    }
+
     /// Adds the class of the next owner reference.
     fn add(&mut self, class: Class, source: FactSource, since: Duration) {
-        self.must_confirm_owner &= class != Class::Solid;
+        if (class, source) == (Class::Solid, FactSource::Read) {
+            self.confirmation = Confirmation::Done;
+        }
         self.classes.push(class);
         self.facts.push(OwnerFact { source, since });
     }
@@ -669,6 +736,18 @@ impl Decision {
 /// object in the same namespace could: a namespaced object cannot own a cluster-scoped one.
 fn may_be_in_a_cycle(node: Node<'_>) -> bool {
     node.dependents().any(|it| it.is_in_foreground_deletion() && it.namespace() == node.namespace())
+}
+
+/// Whether `reply` shows that reading this owner again would not help. Kinds that cannot be watched often cannot be read
+/// either: a TokenReview has no URL, and a ComponentStatus has no UID.
+fn is_unreadable(state: &State, owner: &Coordinate, reply: &Reply) -> bool {
+    let is_unwatched = || state.target(owner).is_some_and(|it| !it.resource.can_watch);
+    match reply {
+        Reply::Refused(_) | Reply::UnsupportedMediaType => true,
+        Reply::NotFound { proof: false } => is_unwatched(),
+        Reply::Failed(reason) => reason == NO_UID && is_unwatched(),
+        _ => false,
+    }
 }
 
 /// Whether the graph has the same owners for an object as a read has shown.

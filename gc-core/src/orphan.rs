@@ -455,11 +455,15 @@ fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
     // The references that are not classified here may name deleted owners.
     let mut has_lost_owner = node.named_owners().nth(CLASSIFIED_OWNERS_MAX).is_some();
     for reference in node.owner_references().take(CLASSIFIED_OWNERS_MAX) {
+        if state.is_orphaning(&Uid::new(&reference.uid), node.namespace()) {
+            continue;
+        }
         match state.classify(&reference, node.namespace(), false) {
-            Known::Class(Class::Orphaned) => {}
-            Known::Absent(_) | Known::KindMayReturn => has_lost_owner = true,
-            Known::NeedsRead(owner) if owner.resource.can_watch => has_lost_owner = true,
-            _ => return false,
+            Known::Class(Class::Solid) | Known::Unresolvable => return false,
+            Known::KindNotServed if state.coordinate_in_any_version(&reference, "").is_none() => {
+                return false;
+            }
+            _ => has_lost_owner = true,
         }
     }
     has_lost_owner
@@ -545,17 +549,6 @@ impl ReleaseAttempt {
                 PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()));
             (self.solid_owner, reply) = (None, None);
         }
-        // A tenant can add references to owners that can never be read, such as a TokenReview or a ComponentStatus.
-        // Such references must not block the deletion of the orphaning owner. For other owners, transient errors (a
-        // 5xx, a 404 without proof, many conflicts) are retried, so that the dependent is not garbage collected later.
-        let reads = self.other_owners.as_ref().map(|it| it.next_owner_reads(state, 1)).unwrap_or_default();
-        let is_unwatched = reads.iter().any(|owner| !owner.resource.can_watch);
-        let is_refused = matches!(reply, Some(Reply::Refused(_) | Reply::UnsupportedMediaType));
-        let is_unreadable =
-            is_unwatched || is_refused && self.other_owners.as_ref().is_some_and(|it| it.reads_owner());
-        if is_unwatched && matches!(reply, Some(Reply::Failed(_) | Reply::TooManyRequests { .. })) {
-            (self.other_owners, reply) = (None, None);
-        }
         if let Some(attempt) = &mut self.other_owners {
             match attempt.step(state, now, reply.take()) {
                 Step::Call(Request::Delete { .. }) => {
@@ -566,8 +559,9 @@ impl ReleaseAttempt {
                 {
                     return Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)));
                 }
-                step @ (Step::Call(_) | Step::Done(Outcome::RetryAfter(..))) => return step,
-                step @ Step::Done(Outcome::Retry(_)) if !is_unreadable => return step,
+                step @ (Step::Call(_) | Step::Done(Outcome::Retry(_) | Outcome::RetryAfter(..))) => {
+                    return step;
+                }
                 Step::Done(_) => self.other_owners = None,
             }
         }

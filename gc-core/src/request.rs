@@ -138,6 +138,8 @@ pub enum Reply {
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(32);
 /// The delay after a 429 without `Retry-After`. It is the shortest one that API servers ask for.
 const RETRY_AFTER_DEFAULT: Duration = Duration::from_secs(1);
+/// The reason in the failure that [`Reply::require_uid`] returns.
+pub(crate) const NO_UID: &str = "the answer is an object without a UID, which proves nothing";
 
 impl Reply {
     /// Converts an error to a reply. A 404 proves that the object does not exist only if it names the object
@@ -190,7 +192,7 @@ impl Reply {
     pub(crate) fn require_uid(reply: Option<Reply>) -> Option<Reply> {
         match reply {
             Some(Reply::Object(live) | Reply::Malformed(live)) if live.uid.is_empty() => {
-                Some(Reply::Failed("the answer is an object without a UID, which proves nothing".into()))
+                Some(Reply::Failed(NO_UID.into()))
             }
             reply => reply,
         }

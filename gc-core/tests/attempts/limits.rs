@@ -503,7 +503,7 @@ fn o1_no_mix_of_references_gets_an_orphan_deleted() {
         graph cm/lost @ns uid=l";
     const REFERENCES: &str =
         "cm/alive#a cm/absent#x cm/lost#l cm/waits#w cm/second#s late/second#s cm/foreign#f
-        late/foreign#f cm/wrong#o late/o#o late/unserved#u";
+        late/foreign#f cm/wrong#o late/o#o late/unserved#u cs/absent#c v0/unseen#v";
     let paddings = [String::new(), ["cm/absent#x"; 16].join(" "), ["cm/o#o"; 1_000].join(" ")];
     let pairs =
         REFERENCES.split_whitespace().flat_map(|a| REFERENCES.split_whitespace().map(move |b| (a, b)));
@@ -513,7 +513,9 @@ fn o1_no_mix_of_references_gets_an_orphan_deleted() {
                 "{OWNERS}\nboth cm/d @ns uid=d owners=[cm/o#o {padding} {first} {second}]"
             ));
             world.orphan("o");
-            world.line(&["relist".into()]);
+            for line in ["graph w/unseen @ns uid=v", "relist"] {
+                world.line(&line.split(' ').map(String::from).collect::<Vec<_>>());
+            }
             let end = world.attempt("d");
             assert!(!matches!(end, Outcome::Forget(Why::Deleted(_))), "{first} {second} {padding:.20}");
         }
@@ -529,4 +531,52 @@ fn o1_refused_patch_does_not_skip_other_owners() {
     );
     let end = world.orphan("o");
     assert_eq!(patches(world, &end), 1);
+}
+
+/// A failure can be temporary, even for a kind that cannot be watched. The next read may prove the owner absent.
+#[test]
+fn o1_failed_read_does_not_skip_other_owners() {
+    let objects =
+        "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/d @ns uid=d owners=[cm/o#o cs/absent#x]";
+    for failure in ["503", "429"] {
+        let mut world = answering(objects, failure, 2..3);
+        world.orphan("o");
+        assert!(!world.transcript().contains("patch "), "{failure}");
+    }
+}
+
+/// `s` is found by the second request and deleted at once. Then `o` is deleted with Orphan.
+#[test]
+fn o1_read_before_the_orphaning_confirms_no_owner() {
+    let mut world = World::new(
+        "live cm/s @ns uid=s
+         both cm/o @ns uid=o
+         both cm/d @ns uid=d owners=[cm/s#s cm/absent#x cm/o#o]
+         after #2 dead cm/s @ns
+         after #3 both cm/o @ns uid=o rv=2 finalizers=[orphan] deleting",
+    );
+    assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(3)));
+}
+
+/// The policy of `o` may have changed during the slow reads, without a watch event.
+#[test]
+fn d9_old_read_of_a_waiting_owner_deletes_nothing() {
+    let mut world = World::new(
+        "both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
+         both cm/d @ns uid=d owners=[cm/o#o cm/x#x cm/y#y]
+         slow 1",
+    );
+    assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(2)));
+}
+
+/// The reference to the unserved kind comes too late to be classified in the graph.
+#[test]
+fn o1_unserved_kind_blocks_no_orphaning_owner() {
+    let absent = ["cm/absent#x"; 1_000].join(" ");
+    let mut world = World::new(&format!(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/d @ns uid=d owners=[cm/o#o {absent} late/unserved#u]"
+    ));
+    assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
+    assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(1_001)));
 }

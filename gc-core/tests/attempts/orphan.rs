@@ -106,7 +106,7 @@ fn o1_an_unreadable_owner_does_not_keep_another() {
         #2 415
         orphan o
         > read ns/1 -> 1 v1; read ns/odd -> 415
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
         > = finalizer orphan removed
     "#]]);
@@ -132,20 +132,20 @@ fn o1_owner_waits_only_for_watched_kinds() {
     check(expect![[r#"
         both cm/o @ns uid=o finalizers=[orphan] deleting
         both cm/1 @ns uid=1 owners=[cs/odd#x cm/o#o]
-        #2 503
+        #2 plain 404
         orphan o
-        > read ns/1 -> 1 v1; read componentstatuses odd -> the server answered 503
-        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"1"}} -> 1 v1'
+        > read ns/1 -> 1 v1; read componentstatuses odd -> plain 404
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
         > - 1: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
         > = finalizer orphan removed
         ---
         both cm/o @ns uid=o finalizers=[orphan] deleting
         both cm/1 @ns uid=1 owners=[cm/odd#x cm/o#o]
-        #2 503
+        #2 plain 404
         orphan o
-        > read ns/1 -> 1 v1; read ns/odd -> the server answered 503
-        > - 1: will be tried again: owner ConfigMap odd: the server answered 503
-        > = will be tried again: a dependent was not orphaned: owner ConfigMap odd: the server answered 503
+        > read ns/1 -> 1 v1; read ns/odd -> plain 404
+        > - 1: will be tried again: owner ConfigMap odd: 404 without naming the object: the path is not served, which proves nothing
+        > = will be tried again: a dependent was not orphaned: owner ConfigMap odd: 404 without naming the object: the path is not served, which proves nothing
     "#]]);
 }
 
