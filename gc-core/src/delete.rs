@@ -590,8 +590,14 @@ impl DeleteAttempt {
             finalizer_policy,
         });
         if let Verdict::Delete { .. } = decision.verdict
+            && !self.is_before_release
             && let Some(indexes) = decision.slow_references(state.now())
         {
+            // Without these references, nothing would show that the object belongs to a held cascade (R5).
+            if let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
+            {
+                return Step::Done(held);
+            }
             decision.verdict = Verdict::RemoveReferences(indexes);
         }
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);

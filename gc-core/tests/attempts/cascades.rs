@@ -817,3 +817,20 @@ proptest! {
         prop_assert_eq!(counted, deleted);
     }
 }
+
+#[test]
+fn r5_slow_reads_remove_no_held_reference() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/waits @ns uid=w finalizers=[foregroundDeletion] deleting
+        both cm/1 @ns uid=1 owners=[cm/waits#w cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        slow 2.1
+        attempt 1
+        > read ns/waits -> w v1
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+    "#]]);
+}
