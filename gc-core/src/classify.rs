@@ -8,7 +8,7 @@ use gc_graph::{Coordinate, Node, OwnerState, Uid, group_of};
 use crate::api::NAME_BYTES_MAX;
 use crate::evidence::WAITING_AGE_MAX;
 use crate::state::{State, from_proof_time};
-use crate::{ApiResource, Class, DependentSearch, ObjectMeta, OwnerReference, Target};
+use crate::{ApiResource, Class, DependentSearch, OwnerReference, Target};
 
 /// The result of classifying an owner from the graph and the caches, without an API request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,12 +84,17 @@ impl State {
         match self.owners.absent_since(&owner).filter(|since| self.clock.is_recent(*since)) {
             Some(proved_at) => Known::Absent(proved_at),
             None => {
-                // Prefer the watched API version: the version in the reference may need a failing conversion
-                // webhook (S10).
-                let watched = self.graph.get(&owner.uid).and_then(|node| self.target(&node.coordinate()));
-                watched.or_else(|| self.target(&owner)).map_or(Known::Unresolvable, Known::NeedsRead)
+                self.owner_target(reference, item_namespace).map_or(Known::Unresolvable, Known::NeedsRead)
             }
         }
+    }
+
+    /// Where to read an owner that is believed to exist. Prefers the watched API version, because the version in the
+    /// reference may need a conversion webhook that fails (S10).
+    pub(crate) fn owner_target(&self, reference: &OwnerReference, item_namespace: &str) -> Option<Target> {
+        let owner = self.coordinate_in_any_version(reference, item_namespace)?;
+        let watched = self.graph.get(&owner.uid).filter(|node| is_observed_at(node, &owner));
+        watched.and_then(|node| self.target(&node.coordinate())).or_else(|| self.target(&owner))
     }
 
     /// Classifies an owner that cannot be read because its kind is not served. A watch may have reported the owner's
@@ -145,11 +150,6 @@ impl State {
             .or_else(|| self.kinds.resolve_any_version(api_version, kind))?;
         let namespace = if resource.namespaced { item_namespace } else { "" };
         Some(Coordinate { api_version: resource.api_version(), ..reference.coordinate_in(namespace) })
-    }
-
-    /// How many references of an object name owners that were deleted with the policy Orphan.
-    pub(crate) fn orphaned_len(&self, object: &ObjectMeta, namespace: &str) -> usize {
-        object.owner_references.iter().filter(|it| self.is_orphaned(it, namespace)).count()
     }
 
     /// When an owner was last proved absent, in any version of its API group.

@@ -12,7 +12,6 @@ use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
 use crate::patch::{Edit, edit_references};
 use crate::patch_attempt::{Change, PatchAttempt};
-use crate::request::NO_UID;
 use crate::state::State;
 use crate::watch_progress::Wait;
 use crate::{
@@ -64,7 +63,7 @@ pub struct DeleteAttempt {
     has_unblocked: bool,
     /// Whether this attempt only checks a dependent before it is orphaned; see [`DeleteAttempt::before_release`].
     is_before_release: bool,
-    /// The UID of an owner that existed in the last decision. Only set if `is_before_release` is true.
+    /// The UID of the owner that was last confirmed to keep the item alive.
     solid_owner: Option<String>,
     /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
@@ -86,6 +85,8 @@ enum Stage {
     Start,
     ReadItem(Item),
     ReadOwner(Item, Decision),
+    /// Reads the owner in the reference with this index, which keeps the item alive.
+    ConfirmOwner(Item, Decision, usize),
     /// Removes owner references (D8), or makes them non-blocking before the deletion (D9).
     PatchReferences(Item, Decision),
     Delete(Item, Decision, Propagation),
@@ -108,19 +109,12 @@ struct Decision {
     /// True if a read has found an owner that the graph has only as a virtual node, with wrong coordinates from another
     /// dependent's reference. The graph could miss this owner's deletion, so the item must be retried.
     has_untracked_owner: bool,
-    /// How many references named orphaning or orphaned owners when the decision began.
-    orphaned_len: usize,
-    confirmation: Confirmation,
-}
-
-/// Whether more than the graph, which may be stale, shows that one of the owners keeps the object alive.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Confirmation {
-    NotStarted,
-    /// Owners that exist according to the graph are read, until one of them is found.
-    Needed,
-    /// A read has found an owner, or an owner cannot be read at all.
-    Done,
+    /// Whether an owner was orphaning the object when the decision began.
+    is_orphaned: bool,
+    /// Whether an owner counts as existing only because it cannot be read.
+    has_unreadable_owner: bool,
+    /// Whether the graph has turned out to be stale. Its existing owners are then read, until one is found.
+    distrusts_graph: bool,
 }
 
 /// Where an object's metadata comes from.
@@ -231,6 +225,9 @@ impl DeleteAttempt {
             (Stage::ReadOwner(item, decision), None) => self.classify(state, item, decision),
             (Stage::ReadItem(item), Some(reply)) => self.item_read(state, item, reply),
             (Stage::ReadOwner(item, decision), Some(reply)) => self.owner_read(state, item, decision, reply),
+            (Stage::ConfirmOwner(item, decision, index), Some(reply)) => {
+                self.owner_confirmed(state, item, decision, index, reply)
+            }
             (Stage::PatchReferences(item, decision), Some(reply)) => {
                 self.references_patched(state, item, &decision.verdict, reply)
             }
@@ -425,14 +422,15 @@ impl DeleteAttempt {
 
     fn begin_decision(&mut self, state: &mut State, item: Item, live: ObjectMeta, source: Source) -> Step {
         let decision = Decision {
-            orphaned_len: state.orphaned_len(&live, &item.target.namespace),
+            is_orphaned: live.owner_references.iter().any(|it| state.is_orphaned(it, &item.target.namespace)),
             live,
             source,
             classes: Vec::new(),
             facts: Vec::new(),
             verdict: Verdict::Keep,
             has_untracked_owner: false,
-            confirmation: Confirmation::NotStarted,
+            has_unreadable_owner: false,
+            distrusts_graph: false,
         };
         self.classify(state, item, decision)
     }
@@ -451,7 +449,7 @@ impl DeleteAttempt {
                     self.stage = Stage::ReadOwner(item, decision);
                     return Step::Call(Request::Read(target));
                 }
-                Known::KindNotServed | Known::Unresolvable if 0 < decision.orphaned_len => {
+                Known::KindNotServed | Known::Unresolvable if decision.is_orphaned => {
                     decision.add_unreadable(state.now());
                 }
                 Known::KindNotServed => {
@@ -483,14 +481,13 @@ impl DeleteAttempt {
             return Known::Class(Class::Orphaned);
         }
         match state.classify(reference, namespace, decision.source == Source::Graph) {
-            Known::Class(Class::Solid) if decision.confirmation == Confirmation::Needed => {
+            Known::Class(Class::Solid) if decision.distrusts_graph => {
                 state.classify_without_graph(reference, namespace)
             }
             // Only the version is not served. A late watch could still show this owner's deletion, and the orphan would
             // then be garbage.
-            Known::KindNotServed if 0 < decision.orphaned_len => {
-                let owner = state.coordinate_in_any_version(reference, namespace);
-                owner.and_then(|it| state.target(&it)).map_or(Known::KindNotServed, Known::NeedsRead)
+            Known::KindNotServed if decision.is_orphaned => {
+                state.owner_target(reference, namespace).map_or(Known::KindNotServed, Known::NeedsRead)
             }
             known => known,
         }
@@ -505,7 +502,7 @@ impl DeleteAttempt {
         let Some(owner) = state.coordinate_in_any_version(reference, namespace) else {
             return retry("the owner's kind has just stopped being served".into());
         };
-        if 0 < decision.orphaned_len && is_unreadable(state, &owner, &reply) {
+        if decision.is_orphaned && is_unreadable(state, &owner, &reply) {
             decision.add_unreadable(state.now());
             return self.classify(state, item, decision);
         }
@@ -527,7 +524,7 @@ impl DeleteAttempt {
             Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true }
                 if state.owner_coordinate(reference, namespace).is_none() =>
             {
-                if decision.orphaned_len == 0 {
+                if !decision.is_orphaned {
                     return retry("the owner's version has just stopped being served".into());
                 }
                 Class::Orphaned
@@ -556,24 +553,6 @@ impl DeleteAttempt {
     /// (D15). For a patch, the object is read first.
     fn execute(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
         keep_orphaned_dependents(state, &item, &mut decision);
-        if decision.classes.contains(&Class::Solid)
-            && decision.orphaned_len < state.orphaned_len(&decision.live, &item.target.namespace)
-        {
-            // The existing owner may have been deleted after it was read, and before the orphaning began.
-            return self.read_item(item);
-        }
-        if decision.source == Source::Read
-            && let Some(index) = decision.unconfirmed_owner()
-        {
-            decision.classes.truncate(index);
-            decision.facts.truncate(index);
-            return self.classify(state, item, Decision { confirmation: Confirmation::Needed, ..decision });
-        }
-        if self.is_before_release {
-            let mut owners = decision.classes.iter().zip(&decision.live.owner_references);
-            self.solid_owner =
-                owners.find(|(class, _)| **class == Class::Solid).map(|(_, it)| it.uid.clone());
-        }
         let node = state.graph().get(&self.uid);
         let finalizer_policy = policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer));
         // If a resource is only listed by namespace and not watched (S11), the graph lacks its new objects until the
@@ -617,8 +596,47 @@ impl DeleteAttempt {
                 self.delete(state, item, decision, policy)
             }
             _ if decision.source == Source::Graph => self.read_item(item),
-            _ => self.patch_references(state, item, decision),
+            _ => match decision.owner_to_confirm() {
+                Some(index) => self.confirm_owner(state, item, decision, index),
+                None => self.patch_references(state, item, decision),
+            },
         }
+    }
+
+    /// Reads the owner that keeps the item alive (D8). This is the last request before the patch, and the verdict is
+    /// already fixed. So the owner has outlived all those whose references the patch removes.
+    fn confirm_owner(&mut self, state: &State, item: Item, decision: Decision, index: usize) -> Step {
+        let reference = decision.live.owner_references.get(index);
+        let Some(target) = reference.and_then(|it| state.owner_target(it, &item.target.namespace)) else {
+            return retry("the owner's kind has just stopped being served".into());
+        };
+        self.stage = Stage::ConfirmOwner(item, decision, index);
+        Step::Call(Request::Read(target))
+    }
+
+    fn owner_confirmed(
+        &mut self,
+        state: &mut State,
+        item: Item,
+        mut decision: Decision,
+        index: usize,
+        reply: Reply,
+    ) -> Step {
+        let uid = decision.live.owner_references.get(index).map(|it| it.uid.clone());
+        let exists = matches!(&reply, Reply::Object(live) | Reply::Malformed(live)
+            if uid.as_ref() == Some(&live.uid) && !live.is_in_foreground_deletion());
+        if exists && !self.evidence.has_expired() {
+            self.solid_owner = uid;
+            return self.patch_references(state, item, decision);
+        }
+        self.decisions += 1;
+        if DECISIONS_MAX < self.decisions {
+            return retry(format!("the owners of {} keep changing", item.target));
+        }
+        // Classify this owner by the reply, and the following ones again.
+        decision.classes.truncate(index);
+        decision.facts.truncate(index);
+        self.owner_read(state, item, Decision { distrusts_graph: true, ..decision }, reply)
     }
 
     /// Removes references (D8), or makes all of them non-blocking (D9). The patch has a resourceVersion precondition,
@@ -702,20 +720,20 @@ impl DeleteAttempt {
 }
 
 impl Decision {
-    /// The index of the first owner that exists according to the graph, if a read must confirm it. The graph may be
-    /// stale. If this owner is gone, an orphan would become garbage (O1), or another owner would stop waiting for the
-    /// object too early (D3).
-    fn unconfirmed_owner(&self) -> Option<usize> {
-        let is_confirmed = self.confirmation == Confirmation::Done;
+    /// The index of an existing owner, if the item loses a reference to an orphaning or waiting owner. If the existing
+    /// owner is gone after all, the orphan would become garbage (O1), or the waiting owner would go too early (D3).
+    fn owner_to_confirm(&self) -> Option<usize> {
         let is_at_risk = self.classes.iter().any(|class| matches!(class, Class::Orphaned | Class::Waiting));
-        self.classes.iter().position(|class| is_at_risk && !is_confirmed && *class == Class::Solid)
+        self.classes
+            .iter()
+            .position(|class| is_at_risk && !self.has_unreadable_owner && *class == Class::Solid)
     }
 
     /// Counts the next owner as existing, although it cannot be read. Its reference stays and keeps the object alive.
     /// Otherwise such a reference would block the deletion of an owner that orphans the object (O1).
     fn add_unreadable(&mut self, now: Duration) {
         self.add(Class::Solid, FactSource::Watch, now);
-        self.confirmation = Confirmation::Done;
+        self.has_unreadable_owner = true;
     }
 
     /// The indexes of the dangling references, if reading them took so long that a waiting owner may have changed its
@@ -730,9 +748,7 @@ impl Decision {
 
     /// Adds the class of the next owner reference.
     fn add(&mut self, class: Class, source: FactSource, since: Duration) {
-        if (class, source) == (Class::Solid, FactSource::Read) {
-            self.confirmation = Confirmation::Done;
-        }
+        self.distrusts_graph &= class != Class::Solid;
         self.classes.push(class);
         self.facts.push(OwnerFact { source, since });
     }
@@ -744,14 +760,13 @@ fn may_be_in_a_cycle(node: Node<'_>) -> bool {
     node.dependents().any(|it| it.is_in_foreground_deletion() && it.namespace() == node.namespace())
 }
 
-/// Whether `reply` shows that reading this owner again would not help. Kinds that cannot be watched often cannot be read
-/// either: a TokenReview has no URL, and a ComponentStatus has no UID.
+/// Whether `reply` shows that reading this owner again would not help. Some kinds that cannot be watched, such as
+/// TokenReview, have no URL for a single object.
 fn is_unreadable(state: &State, owner: &Coordinate, reply: &Reply) -> bool {
     let is_unwatched = || state.target(owner).is_some_and(|it| !it.resource.can_watch);
     match reply {
         Reply::Refused(_) | Reply::UnsupportedMediaType => true,
         Reply::NotFound { proof: false } => is_unwatched(),
-        Reply::Failed(reason) => reason == NO_UID && is_unwatched(),
         _ => false,
     }
 }

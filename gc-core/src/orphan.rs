@@ -393,7 +393,7 @@ impl OrphanAttempt {
             owner: self.uid.clone(),
             was_owned,
             other_owners,
-            solid_owner: None,
+            confirming: None,
             patch,
         }
     }
@@ -519,9 +519,9 @@ pub struct ReleaseAttempt {
     /// A nested attempt that runs first, to remove dangling references to other owners. Its DELETE requests are never
     /// sent.
     other_owners: Option<Box<DeleteAttempt>>,
-    /// Replaces `other_owners` if the dependent has too many owners: the UID of the only owner that is read, and
-    /// whether that read has found it.
-    solid_owner: Option<(String, bool)>,
+    /// If the dependent has too many owners for `other_owners`: the UID of the owner that is being read instead, and the
+    /// step that follows if it exists. The patch is built before this read, so the owner outlives all removed ones.
+    confirming: Option<(String, Box<Step>)>,
     /// `None` if no request can be made for the dependent, for example because its kind is not served.
     patch: Option<PatchAttempt>,
 }
@@ -542,12 +542,25 @@ impl ReleaseAttempt {
     pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
+        if let Some((uid, next)) = self.confirming.take() {
+            return match reply {
+                Some(Reply::Object(live) | Reply::Malformed(live))
+                    if live.uid == uid && !live.is_in_foreground_deletion() =>
+                {
+                    *next
+                }
+                other => {
+                    let retry = Outcome::Retry("a read has not confirmed that its other owner exists".into());
+                    Step::Done(Reply::unprocessed(other.as_ref()).unwrap_or(retry))
+                }
+            };
+        }
         if self.patch.as_ref().is_some_and(|patch| patch.shows_stale_graph(reply.as_ref())) {
             // The graph is stale, so the dependent may have other owners after all.
             self.other_owners = DeleteAttempt::before_release(state, self.dependent.clone()).map(Box::new);
             self.patch =
                 PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()));
-            (self.solid_owner, reply) = (None, None);
+            reply = None;
         }
         if let Some(attempt) = &mut self.other_owners {
             match attempt.step(state, now, reply.take()) {
@@ -568,23 +581,7 @@ impl ReleaseAttempt {
         self.remove_reference(state, reply)
     }
 
-    fn remove_reference(&mut self, state: &mut State, mut reply: Option<Reply>) -> Step {
-        if let Some((uid, is_confirmed @ false)) = &mut self.solid_owner {
-            // The other owner must still keep the dependent alive. If it has begun to orphan its dependents too, the
-            // patch would also remove its reference.
-            let is_orphaning = state.graph().get(&Uid::new(uid)).is_some_and(Node::is_orphaning);
-            match reply.take() {
-                Some(Reply::Object(live) | Reply::Malformed(live))
-                    if live.uid == *uid && !live.is_in_foreground_deletion() && !is_orphaning =>
-                {
-                    *is_confirmed = true;
-                }
-                other => {
-                    let retry = Outcome::Retry("a read has not confirmed that its other owner exists".into());
-                    return Step::Done(Reply::unprocessed(other.as_ref()).unwrap_or(retry));
-                }
-            }
-        }
+    fn remove_reference(&mut self, state: &mut State, reply: Option<Reply>) -> Step {
         if self.patch.is_none() && state.is_impossible(&self.dependent) {
             // Skip a dependent whose name cannot be used in a request, such as a Role with a very long name. This is
             // safe, because the garbage collector cannot delete it either.
@@ -602,13 +599,7 @@ impl ReleaseAttempt {
         if reply.is_none() && has_many_lost_owners(state, self.uid()) {
             return Step::Done(Outcome::Enqueue(vec![self.uid().clone()]));
         }
-        if reply.is_none()
-            && self.solid_owner.is_none()
-            && let Some((uid, target)) = solid_one_of_many_owners(state, self.uid())
-        {
-            self.solid_owner = Some((uid, false));
-            return Step::Call(Request::Read(target));
-        }
+        let solid_owner = reply.is_none().then(|| solid_one_of_many_owners(state, self.uid())).flatten();
         let Some(patch) = &mut self.patch else {
             let Coordinate { api_version, kind, .. } = self.dependent.clone();
             // Queue the owner, because it is the owner's attempt that must run when the kind is served again.
@@ -618,10 +609,14 @@ impl ReleaseAttempt {
         if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
             return Step::Done(outcome);
         }
-        match patch.step(state, state.evidence(), |_| None, reply) {
+        match (patch.step(state, state.evidence(), |_| None, reply), solid_owner) {
             // A dependent that is gone counts as released (O1). Its watch will remove it from the graph.
-            Step::Done(Outcome::Found(_)) => Step::Done(Outcome::Forget(Why::Gone)),
-            step => step,
+            (Step::Done(Outcome::Found(_)), _) => Step::Done(Outcome::Forget(Why::Gone)),
+            (next, Some((uid, target))) => {
+                self.confirming = Some((uid, Box::new(next)));
+                Step::Call(Request::Read(target))
+            }
+            (step, None) => step,
         }
     }
 }

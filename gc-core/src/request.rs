@@ -138,14 +138,17 @@ pub enum Reply {
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(32);
 /// The delay after a 429 without `Retry-After`. It is the shortest one that API servers ask for.
 const RETRY_AFTER_DEFAULT: Duration = Duration::from_secs(1);
-/// The reason in the failure that [`Reply::require_uid`] returns.
-pub(crate) const NO_UID: &str = "the answer is an object without a UID, which proves nothing";
 
 impl Reply {
     /// Converts an error to a reply. A 404 proves that the object does not exist only if it names the object
     /// ([`Status::proves_absent`](crate::api::Status::proves_absent), D16).
     pub fn from_error(target: &Target, error: &Error) -> Reply {
-        let Error::Status(status) = error else { return Reply::Failed(error.to_string()) };
+        let status = match error {
+            Error::Status(status) => status,
+            // Retries cannot help if the kind has no real objects. A ComponentStatus, for example, has no UID.
+            Error::Decode { .. } if !target.resource.can_watch => return Reply::Refused(error.to_string()),
+            _ => return Reply::Failed(error.to_string()),
+        };
         let message = status.to_string();
         match status.code {
             404 => Reply::NotFound { proof: status.proves_absent(&target.resource, &target.name) },
@@ -192,7 +195,7 @@ impl Reply {
     pub(crate) fn require_uid(reply: Option<Reply>) -> Option<Reply> {
         match reply {
             Some(Reply::Object(live) | Reply::Malformed(live)) if live.uid.is_empty() => {
-                Some(Reply::Failed(NO_UID.into()))
+                Some(Reply::Failed("the answer is an object without a UID, which proves nothing".into()))
             }
             reply => reply,
         }

@@ -53,6 +53,8 @@ const LARGE_BYTES_MAX: usize = 16 << 20;
 /// The maximum number of dependents that a search returns; the next search finds the rest. Each owner's first dependent
 /// is returned even beyond this limit.
 const DEPENDENTS_MAX: usize = 10_000;
+/// A longer name counts as several dependents, because the result has a copy of it for each owner (F3).
+const NAME_BYTES_PER_DEPENDENT: usize = 256;
 
 /// How long a search result is kept for a worker. Older results are dropped only if the queue has stalled for this long
 /// too, for example after a change of leader. Otherwise every result could expire while its owner waits in a long
@@ -357,7 +359,7 @@ fn list_one(
                 found.has_more = true;
                 continue;
             }
-            *left = left.saturating_sub(1);
+            *left = left.saturating_sub(1 + meta.name.len() / NAME_BYTES_PER_DEPENDENT);
             let dependent = Coordinate {
                 kind: resource.kind.clone(),
                 api_version: api_version.clone(),

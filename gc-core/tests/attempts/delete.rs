@@ -199,6 +199,7 @@ fn d8_dangling_and_waiting_references_share_one_patch() {
         both cm/child @ns uid=c rv=3 owners=[cm/solid#s cm/gone#g cm/waits#w!]
         attempt c
         > read ns/child -> c v3; read ns/solid -> s v1; read ns/gone -> 404; read ns/waits -> w v1
+        > read ns/solid -> s v1
         > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"g"},{"$patch":"delete","uid":"w"}],"resourceVersion":"3","uid":"c"}} -> c v3'
         > = stays; 2 owner references removed
     "#]]);

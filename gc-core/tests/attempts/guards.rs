@@ -117,7 +117,7 @@ fn d9_d11_references_are_checked_again_after_unblocking() {
         attempt c
         > read ns/c -> c v3; read ns/a -> a v1
         > patch ns/c {"metadata":{"ownerReferences":[{"blockOwnerDeletion":false,"uid":"a"}],"resourceVersion":"3","uid":"c"}} -> c v4
-        > read ns/a -> a v1; read ns/new -> n v1
+        > read ns/a -> a v1; read ns/new -> n v1; read ns/new -> n v1
         > patch ns/c {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"a"}],"resourceVersion":"4","uid":"c"}} -> c v4'
         > = stays; 1 owner references removed
         ---

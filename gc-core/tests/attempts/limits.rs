@@ -427,7 +427,7 @@ fn f3_long_names_are_orphaned_in_smaller_batches() {
 /// Owner `lost` is gone, but still in the graph. The attempt reads only `p` to confirm that an owner remains, but `p`
 /// is deleted with Orphan during this read. `p` then confirms nothing, so the dependent must not be patched.
 #[test]
-fn o1_orphaning_owner_confirms_no_dependent() {
+fn o1_confirmed_owner_keeps_its_reference() {
     let owners: String =
         (0..16).map(|n| format!("both cm/x{n} @ns uid=x{n} finalizers=[orphan] deleting\n")).collect();
     let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
@@ -437,8 +437,9 @@ fn o1_orphaning_owner_confirms_no_dependent() {
          both cm/d @ns uid=d owners=[cm/p#p cm/lost#l{references}]
          after #1 both cm/p @ns uid=p rv=2 finalizers=[orphan] deleting"
     ));
-    let end = world.orphan("x0");
-    assert_eq!(patches(world, &end), 0);
+    world.orphan("x0");
+    let transcript = world.transcript();
+    assert!(transcript.contains(r#""uid":"x0""#) && !transcript.contains(r#""uid":"p""#), "{transcript}");
 }
 
 /// The graph cannot store a non-numeric resourceVersion, so it cannot serve as the patch's precondition. The dependent
@@ -579,4 +580,17 @@ fn o1_unserved_kind_blocks_no_orphaning_owner() {
     ));
     assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
     assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(1_001)));
+}
+
+/// `s` is found by the second request and deleted at once. Then `o` enters foreground deletion.
+#[test]
+fn d3_owner_is_confirmed_after_all_other_reads() {
+    let mut world = World::new(
+        "live cm/s @ns uid=s
+         both cm/o @ns uid=o
+         both cm/d @ns uid=d owners=[cm/s#s cm/absent#x cm/o#o!]
+         after #2 dead cm/s @ns
+         after #3 both cm/o @ns uid=o rv=2 finalizers=[foregroundDeletion] deleting",
+    );
+    assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
 }
