@@ -185,17 +185,16 @@ fn f2_large_object_leaves_slots_for_long_attempts() {
 #[test]
 fn f2_long_attempt_ends_when_its_object_is_gone() {
     let world = World::with("cm/first @tenant", &[], |server| {
-        // The object `a-unserved` names the owners first, so nothing but the attempt for `large` reads them.
-        for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
-            let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": format!("p{n}"), "uid": n.to_string() });
-            create_in_tenant(server, name, (0..1_200).map(reference));
-        }
+        // With one UID, the graph has one virtual owner, so nearly all reads come from the attempt for `large`.
+        let reference =
+            |n: usize| json!({ "apiVersion": "v1", "kind": "Pod", "name": format!("p{n}"), "uid": "u" });
+        create_in_tenant(server, "large", (0..1_200).map(reference));
         let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(200)));
         server.faults.push(for_daemon(slow));
     });
     let reads =
         |world: &World, pod: &str| world.count(Method::Get, &format!("/api/v1/namespaces/tenant/pods/{pod}"));
-    world.until("the long attempt has begun", |world| 0 < reads(world, "p1"));
+    world.until("the long attempt has begun", |world| 0 < reads(world, "p100"));
     world.delete("cm/large @tenant", "Background");
     world.until("no worker is busy", |world| {
         let unfinished = "workqueue_unfinished_work_seconds{name=\"garbage_collector_attempt_to_delete\"}";
