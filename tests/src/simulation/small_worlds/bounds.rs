@@ -47,22 +47,22 @@ pub const BOUNDS: [(Bound, Counts); 4] = [
 
 /// The additional bounds that `cargo xtask simulate --small-worlds` searches.
 pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
-    (custom(held(bound(1, 2, 1))), counts(18, 26_681, 65_802, 169)),
-    (reading(custom(held(bound(1, 2, 1)))), counts(18, 23_693, 57_764, 169)),
+    (custom(held(bound(1, 2, 1))), counts(18, 24_489, 59_834, 169)),
+    (reading(custom(held(bound(1, 2, 1)))), counts(18, 22_945, 55_732, 169)),
     (relisted(held(bound(1, 2, 2))), counts(18, 129_382, 409_264, 735)),
     (reading(relisted(held(bound(1, 2, 2)))), counts(18, 129_998, 411_350, 735)),
-    (bound(2, 1, 2), counts(7, 46_696, 122_700, 286)),
-    (reading(bound(2, 1, 2)), counts(7, 47_172, 124_588, 259)),
-    (bound(2, 2, 1), counts(40, 54_233, 131_222, 444)),
-    (reading(bound(2, 2, 1)), counts(40, 55_250, 134_013, 416)),
-    (custom(bound(2, 1, 2)), counts(7, 125_131, 335_943, 321)),
-    (reading(custom(bound(2, 1, 2))), counts(7, 120_979, 326_693, 286)),
-    (relisted(bound(2, 2, 1)), counts(40, 70_651, 209_073, 868)),
-    (reading(relisted(bound(2, 2, 1))), counts(40, 70_738, 209_086, 819)),
-    (relisted(custom(bound(2, 1, 2))), counts(7, 164_125, 541_362, 673)),
-    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 156_819, 522_090, 600)),
-    (bound(3, 2, 1), counts(58, 210_065, 604_608, 872)),
-    (reading(bound(3, 2, 1)), counts(58, 213_409, 613_988, 815)),
+    (bound(2, 1, 2), counts(7, 46_492, 122_226, 286)),
+    (reading(bound(2, 1, 2)), counts(7, 46_918, 124_008, 259)),
+    (bound(2, 2, 1), counts(40, 53_727, 130_002, 444)),
+    (reading(bound(2, 2, 1)), counts(40, 54_744, 132_793, 416)),
+    (custom(bound(2, 1, 2)), counts(7, 124_681, 335_064, 321)),
+    (reading(custom(bound(2, 1, 2))), counts(7, 119_995, 324_453, 286)),
+    (relisted(bound(2, 2, 1)), counts(40, 70_137, 207_595, 868)),
+    (reading(relisted(bound(2, 2, 1))), counts(40, 70_224, 207_608, 819)),
+    (relisted(custom(bound(2, 1, 2))), counts(7, 163_080, 538_521, 673)),
+    (reading(relisted(custom(bound(2, 1, 2)))), counts(7, 155_931, 519_668, 600)),
+    (bound(3, 2, 1), counts(58, 208_743, 601_210, 872)),
+    (reading(bound(3, 2, 1)), counts(58, 211_984, 610_307, 815)),
 ];
 
 /// The additional bounds that `cargo xtask simulate --small-worlds all` searches.
