@@ -293,7 +293,10 @@ impl DeleteAttempt {
         };
         let item = Item { coordinate, target, is_virtual };
         match seen {
-            Some(live) => self.begin_decision(state, item, live, Source::Graph),
+            Some(live) => {
+                let decision = Decision::new(state, &item, live, Source::Graph);
+                self.classify(state, item, decision)
+            }
             None => self.read_item(item),
         }
     }
@@ -417,21 +420,7 @@ impl DeleteAttempt {
             return retry(format!("{} not deleted: another client keeps changing it", item.target));
         }
         self.evidence = self.request_evidence;
-        self.begin_decision(state, item, live, Source::Read)
-    }
-
-    fn begin_decision(&mut self, state: &mut State, item: Item, live: ObjectMeta, source: Source) -> Step {
-        let decision = Decision {
-            is_orphaned: live.owner_references.iter().any(|it| state.is_orphaned(it, &item.target.namespace)),
-            live,
-            source,
-            classes: Vec::new(),
-            facts: Vec::new(),
-            verdict: Verdict::Keep,
-            has_untracked_owner: false,
-            has_unreadable_owner: false,
-            distrusts_graph: false,
-        };
+        let decision = Decision::new(state, &item, live, Source::Read);
         self.classify(state, item, decision)
     }
 
@@ -720,6 +709,20 @@ impl DeleteAttempt {
 }
 
 impl Decision {
+    fn new(state: &State, item: &Item, live: ObjectMeta, source: Source) -> Decision {
+        Decision {
+            is_orphaned: live.owner_references.iter().any(|it| state.is_orphaned(it, &item.target.namespace)),
+            live,
+            source,
+            classes: Vec::new(),
+            facts: Vec::new(),
+            verdict: Verdict::Keep,
+            has_untracked_owner: false,
+            has_unreadable_owner: false,
+            distrusts_graph: false,
+        }
+    }
+
     /// The index of an existing owner, if the item loses a reference to an orphaning or waiting owner. If the existing
     /// owner is gone after all, the orphan would become garbage (O1), or the waiting owner would go too early (D3).
     fn owner_to_confirm(&self) -> Option<usize> {

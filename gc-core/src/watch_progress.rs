@@ -706,6 +706,17 @@ mod tests {
     }
 
     #[test]
+    fn s5_new_reader_of_a_resource_keeps_its_progress() {
+        let mut progress = open();
+        let pods = ApiResource { resource: "pods".into(), ..ApiResource::default() };
+        progress.begin(PODS, pods.clone(), s(100));
+        assert!(progress.has_listed_all() && !progress.is_listing());
+        progress.begin(WIDGETS, pods, s(100));
+        progress.begin_list(WIDGETS, s(101), s(101));
+        assert!(!progress.has_listed_all() && progress.is_listing());
+    }
+
+    #[test]
     fn s7_restore_resets_watch_progress() {
         let mut progress = open();
         progress.advance(PODS, s(100));

@@ -594,3 +594,22 @@ fn d3_owner_is_confirmed_after_all_other_reads() {
     );
     assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
 }
+
+/// This patch is based on a read of the dependent, not on the graph.
+#[test]
+fn f2_d8_object_with_many_owners_gets_json_patch() {
+    for (owners, is_strategic) in [(500, true), (502, false)] {
+        let alive: String = (1..owners).map(|i| format!("both cm/x{i} @ns uid=x{i}\n")).collect();
+        let references: String = (1..owners).map(|i| format!(" cm/x{i}#x{i}")).collect();
+        let mut world = World::new(&format!("{alive}both cm/d @ns uid=d owners=[cm/absent#a{references}]"));
+        assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(1)));
+        assert_eq!(world.transcript().contains("$patch"), is_strategic, "{owners}");
+    }
+}
+
+#[test]
+fn o2_s7_attempt_after_a_restore_removes_the_finalizer() {
+    let mut world = World::new("both cm/o @ns uid=o finalizers=[orphan] deleting\nafter #1 restored");
+    assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+}

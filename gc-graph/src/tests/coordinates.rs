@@ -4,7 +4,7 @@ use expect_test::expect;
 
 use super::check;
 use crate::fixture::Fixture;
-use crate::{Node, Uid};
+use crate::{Coordinate, Node, Uid};
 
 /// A server can serve one object in two API groups, as it did for `Ingress` in `extensions` and `networking.k8s.io`.
 #[test]
@@ -49,4 +49,29 @@ fn g11_nodes_are_compared_by_identity() {
     let owner = node("a").owners().next();
     assert!(owner == Some(node("o")) && owner != Some(node("a")));
     assert_eq!([node("a"), node("o")].map(|node: Node<'_>| node.has_dependents()), [false, true]);
+}
+
+#[test]
+fn g10_same_object_differs_only_in_its_version() {
+    let mut fixture = Fixture::new();
+    fixture.run("ingress.extensions/v1/i @ns uid=u").unwrap();
+    let known = fixture.graph.get(&Uid::new("u")).unwrap().coordinate();
+    let others = [
+        Coordinate { api_version: "extensions/v2".into(), ..known.clone() },
+        Coordinate { api_version: "apps/v1".into(), ..known.clone() },
+        Coordinate { kind: "Other".into(), ..known.clone() },
+        Coordinate { namespace: "other".into(), ..known.clone() },
+        Coordinate { name: "other".into(), ..known.clone() },
+        Coordinate { uid: Uid::new("other"), ..known.clone() },
+    ];
+    assert_eq!(others.map(|it| known.is_same_object(&it)), [true, false, false, false, false, false]);
+}
+
+#[test]
+fn g3_owner_is_unobserved_until_its_first_event() {
+    let mut fixture = Fixture::new();
+    fixture.run("cm/a @ns owners=[cm/o]").unwrap();
+    assert!(fixture.graph.was_never_observed(&Uid::new("o")));
+    fixture.run("cm/o @ns").unwrap();
+    assert!(!fixture.graph.was_never_observed(&Uid::new("o")));
 }

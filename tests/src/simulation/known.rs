@@ -282,7 +282,7 @@ pub const KNOWN: &[Known] = &[
             before: "if live.owner_references.is_empty() {",
             new: "
                 if !self.deleted_version.is_empty() {
-                    let decision = Decision::new(live, Source::Read);
+                    let decision = Decision::new(state, &item, live, Source::Read);
                     return self.delete(state, item, decision, Propagation::Background);
                 }",
         }],
