@@ -63,7 +63,7 @@ pub struct DeleteAttempt {
     has_unblocked: bool,
     /// Whether this attempt only checks a dependent before it is orphaned; see [`DeleteAttempt::before_release`].
     is_before_release: bool,
-    /// The UID of the owner that was last confirmed to keep the item alive.
+    /// The UID of the owner that kept the item alive in the last decision. Only set before a release.
     solid_owner: Option<String>,
     /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
@@ -615,7 +615,6 @@ impl DeleteAttempt {
         let exists = matches!(&reply, Reply::Object(live) | Reply::Malformed(live)
             if uid.as_ref() == Some(&live.uid) && !live.is_in_foreground_deletion());
         if exists && !self.evidence.has_expired() {
-            self.solid_owner = uid;
             return self.patch_references(state, item, decision);
         }
         self.decisions += 1;
@@ -631,6 +630,9 @@ impl DeleteAttempt {
     /// Removes references (D8), or makes all of them non-blocking (D9). The patch has a resourceVersion precondition,
     /// so it cannot remove a reference that was corrected after the decision.
     fn patch_references(&mut self, state: &State, item: Item, decision: Decision) -> Step {
+        let mut owners = decision.classes.iter().zip(&decision.live.owner_references);
+        let solid = owners.find(|(class, _)| self.is_before_release && **class == Class::Solid);
+        self.solid_owner = solid.map(|(_, reference)| reference.uid.clone());
         let request = edit_references(state, &item.target, &decision.live, |i, reference| {
             match &decision.verdict {
                 // Use a binary search, because an object may have 100,000 references.

@@ -613,3 +613,16 @@ fn o2_s7_attempt_after_a_restore_removes_the_finalizer() {
     assert!(matches!(world.orphan("o"), Outcome::Retry(_)));
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
 }
+
+/// `s` exists in the first decision only, and all patches conflict. No patch may be sent without a resourceVersion.
+#[test]
+fn o1_busy_dependent_forgets_an_owner_that_is_gone() {
+    let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/s @ns uid=s
+         both cm/d @ns uid=d owners=[cm/o#o cm/s#s]
+         after #3 dead cm/s @ns
+         after #3 gone cm/s @ns uid=s";
+    let mut world = answering(objects, "conflict", (3..=21).step_by(2));
+    let end = world.orphan("o");
+    assert_eq!(patches(world, &end), 10);
+}
