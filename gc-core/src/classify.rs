@@ -160,7 +160,7 @@ impl State {
 
     /// Whether the graph has this owner, and it is orphaning its dependents in `namespace`.
     pub(crate) fn is_orphaning(&self, owner: &Uid, namespace: &str) -> bool {
-        self.graph.get(owner).is_some_and(|owner| orphans_namespace(owner, namespace))
+        self.graph.get(owner).is_some_and(|owner| is_orphaning_in(owner, namespace))
     }
 
     /// Whether the owner in a reference was deleted with the policy Orphan.
@@ -243,7 +243,7 @@ impl State {
 
 /// Whether `owner` is orphaning its dependents in `namespace`. They lose all references with its UID, even those with a
 /// wrong name or kind. Checks and patches must agree on this, or a patch could remove a reference that a check relied on.
-pub(crate) fn orphans_namespace(owner: Node<'_>, namespace: &str) -> bool {
+pub(crate) fn is_orphaning_in(owner: Node<'_>, namespace: &str) -> bool {
     owner.is_orphaning() && ["", namespace].contains(&owner.namespace())
 }
 

@@ -96,7 +96,7 @@ impl<V> CoordinateCache<V> {
             self.remove_oldest();
         }
         self.len += 1;
-        // Allocate room for one entry instead of the default four, because nearly every UID has only one coordinate.
+        // Allocate one entry instead of the default four, because nearly every UID has only one coordinate.
         let uid = entry.coordinate.uid.clone();
         self.by_uid.entry(uid).or_insert_with(|| Vec::with_capacity(1)).push(entry);
         shrink(&mut self.by_uid);

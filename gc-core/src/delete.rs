@@ -109,12 +109,13 @@ struct Decision {
     /// True if a read has found an owner that the graph has only as a virtual node, with wrong coordinates from another
     /// dependent's reference. The graph could miss this owner's deletion, so the item must be retried.
     has_untracked_owner: bool,
-    /// Whether an owner was orphaning the object when the decision began.
+    /// Whether an owner was orphaning the object, or had orphaned it, when the decision began.
     is_orphaned: bool,
     /// Whether an owner counts as existing only because it cannot be read.
     has_unreadable_owner: bool,
-    /// Whether the graph has turned out to be stale. Its existing owners are then read, until one is found.
-    distrusts_graph: bool,
+    /// True after a read failed to confirm an owner that is in the graph. The following owners are then read too, until
+    /// one of them is found.
+    is_graph_stale: bool,
 }
 
 /// Where an object's metadata comes from.
@@ -168,7 +169,8 @@ impl DeleteAttempt {
         }
     }
 
-    /// Whether the request in flight reads an owner. Other attempts may need the same read.
+    /// Whether the request in flight is a read of an owner that other attempts may share. A confirming read is never
+    /// shared, because it must be sent after the verdict.
     pub fn reads_owner(&self) -> bool {
         matches!(self.stage, Stage::ReadOwner(..))
     }
@@ -465,16 +467,16 @@ impl DeleteAttempt {
         let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
         let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
         // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
-        // of them as orphaned. Otherwise a wrong reference could end the check before the other owners are read.
+        // of them as orphaned. Otherwise a wrong reference could count as an unreadable owner that keeps the item alive.
         if checked.iter().any(|it| it.uid == reference.uid && state.is_orphaned(it, namespace)) {
             return Known::Class(Class::Orphaned);
         }
         match state.classify(reference, namespace, decision.source == Source::Graph) {
-            Known::Class(Class::Solid) if decision.distrusts_graph => {
+            Known::Class(Class::Solid) if decision.is_graph_stale => {
                 state.classify_without_graph(reference, namespace)
             }
-            // Only the version is not served. A late watch could still show this owner's deletion, and the orphan would
-            // then be garbage.
+            // If another version of the kind is served, read the owner in that version. Otherwise a late watch could show
+            // this owner's deletion after the patch, and the orphan would then be garbage.
             Known::KindNotServed if decision.is_orphaned => {
                 state.owner_target(reference, namespace).map_or(Known::KindNotServed, Known::NeedsRead)
             }
@@ -508,8 +510,8 @@ impl DeleteAttempt {
                 }
                 if is_waiting { Class::Waiting } else { Class::Solid }
             }
-            // The reference has another version than the read, so this proves no absence (D7). The object loses the
-            // reference, but is never deleted because of it.
+            // The owner was read in another API version than the reference names, so the reply does not prove that it is
+            // absent (D7). `Orphaned` removes the reference, but never deletes the item.
             Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true }
                 if state.owner_coordinate(reference, namespace).is_none() =>
             {
@@ -559,7 +561,7 @@ impl DeleteAttempt {
         });
         if let Verdict::Delete { .. } = decision.verdict
             && !self.is_before_release
-            && let Some(indexes) = decision.slow_references(state.now())
+            && let Some(indexes) = decision.dangling_after_slow_reads(state.now())
         {
             // Without these references, nothing would show that the object belongs to a held cascade (R5).
             if let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
@@ -593,11 +595,12 @@ impl DeleteAttempt {
     }
 
     /// Reads the owner that keeps the item alive (D8). This is the last request before the patch, and the verdict is
-    /// already fixed. So the owner has outlived all those whose references the patch removes.
+    /// already fixed. If this owner exists, it was therefore not deleted before any owner that the patch removes.
     fn confirm_owner(&mut self, state: &State, item: Item, decision: Decision, index: usize) -> Step {
         let reference = decision.live.owner_references.get(index);
         let Some(target) = reference.and_then(|it| state.owner_target(it, &item.target.namespace)) else {
-            return retry("the owner's kind has just stopped being served".into());
+            // The owner cannot be read, for example because its name is too long. Its reference keeps the item alive.
+            return self.patch_references(state, item, decision);
         };
         self.stage = Stage::ConfirmOwner(item, decision, index);
         Step::Call(Request::Read(target))
@@ -624,7 +627,7 @@ impl DeleteAttempt {
         // Classify this owner by the reply, and the following ones again.
         decision.classes.truncate(index);
         decision.facts.truncate(index);
-        self.owner_read(state, item, Decision { distrusts_graph: true, ..decision }, reply)
+        self.owner_read(state, item, Decision { is_graph_stale: true, ..decision }, reply)
     }
 
     /// Removes references (D8), or makes all of them non-blocking (D9). The patch has a resourceVersion precondition,
@@ -721,12 +724,13 @@ impl Decision {
             verdict: Verdict::Keep,
             has_untracked_owner: false,
             has_unreadable_owner: false,
-            distrusts_graph: false,
+            is_graph_stale: false,
         }
     }
 
     /// The index of an existing owner, if the item loses a reference to an orphaning or waiting owner. If the existing
     /// owner is gone after all, the orphan would become garbage (O1), or the waiting owner would go too early (D3).
+    /// `None` if an owner is unreadable, because its reference keeps the item alive.
     fn owner_to_confirm(&self) -> Option<usize> {
         let is_at_risk = self.classes.iter().any(|class| matches!(class, Class::Orphaned | Class::Waiting));
         self.classes
@@ -743,7 +747,7 @@ impl Decision {
 
     /// The indexes of the dangling references, if reading them took so long that a waiting owner may have changed its
     /// policy. They are removed first, so that the next attempt reads only the waiting owners.
-    fn slow_references(&self, now: Duration) -> Option<Vec<usize>> {
+    fn dangling_after_slow_reads(&self, now: Duration) -> Option<Vec<usize>> {
         let mut facts = self.classes.iter().zip(&self.facts);
         facts.find(|(class, fact)| **class == Class::Waiting && fact.since + WAITING_DELAY_MAX < now)?;
         let dangling: Vec<usize> =
@@ -753,7 +757,7 @@ impl Decision {
 
     /// Adds the class of the next owner reference.
     fn add(&mut self, class: Class, source: FactSource, since: Duration) {
-        self.distrusts_graph &= class != Class::Solid;
+        self.is_graph_stale &= class != Class::Solid;
         self.classes.push(class);
         self.facts.push(OwnerFact { source, since });
     }

@@ -14,7 +14,7 @@ use gc_graph::{Coordinate, Node, OwnerState, Uid};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-use crate::classify::{Known, is_possible_name, orphans_namespace};
+use crate::classify::{Known, is_orphaning_in, is_possible_name};
 use crate::evidence::Evidence;
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
@@ -438,7 +438,7 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
 /// references must be removed too, or the dependent would be garbage collected after its release. Always false for a
 /// terminating or malformed dependent.
 fn has_other_owners(dependent: Node<'_>) -> bool {
-    let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if orphans_namespace(owner, dependent.namespace()));
+    let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if is_orphaning_in(owner, dependent.namespace()));
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
 }
 
@@ -516,11 +516,12 @@ pub struct ReleaseAttempt {
     owner: Uid,
     /// Whether the graph had the owner reference when the attempt was created.
     was_owned: bool,
-    /// A nested attempt that runs first, to remove dangling references to other owners. Its DELETE requests are never
-    /// sent.
+    /// A nested attempt that runs first. It checks the other owners, and removes the references to absent, waiting and
+    /// orphaning owners in one patch. Its DELETE requests are never sent.
     other_owners: Option<Box<DeleteAttempt>>,
-    /// If the dependent has too many owners for `other_owners`: the UID of the owner that is being read instead, and the
-    /// step that follows if it exists. The patch is built before this read, so the owner outlives all removed ones.
+    /// If the dependent has too many owners for `other_owners`: the UID of the owner that is being read instead, and
+    /// the step that follows if it exists. The step is built before the read, so that its patch removes no owner that
+    /// began to orphan the dependent later.
     confirming: Option<(String, Box<Step>)>,
     /// `None` if no request can be made for the dependent, for example because its kind is not served.
     patch: Option<PatchAttempt>,

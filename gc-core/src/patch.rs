@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use gc_graph::{Node, OwnerState, Uid};
 use serde_json::{Value, json};
 
-use crate::classify::orphans_namespace;
+use crate::classify::is_orphaning_in;
 use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State, Target};
 
 /// An object with more owner references than this gets JSON patches. For a strategic merge patch, even of a single
@@ -109,23 +109,24 @@ fn edit_one(index: usize, edit: Edit) -> String {
     operation.to_string()
 }
 
-/// Uses the graph to create a patch that removes the dependent's references to `owner` and to all other orphaning
-/// owners (F2). `version` is an optional resourceVersion precondition; a JSON patch also fails if the references'
-/// indexes have changed. Returns `None` if the dependent must be read first, because the graph lacks the reference to
-/// `owner`, or there are too many references to remove.
+/// Uses the graph to create a patch that removes the dependent's references to `owner`. With `removes_others`, it also
+/// removes those to all other orphaning owners (F2). `version` is an optional resourceVersion precondition; a JSON patch
+/// also fails if the references' indexes have changed. Returns `None` if the dependent must be read first, because the
+/// graph lacks the reference to `owner`, or there are too many references to remove.
 pub(crate) fn remove_owners(
     state: &State,
     target: &Target,
     dependent: &Uid,
     version: Option<u64>,
     owner: &Uid,
+    removes_others: bool,
 ) -> Option<Request> {
     let version = version.map(|it| it.to_string());
     let node = state.graph().get(owner)?;
     let references = || state.graph().get(dependent).into_iter().flat_map(Node::named_owners).enumerate();
     let removed = references().filter_map(|(i, (_, state))| match state {
         OwnerState::Observed(it) | OwnerState::Virtual(it)
-            if it == node || orphans_namespace(it, &target.namespace) =>
+            if it == node || removes_others && is_orphaning_in(it, &target.namespace) =>
         {
             Some((i, it.uid()))
         }

@@ -106,7 +106,17 @@ impl PatchAttempt {
     fn begin(&mut self, state: &State) -> Step {
         let patch = match &self.change {
             Change::RemoveOwner(owner) => {
-                patch::remove_owners(state, &self.target, &self.object.uid, self.graph_version, owner)
+                // The caller checks the remaining owners only before the first patch. One of them may have begun to
+                // orphan the object since then, so a later patch must keep their references.
+                let removes_others = self.sent == Sent::Nothing;
+                patch::remove_owners(
+                    state,
+                    &self.target,
+                    &self.object.uid,
+                    self.graph_version,
+                    owner,
+                    removes_others,
+                )
             }
             Change::RemoveFinalizer(_) | Change::Unblock(_) => None,
         };

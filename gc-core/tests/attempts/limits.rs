@@ -299,34 +299,60 @@ fn o1_busy_dependent_needs_an_existing_other_owner() {
 /// confirms that the first of them exists.
 #[test]
 fn o1_late_watch_hides_none_of_many_owners() {
-    let orphan = |known_to: &str| {
-        let owners: String = (0..16).map(|n| format!("{known_to} cm/x{n} @ns uid=x{n}\n")).collect();
-        let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
-        let objects = format!(
-            "{owners}both cm/d @ns uid=d owners=[cm/o#o{references}]
-             both cm/o @ns uid=o finalizers=[orphan] deleting"
-        );
-        World::new(&objects).orphan("o")
-    };
-    assert_eq!(orphan("both"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
-    assert!(matches!(orphan("graph"), Outcome::Retry(_)));
+    assert_eq!(
+        World::new(&dependent_of_17_owners("both")).orphan("o"),
+        Outcome::Forget(Why::FinalizerRemoved("orphan"))
+    );
+    assert!(matches!(World::new(&dependent_of_17_owners("graph")).orphan("o"), Outcome::Retry(_)));
 }
 
 /// A `DeleteAttempt` for the dependent also removes the reference to `o`, which is being deleted with Orphan. The graph
 /// may be stale, so the attempt must first confirm with a read that one of the 16 other owners exists.
 #[test]
 fn o1_delete_attempt_confirms_one_of_many_owners() {
-    let attempt = |known_to: &str| {
-        let owners: String = (0..16).map(|n| format!("{known_to} cm/x{n} @ns uid=x{n}\n")).collect();
-        let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
-        let objects = format!(
-            "{owners}both cm/d @ns uid=d owners=[cm/o#o{references}]
-             both cm/o @ns uid=o finalizers=[orphan] deleting"
-        );
-        World::new(&objects).attempt("d")
-    };
-    assert_eq!(attempt("both"), Outcome::Forget(Why::ReferencesRemoved(1)));
-    assert!(attempt("graph").to_string().contains("a read did not find owner ConfigMap.v1 ns/x0"));
+    assert_eq!(
+        World::new(&dependent_of_17_owners("both")).attempt("d"),
+        Outcome::Forget(Why::ReferencesRemoved(1))
+    );
+    let end = World::new(&dependent_of_17_owners("graph")).attempt("d");
+    assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/x0"));
+}
+
+/// `x0` is confirmed, and then deleted with Orphan. The server refuses the format of the first patch. The second patch
+/// must keep the reference to `x0`, because no read has confirmed any other owner.
+#[test]
+fn o1_patch_after_415_keeps_the_confirmed_owner() {
+    let mut world = World::new(&format!(
+        "{}\n#2 415\nafter #2 both cm/x0 @ns uid=x0 rv=2 finalizers=[orphan] deleting",
+        dependent_of_17_owners("both")
+    ));
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    let transcript = world.transcript();
+    assert!(
+        transcript.contains("ownerReferences/0") && !transcript.contains("ownerReferences/1"),
+        "{transcript}"
+    );
+}
+
+#[test]
+fn o1_owner_with_impossible_name_needs_no_confirmation() {
+    let name = "-".repeat(2_400);
+    let mut world = World::new(&format!(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/{name} @ns uid=s
+         both cm/d @ns uid=d owners=[cm/o#o cm/{name}#s]"
+    ));
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+}
+
+/// The objects `d`, its orphaning owner `o`, and 16 other owners. `known_to` is `both` or `graph`.
+fn dependent_of_17_owners(known_to: &str) -> String {
+    let owners: String = (0..16).map(|n| format!("{known_to} cm/x{n} @ns uid=x{n}\n")).collect();
+    let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
+    format!(
+        "{owners}both cm/d @ns uid=d owners=[cm/o#o{references}]
+         both cm/o @ns uid=o finalizers=[orphan] deleting"
+    )
 }
 
 /// Owner `lost` is gone, but still in the graph, so the attempt assumes that it exists. Later in the attempt, a watch

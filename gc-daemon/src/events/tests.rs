@@ -167,7 +167,7 @@ fn s9_events_on_many_objects_do_not_suppress_others() {
     }
     assert_eq!(recent.admit(&note("one more", "1"), later), Admission::Post);
     assert_eq!(recent.admit(&note("one more", "1"), later), Admission::Repeat);
-    // Object "0" was the oldest, so it was evicted to make room. Its event no longer counts as a repeat.
+    // Object "0" was the oldest, so it was evicted. Its event no longer counts as a repeat.
     assert_eq!(recent.admit(&note("0", "1"), later), Admission::Post);
     assert_eq!(recent.objects.len(), OBJECTS_MAX);
 }

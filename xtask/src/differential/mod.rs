@@ -82,7 +82,7 @@ const AT_ONCE: usize = 30;
 /// In a run with at least this number of histories, each [`Feature`] must occur.
 const MANY: u64 = 60;
 /// The timeouts of the wait after each burst. A collector normally finishes within seconds, so these timeouts leave
-/// room for several retries with back-off.
+/// time for several retries with back-off.
 const SETTLE_TIMES: SettleTimes = SettleTimes {
     quiet: Duration::from_secs(1),
     stale: Duration::from_secs(15),

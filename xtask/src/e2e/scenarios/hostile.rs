@@ -76,7 +76,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
     let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
     in_parallel(16, PAGE_SIZE - 1, create)?;
-    // There is room for one more object on the first page. In the first round, this is `c~`, whose `~` becomes a byte
+    // One more object fits on the first page. In the first round, this is `c~`, whose `~` becomes a byte
     // that is not valid UTF-8. In the second round, it is the long name, which sorts before `c~`.
     for (round, name) in ["c~".to_owned(), "b".repeat(7_000)].iter().enumerate() {
         let meta =
