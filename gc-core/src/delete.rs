@@ -249,9 +249,13 @@ impl DeleteAttempt {
                 self.request_evidence = state.evidence();
                 self.request_evidence
             }
-            // Restart the evidence at the first owner read. The age of the item's own read does not matter, because the
-            // DELETE has the item's resourceVersion as a precondition.
-            Stage::ReadOwner(_, decision) if decision.classes.is_empty() => self.request_evidence,
+            // The age of the item's own read does not matter, because each write has the item's resourceVersion as a
+            // precondition. So the evidence begins with the first owner that is absent or waiting.
+            Stage::ReadOwner(_, decision) | Stage::ConfirmOwner(_, decision, _)
+                if !decision.has_expiring_facts() =>
+            {
+                self.request_evidence
+            }
             _ if is_answered => self.evidence.followed_by(self.request_evidence, &state.clock),
             _ => self.evidence.followed_by(self.evidence, &state.clock),
         };
@@ -576,10 +580,7 @@ impl DeleteAttempt {
                 retry("its owner exists, but no watch has shown it yet".into())
             }
             Verdict::Keep => forget(Why::OwnerAlive),
-            _ if self.evidence.has_expired() => {
-                let reason = "the server answers so slowly that earlier reads have expired";
-                Step::Done(Outcome::RetryAfter(CONFIRM_DELAY, reason.into()))
-            }
+            _ if self.evidence.has_expired() => retry_expired(),
             Verdict::Delete { .. } if has_stopped_waiting(state, &decision) => {
                 retry("an owner has left foreground deletion since it was read".into())
             }
@@ -617,10 +618,11 @@ impl DeleteAttempt {
         let uid = decision.live.owner_references.get(index).map(|it| it.uid.clone());
         let exists = matches!(&reply, Reply::Object(live) | Reply::Malformed(live)
             if uid.as_ref() == Some(&live.uid) && !live.is_in_foreground_deletion());
-        if exists && !self.evidence.has_expired() {
-            return self.patch_references(state, item, decision);
+        match exists {
+            true if self.evidence.has_expired() => return retry_expired(),
+            true => return self.patch_references(state, item, decision),
+            false => self.decisions += 1,
         }
-        self.decisions += 1;
         if DECISIONS_MAX < self.decisions {
             return retry(format!("the owners of {} keep changing", item.target));
         }
@@ -738,6 +740,16 @@ impl Decision {
             .position(|class| is_at_risk && !self.has_unreadable_owner && *class == Class::Solid)
     }
 
+    /// Whether an owner was found absent or waiting so far. A restore from a backup can make such a fact wrong (S7).
+    fn has_expiring_facts(&self) -> bool {
+        self.classes.iter().zip(&self.facts).any(|(class, fact)| match class {
+            Class::Solid => false,
+            // A read gives this class to an owner that it has not found in another API version.
+            Class::Orphaned => fact.source != FactSource::Watch,
+            Class::Dangling | Class::Waiting => true,
+        })
+    }
+
     /// Counts the next owner as existing, although it cannot be read. Its reference stays and keeps the object alive.
     /// Otherwise such a reference would block the deletion of an owner that orphans the object (O1).
     fn add_unreadable(&mut self, now: Duration) {
@@ -852,4 +864,9 @@ fn forget(why: Why) -> Step {
 
 fn retry(reason: String) -> Step {
     Step::Done(Outcome::Retry(reason))
+}
+
+fn retry_expired() -> Step {
+    let reason = "the server answers so slowly that earlier reads have expired";
+    Step::Done(Outcome::RetryAfter(CONFIRM_DELAY, reason.into()))
 }

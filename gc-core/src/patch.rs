@@ -38,7 +38,7 @@ pub(crate) fn edit_references(
     let references = live.owner_references.iter().enumerate();
     let edits: Vec<(usize, Edit)> =
         references.clone().filter_map(|(i, reference)| Some((i, edit(i, reference)?))).collect();
-    if state.supports_strategic_merge(&target.resource) && has_few_unique_owners(live) {
+    if state.supports_strategic_merge(&target.resource) && can_merge(&live.owner_references, &edit) {
         let edits =
             references.filter_map(|(i, reference)| Some(merge_one(&reference.uid, edit(i, reference)?)));
         return strategic(target, Uid::new(&live.uid), &live.resource_version, edits);
@@ -65,15 +65,16 @@ pub(crate) fn edit_references(
     at_version(target, live, PatchedField::OwnerReferences, operations)
 }
 
-/// Whether the references of `live` allow a strategic merge patch. Such a patch is slow if there are many references,
-/// and needs unique UIDs, because it identifies each reference by its UID.
-fn has_few_unique_owners(live: &ObjectMeta) -> bool {
-    if STRATEGIC_REFERENCES_MAX < live.owner_references.len() {
+/// Whether a strategic merge patch can make these edits. Such a patch is slow if there are many references. It
+/// identifies references by UID, so it can only keep or remove all references with the same UID.
+fn can_merge(references: &[OwnerReference], edit: impl Fn(usize, &OwnerReference) -> Option<Edit>) -> bool {
+    if STRATEGIC_REFERENCES_MAX < references.len() {
         return false;
     }
-    let mut uids: Vec<&str> = live.owner_references.iter().map(|r| r.uid.as_str()).collect();
-    uids.sort_unstable();
-    uids.windows(2).all(|pair| pair[0] != pair[1])
+    let mut edits: Vec<_> = references.iter().enumerate().map(|(i, it)| (&it.uid, edit(i, it))).collect();
+    edits.sort_unstable_by_key(|(uid, _)| *uid);
+    let mut duplicates = edits.windows(2).filter(|pair| pair[0].0 == pair[1].0);
+    duplicates.all(|pair| pair[0].1 == pair[1].1 && pair[0].1 != Some(Edit::Unblock))
 }
 
 fn merge_one(owner: &str, edit: Edit) -> Value {

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use gc_client::Error;
 use gc_core::{Request, State};
 use gc_graph::Uid;
-use gc_queue::{Queue, Snapshot};
+use gc_queue::{Config, Limit, Queue, RateLimiter, Snapshot, TokenBucket};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{
     DescriptorEncoder, EncodeCounterValue, EncodeGaugeValue, EncodeLabelSet, EncodeMetric, MetricEncoder,
@@ -44,6 +44,12 @@ pub const OPEN_METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; versi
 /// The content type of [`Metrics::prometheus_text`].
 pub const PROMETHEUS_TEXT_CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;
 
+/// The longest back-off of an object that cannot be deleted, as in client-go.
+const DELETE_BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
+/// The longest back-off of an owner that is deleted with Orphan. No event requeues the owner when somebody repairs or
+/// deletes the dependent that could not be orphaned.
+const ORPHAN_BACK_OFF_MAX: Duration = Duration::from_secs(60);
+
 /// The state that the daemon's threads share and that each scrape reads. Clones refer to the same data.
 #[derive(Clone, Debug)]
 pub struct Sources {
@@ -69,14 +75,23 @@ pub struct Sources {
     pub failures: Arc<Failures>,
 }
 
+/// Creates a queue with client-go's rate limits for controllers, and the given maximum back-off.
+fn queue(back_off_max: Duration) -> Queue<Uid> {
+    let back_off = Limit::Exponential { base: Duration::from_millis(5), max: back_off_max };
+    let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
+    // An event ends an object's back-off early. Tenants can cause events, so an early retry must not lengthen the
+    // back-off (F2).
+    Queue::new(Config { rate_limiter: RateLimiter::new(limit).ignoring_early_retries(), ..Config::default() })
+}
+
 impl Sources {
     /// Creates the initial shared state. `workers` is the value of `--concurrent-gc-syncs`, from which the circuit
     /// breaker derives its concurrency limits.
     pub fn new(state: State, workers: usize) -> Sources {
         Sources {
             state: Arc::new(Mutex::new(state)),
-            to_delete: Queue::default(),
-            to_orphan: Queue::default(),
+            to_delete: queue(DELETE_BACK_OFF_MAX),
+            to_orphan: queue(ORPHAN_BACK_OFF_MAX),
             waiting_owners: WaitingOwners::default(),
             namespaces: Queue::default(),
             permits: Arc::new(Permits::new(workers)),

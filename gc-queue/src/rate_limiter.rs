@@ -80,6 +80,7 @@ pub struct RateLimiter {
     limit: Limit,
     max_delay: Duration,
     jitter: Option<Jitter>,
+    pub(crate) ignores_early_retries: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -100,13 +101,37 @@ impl Default for RateLimiter {
 impl RateLimiter {
     /// Creates a limiter without a maximum delay and without jitter.
     pub fn new(limit: Limit) -> Self {
-        Self { limit, max_delay: Duration::MAX, jitter: None }
+        Self { limit, max_delay: Duration::MAX, jitter: None, ignores_early_retries: false }
     }
 
     /// Sets the longest delay (before jitter), whatever the limit returns.
     #[must_use]
     pub fn with_max_delay(mut self, max_delay: Duration) -> Self {
         self.max_delay = max_delay;
+        self
+    }
+
+    /// Makes an item's delay grow only after the item has waited for its previous delay. By default, as in client-go,
+    /// every requeue counts: an item that is added 18 times during a short outage then waits for 1000 s.
+    ///
+    /// ```
+    /// use gc_queue::{RateLimiter, WorkQueue};
+    /// use std::time::Duration;
+    ///
+    /// let now = Duration::ZERO;
+    /// let mut queue = WorkQueue::new(RateLimiter::default().ignoring_early_retries());
+    /// for _ in 0..18 {
+    ///     queue.add(now, "busy");
+    ///     queue.get(now);
+    ///     queue.add_rate_limited(now, "busy");
+    ///     queue.done(now, &"busy");
+    /// }
+    /// assert_eq!(queue.next_ready(now), Some(Duration::from_millis(5)));
+    /// assert_eq!(queue.num_requeues(&"busy"), 18);
+    /// ```
+    #[must_use]
+    pub fn ignoring_early_retries(mut self) -> Self {
+        self.ignores_early_retries = true;
         self
     }
 

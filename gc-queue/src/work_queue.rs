@@ -98,10 +98,18 @@ struct Entry<T> {
     /// The number of rate-limited adds since the item was last forgotten. It saturates at 16 bits, which keeps the
     /// entry small.
     requeues: u16,
+    /// How many of these adds were followed by their full delay.
+    elapsed_delays: u16,
     /// The item is ready, or is being processed and becomes ready when it is done.
     pending: bool,
     /// Whether the item is delayed by the rate limiter and holds a token.
     reserved: bool,
+}
+
+impl<T> Entry<T> {
+    fn forget(&mut self) {
+        (self.requeues, self.elapsed_delays) = (0, 0);
+    }
 }
 
 /// What to do with an item before it is marked as done.
@@ -232,7 +240,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Resets the item's requeue count, after a success or when the caller gives up.
     pub fn forget(&mut self, item: &T) {
         if let Some(slot) = self.find(item) {
-            self.entries[slot as usize].requeues = 0;
+            self.entries[slot as usize].forget();
         } else {
             self.remembered.take(item);
         }
@@ -299,7 +307,10 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     pub fn advance(&mut self, now: Duration) {
         self.now = self.now.max(to_nanos(now));
         while let Some((slot, at)) = self.waiting.pop_due(self.now) {
-            self.entries[slot as usize].reserved = false;
+            let entry = &mut self.entries[slot as usize];
+            if std::mem::take(&mut entry.reserved) {
+                entry.elapsed_delays = entry.elapsed_delays.saturating_add(1);
+            }
             self.make_pending(slot, at);
         }
     }
@@ -408,7 +419,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     pub(crate) fn done_slot(&mut self, now: Duration, slot: u32, last_step: LastStep) {
         self.advance(now);
         match last_step {
-            LastStep::Forget => self.entries[slot as usize].requeues = 0,
+            LastStep::Forget => self.entries[slot as usize].forget(),
             LastStep::AddAfter(delay) if !self.shutting_down => _ = self.delay_slot(slot, delay),
             LastStep::AddRateLimited if !self.shutting_down => _ = self.rate_limit_slot(slot),
             LastStep::Nothing | LastStep::AddAfter(_) | LastStep::AddRateLimited => {}
@@ -435,7 +446,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     fn rate_limit_slot(&mut self, slot: u32) -> bool {
         self.counters.retries_total += 1;
         let entry = &mut self.entries[slot as usize];
-        let (requeues, flow) = (entry.requeues, entry.flow);
+        let (requeues, elapsed_delays, flow) = (entry.requeues, entry.elapsed_delays, entry.flow);
         entry.requeues = requeues.saturating_add(1);
         if entry.pending {
             return false;
@@ -443,8 +454,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         // If the item has a token, give it back before taking a new one. Otherwise its own reservation would lengthen
         // its delay.
         let held_token = self.release_token(slot);
-        let delay = self.ready.rate_limiter(flow).when(to_duration(self.now), u32::from(requeues));
+        let rate_limiter = self.ready.rate_limiter(flow);
+        let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
+        let delay = rate_limiter.when(to_duration(self.now), u32::from(counted));
         if delay.is_zero() {
+            self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
             return self.make_pending(slot, self.now);
         }
         let at = self.now.saturating_add(to_nanos(delay));
@@ -511,6 +525,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         vacant.insert(Place { hash, slot });
         let entry = Entry {
             requeues: self.remembered.take(&item).unwrap_or(0).try_into().unwrap_or(u16::MAX),
+            elapsed_delays: 0,
             flow: self.ready.join(flow),
             item: Some(item),
             hash,

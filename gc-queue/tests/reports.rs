@@ -340,3 +340,33 @@ fn q3_every_delayed_add_counts_as_retry() {
     let metrics = queue.metrics(Duration::ZERO);
     assert_eq!((metrics.adds_total, metrics.retries_total), (1, 5));
 }
+
+/// Adds the item, lets its attempt fail, and returns the delay until the retry.
+fn fail(queue: &mut WorkQueue<&'static str>, now: Duration) -> Duration {
+    queue.add(now, "item");
+    assert_eq!(queue.get(now), Some("item"));
+    queue.add_rate_limited(now, "item");
+    queue.done(now, &"item");
+    queue.next_ready(now).unwrap().saturating_sub(now)
+}
+
+#[test]
+fn f2_only_elapsed_delays_lengthen_the_back_off() {
+    let mut queue = WorkQueue::new(RateLimiter::default().ignoring_early_retries());
+    let mut delays_ms = |times_ms: &[u64]| -> Vec<u128> {
+        let delays = times_ms.iter().map(|ms| fail(&mut queue, Duration::from_millis(*ms)).as_millis());
+        let delays = delays.collect();
+        queue.forget(&"item");
+        delays
+    };
+    assert_eq!(delays_ms(&[0, 5, 15, 16, 17, 37]), [5, 10, 20, 20, 20, 40]);
+    assert_eq!(delays_ms(&[38, 43]), [5, 10], "`forget` resets the back-off");
+}
+
+#[test]
+fn f2_delay_of_zero_counts_as_elapsed() {
+    let slow = Duration::from_secs(1);
+    let limit = Limit::FastSlow { fast: Duration::ZERO, slow, max_fast_attempts: 1 };
+    let mut queue = WorkQueue::new(RateLimiter::new(limit).ignoring_early_retries());
+    assert_eq!([fail(&mut queue, START), fail(&mut queue, START)], [Duration::ZERO, slow]);
+}

@@ -49,7 +49,7 @@ pub fn namespaced(group: &str, version: &str, resource: &str, kind: &str) -> Api
     }
 }
 
-fn cluster_scoped(group: &str, version: &str, resource: &str, kind: &str) -> ApiResource {
+pub fn cluster_scoped(group: &str, version: &str, resource: &str, kind: &str) -> ApiResource {
     ApiResource { namespaced: false, ..namespaced(group, version, resource, kind) }
 }
 

@@ -418,8 +418,40 @@ fn o1_unresolvable_duplicate_hides_no_lost_owner() {
         both node/owner uid=o finalizers=[orphan] deleting
         orphan o
         > read nodes child -> c v1; read nodes lost -> 404
-        > patch nodes child c v1 remove ownerReferences/2 remove ownerReferences/1 remove ownerReferences/0 -> c v1'
+        > patch nodes child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"l"},{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"c"}} -> c v1'
         > - c: stays; 3 owner references removed; read nodes owner -> o v1
         > patch nodes owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
+    "#]]);
+}
+
+/// Each read takes three seconds, so the read of the dependent is too old for a proof when the other owner is confirmed.
+/// The patch needs no proof, because it removes only the reference to the orphaning owner.
+#[test]
+fn o1_slow_reads_do_not_prevent_orphaning() {
+    check_from_graph(expect![[r#"
+        both cm/child @ns uid=c owners=[cm/owner#o cm/other#p]
+        both cm/other @ns uid=p
+        both cm/owner @ns uid=o finalizers=[orphan] deleting
+        slow 3
+        orphan o
+        > read ns/child -> c v1; read ns/other -> p v1
+        > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"c"}} -> c v1'
+        > - c: stays; 1 owner references removed; read ns/owner -> o v1
+        > patch ns/owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
+    "#]]);
+}
+
+#[test]
+fn o1_slow_read_of_unwatched_owner_allows_orphaning() {
+    check_from_graph(expect![[r#"
+        both cm/child @ns uid=c owners=[cm/owner#o cm/other#p]
+        live cm/other @ns uid=p
+        both cm/owner @ns uid=o finalizers=[orphan] deleting
+        slow 3
+        orphan o
+        > read ns/child -> c v1; read ns/other -> p v1; read ns/other -> p v1
+        > patch ns/child {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"c"}} -> c v1'
+        > - c: stays; 1 owner references removed; read ns/owner -> o v1
+        > patch ns/owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
     "#]]);
 }

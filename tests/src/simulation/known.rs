@@ -319,7 +319,11 @@ pub const KNOWN: &[Known] = &[
         "StrategicTakesAll",
         211..2_000,
         &[Check::ReferenceRemoved],
-        &[Edit::Replace { file: PATCH, old: "uids.windows(2).all(|pair| pair[0] != pair[1])", new: "true" }],
+        &[Edit::Replace {
+            file: PATCH,
+            old: "pair[0].1 == pair[1].1 && pair[0].1 != Some(Edit::Unblock)",
+            new: "true",
+        }],
     ),
     Known {
         ignored: &[Check::Precondition],

@@ -59,13 +59,14 @@ enum Run {
     Last(fn(&mut Rig, &Api) -> Result<String, Failure>),
 }
 
-static ALL: [Check; 35] = [
+static ALL: [Check; 36] = [
     Check { name: "delete-preconditions", run: Run::Healthy(writes::delete_preconditions) },
     Check { name: "delete-on-a-stale-server", run: Run::Stale(writes::on_a_stale_server) },
     Check { name: "patch-preconditions", run: Run::Healthy(writes::patch_preconditions) },
     Check { name: "uids", run: Run::Healthy(writes::uids) },
     Check { name: "object-versions", run: Run::Healthy(writes::object_versions) },
     Check { name: "named-404", run: Run::Throughout(reads::named_404) },
+    Check { name: "unreadable-kinds", run: Run::Healthy(reads::unreadable_kinds) },
     Check { name: "reads-are-current", run: Run::Throughout(reads::reads_are_current) },
     Check { name: "lists-are-current", run: Run::Throughout(reads::lists_are_current) },
     Check { name: "pages", run: Run::Healthy(reads::pages) },

@@ -82,6 +82,23 @@ fn keep_changing(servers: &Servers, resource: &ApiResource) -> usize {
     changes
 }
 
+pub fn unreadable_kinds(servers: &Servers) -> Result<String, Failure> {
+    let resources = [
+        kinds::cluster_scoped("authentication.k8s.io", "v1", "tokenreviews", "TokenReview"),
+        kinds::cluster_scoped("", "v1", "componentstatuses", "ComponentStatus"),
+        kinds::namespaced("", "v1", "bindings", "Binding"),
+    ];
+    let mut codes = Vec::new();
+    for resource in &resources {
+        let path = resource.path(NAMESPACE, "nobody");
+        match get(&servers.first, &path) {
+            Reply::Refused(status) if [404, 405].contains(&status.code) => codes.push(status.code),
+            other => return Err(Failure::new(format!("{path}: {other}"))),
+        }
+    }
+    Ok(format!("answered with {codes:?}"))
+}
+
 pub fn reads_are_current(servers: &Servers) -> Result<String, Failure> {
     each_change_shows(servers, &|api, resource, name| match get(api, &resource.path(NAMESPACE, name)) {
         Reply::Ok(found) => Some(version_of(&found)),

@@ -399,16 +399,18 @@ fn is_gone_without_finalizers(servers: &Servers, made: &CreatedObject) -> Result
 }
 
 pub fn strategic_merge(servers: &Servers) -> Result<String, Failure> {
-    let reference = |uid: &str| json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": uid, "uid": uid });
-    let owners = |uids: &[&str]| uids.iter().copied().map(reference).collect::<Vec<Value>>();
+    // The UID is the first letter of the name, so `b` and `b2` have the same UID.
+    let reference =
+        |name: &str| json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": name, "uid": name.get(..1) });
+    let owners = |names: &[&str]| names.iter().copied().map(reference).collect::<Vec<Value>>();
     let resources = [kinds::config_map(), kinds::pod(), kinds::service()];
     for resource in &resources {
-        let before = json!({ "ownerReferences": owners(&["d", "b", "a", "c"]) });
+        let before = json!({ "ownerReferences": owners(&["d", "b", "a", "a2", "c", "b2"]) });
         let made = servers.create(resource, before)?;
         for (gone, remain) in [
-            (&["b"][..], &["d", "a", "c"][..]),
-            (&["unknown"], &["d", "a", "c"]),
-            (&["c", "unknown", "d"], &["a"]),
+            (&["b", "b"][..], &["d", "a", "a2", "c"][..]),
+            (&["unknown"], &["d", "a", "a2", "c"]),
+            (&["c", "unknown", "d"], &["a", "a2"]),
         ] {
             let change: Value = gone.iter().map(|uid| json!({ "$patch": "delete", "uid": uid })).collect();
             let body = json!({ "metadata": { "uid": meta(&made.value, "uid"), "ownerReferences": change } });

@@ -66,6 +66,7 @@ pub const ALL: &[Scenario] = &[
     own("broken_conversion_webhook", trouble::broken_conversion_webhook),
     // kube-controller-manager watches only the preferred version.
     own("unconvertible_object", trouble::unconvertible_object).not_for_reference(),
+    own("busy_object_during_outage", trouble::busy_object_during_outage).not_for_reference(),
     own("aggregated_api_down", trouble::aggregated_api_down),
     // kube-controller-manager has neither these flags nor these log lines.
     own("ttl_for_namespaces", input::ttl_for_namespaces).not_for_reference(),

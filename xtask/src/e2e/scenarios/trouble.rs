@@ -5,10 +5,10 @@ use serde_json::json;
 use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::chains::Chain;
-use crate::e2e::world::World;
+use crate::e2e::world::{DEADLINE, World};
 use crate::failure::Failure;
 use crate::kinds::{self, simple_definition};
-use crate::poll::Poll;
+use crate::poll::{self, Poll};
 
 const NO_WEBHOOK: &str = "https://127.0.0.1:1/convert";
 
@@ -114,6 +114,55 @@ pub fn aggregated_api_down(world: &mut World<'_>) -> Result<(), Failure> {
     world.start_collector()?;
     collects(world, "started-while-down")?;
     world.all_stay(&[&child])
+}
+
+/// F2: each change of an object causes an attempt. If these attempts fail during a short outage, the object must not wait
+/// for the longest back-off afterwards.
+pub fn busy_object_during_outage(world: &mut World<'_>) -> Result<(), Failure> {
+    const CHANGES: usize = 25;
+    world.start_collector()?;
+    let owner = world.config_map("owner").create()?;
+    let busy = world.config_map("busy").owner(&owner).create()?;
+    let binding = refuse_deletion(world, &busy)?;
+    for i in 0..CHANGES {
+        let deletes = |world: &World<'_>| world.metric("gc_requests_total", "verb=\"DELETE\"");
+        let before = deletes(world)?;
+        world.set_owners(
+            &busy,
+            &[kinds::owner_reference(&kinds::config_map(), "nobody", &format!("absent-{i}"), false)],
+        )?;
+        poll::eventually("gc-daemon tries to delete the object", DEADLINE, || {
+            Ok(if before < deletes(world)? { Poll::Done(()) } else { Poll::NotYet(format!("change {i}")) })
+        })?;
+    }
+    world.exist(&[&busy])?;
+    world.api().delete(&binding, Policy::Background)?;
+    world.all_gone(&[&busy])
+}
+
+/// Makes the API server refuse the deletion of a ConfigMap. Returns the path of the binding that enforces this.
+fn refuse_deletion(world: &mut World<'_>, object: &Object) -> Result<String, Failure> {
+    const NAME: &str = "gc-e2e-refuse-deletion";
+    let path = |resource: &str| format!("/apis/admissionregistration.k8s.io/v1/{resource}");
+    let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["DELETE"], "resources": ["configmaps"] });
+    let policy = json!({
+        "matchConstraints": { "resourceRules": [rule] },
+        "validations": [{ "expression": format!("oldObject.metadata.uid != '{}'", object.uid), "reason": "Forbidden" }],
+    });
+    let binding = json!({ "policyName": NAME, "validationActions": ["Deny"] });
+    for (resource, spec) in
+        [("validatingadmissionpolicies", policy), ("validatingadmissionpolicybindings", binding)]
+    {
+        world.remove_at_the_end(format!("{}/{NAME}", path(resource)));
+        world.api().create(&path(resource), &json!({ "metadata": { "name": NAME }, "spec": spec }))?;
+    }
+    world.eventually("the API server applies the policy", |api| {
+        Ok(match api.delete_with(&object.path, &json!({ "dryRun": ["All"] })) {
+            Err(failure) if failure.to_string().contains(NAME) => Poll::Done(()),
+            other => Poll::NotYet(format!("{other:?}")),
+        })
+    })?;
+    Ok(format!("{}/{NAME}", path("validatingadmissionpolicybindings")))
 }
 
 /// Checks that background and foreground deletion still work for a Deployment, its ReplicaSet and its Pod.
