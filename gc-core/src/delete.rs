@@ -6,7 +6,7 @@ use gc_graph::{Coordinate, Node, Uid, quoted};
 
 use crate::blocking_cycle::owners_in_a_cycle;
 use crate::classify::Known;
-use crate::evidence::{Evidence, WAITING_AGE_MAX};
+use crate::evidence::{EVIDENCE_VOID, Evidence, WAITING_AGE_MAX};
 use crate::journal::{FactSource, OwnerFact, Reason};
 use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
@@ -217,9 +217,7 @@ impl DeleteAttempt {
         self.update_evidence(state, &stage, reply.is_some());
         let step = match (stage, Reply::require_uid(reply)) {
             (Stage::Done(outcome), _) => Step::Done(outcome),
-            _ if state.clock.is_void(self.evidence) => {
-                retry("the server was restored from a backup: earlier reads no longer count".into())
-            }
+            _ if state.clock.is_void(self.evidence) => retry(EVIDENCE_VOID.into()),
             (Stage::Start, _) => self.start(state),
             (Stage::Release(patch), reply) => self.release(state, patch, reply),
             (Stage::ReadItem(item), None) if self.is_before_release => self.read_item(item),

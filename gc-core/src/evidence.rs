@@ -20,6 +20,9 @@ pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
 /// It covers about one read and one delete, which is enough for many dependents to share the read.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
+/// Why an attempt ends if its evidence is from an earlier epoch.
+pub(crate) const EVIDENCE_VOID: &str = "the server was restored from a backup: earlier reads no longer count";
+
 /// The age of one or several facts about the objects on the API server, and the epoch to which they belong.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evidence {

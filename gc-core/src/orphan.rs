@@ -15,7 +15,7 @@ use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::classify::{Known, is_orphaning_in, is_possible_name};
-use crate::evidence::Evidence;
+use crate::evidence::{EVIDENCE_VOID, Evidence};
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
 use crate::{
@@ -46,6 +46,8 @@ const CLASSIFIED_OWNERS_MAX: usize = 1_000;
 /// How often an owner with a malformed dependent is checked again. If that dependent is in the graph, the check costs
 /// no request.
 const MALFORMED_RETRY: Duration = Duration::from_secs(10);
+
+const POLICY_CHANGED: &str = "its owner is no longer being orphaned";
 
 /// The next step of an [`OrphanAttempt`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -208,8 +210,7 @@ impl OrphanAttempt {
             // The search for dependents can take minutes, so the server may have been restored since the owner was
             // read.
             Some(_) if state.clock.is_void(self.request_evidence) => {
-                let reason = "the server was restored from a backup: earlier reads no longer count";
-                OrphanStep::Done(Outcome::Retry(reason.into()))
+                OrphanStep::Done(Outcome::Retry(EVIDENCE_VOID.into()))
             }
             Some(removal) => self.remove_finalizer(state, removal, reply),
             None => self.start(state),
@@ -374,27 +375,16 @@ impl OrphanAttempt {
         if let Some(node) = state.graph().get(&dependent.uid) {
             self.released.insert(dependent.uid.clone(), node.version());
         }
-        let mut patch = PatchAttempt::new(state, dependent.clone(), Change::RemoveOwner(self.uid.clone()));
-        // Without a numeric resourceVersion in the graph, only a read shows that the graph is current.
-        let needs_check = |node: Node<'_>| {
-            node.version() == 0 && !node.is_malformed() || !has_many_owners(node) && has_other_owners(node)
-        };
-        let other_owners = (!was_owned || state.graph().get(&dependent.uid).is_some_and(needs_check))
-            .then(|| DeleteAttempt::before_release(state, dependent.clone()).map(Box::new))
-            .flatten();
-        if let (None, Some(patch)) = (&other_owners, &mut patch) {
-            // The graph shows no other owners to check, but it may be stale. So use the graph's resourceVersion as a
-            // precondition of the patch.
-            let node = state.graph().get(&dependent.uid);
-            patch.graph_version = node.map(Node::version).filter(|version| *version != 0);
-        }
+        let owner = self.uid.clone();
         ReleaseAttempt {
             dependent,
-            owner: self.uid.clone(),
+            owner,
             was_owned,
-            other_owners,
+            evidence: state.evidence(),
+            starts: 0,
+            other_owners: None,
             confirming: None,
-            patch,
+            patch: None,
         }
     }
 
@@ -442,7 +432,7 @@ fn has_other_owners(dependent: Node<'_>) -> bool {
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
 }
 
-fn has_many_owners(dependent: Node<'_>) -> bool {
+pub(crate) fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
@@ -516,6 +506,10 @@ pub struct ReleaseAttempt {
     owner: Uid,
     /// Whether the graph had the owner reference when the attempt was created.
     was_owned: bool,
+    /// The epoch in which the owner was orphaning its dependents.
+    evidence: Evidence,
+    /// The attempt starts a second time if the server needs another type of patch.
+    starts: u8,
     /// A nested attempt that runs first. It checks the other owners, and removes the references to absent, waiting and
     /// orphaning owners in one patch. Its DELETE requests are never sent.
     other_owners: Option<Box<DeleteAttempt>>,
@@ -543,6 +537,9 @@ impl ReleaseAttempt {
     pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
+        if let Some(reason) = self.reason_to_stop(state) {
+            return Step::Done(Outcome::Retry(reason.into()));
+        }
         if let Some((uid, next)) = self.confirming.take() {
             return match reply {
                 Some(Reply::Object(live) | Reply::Malformed(live))
@@ -556,17 +553,19 @@ impl ReleaseAttempt {
                 }
             };
         }
-        if self.patch.as_ref().is_some_and(|patch| patch.shows_stale_graph(reply.as_ref())) {
+        let falls_back = |patch: &PatchAttempt| patch.fall_back_to_json(state, reply.as_ref());
+        if self.starts == 0 || self.starts == 1 && self.patch.as_ref().is_some_and(falls_back) {
+            self.start(state);
+            reply = None;
+        } else if self.patch.as_ref().is_some_and(|patch| patch.shows_stale_graph(reply.as_ref())) {
             // The graph is stale, so the dependent may have other owners after all.
-            self.other_owners = DeleteAttempt::before_release(state, self.dependent.clone()).map(Box::new);
-            self.patch =
-                PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()));
+            self.check_other_owners(state);
             reply = None;
         }
         if let Some(attempt) = &mut self.other_owners {
             match attempt.step(state, now, reply.take()) {
                 Step::Call(Request::Delete { .. }) => {
-                    return Step::Done(Outcome::Retry("its owner is no longer being orphaned".into()));
+                    return Step::Done(Outcome::Retry(POLICY_CHANGED.into()));
                 }
                 Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)))
                     if state.owners.is_uid_orphaned(&self.owner) =>
@@ -580,6 +579,45 @@ impl ReleaseAttempt {
             }
         }
         self.remove_reference(state, reply)
+    }
+
+    /// Why the owner may not be orphaning its dependents any more. The checks of the other owners could then count this
+    /// owner as the one that keeps the dependent alive.
+    fn reason_to_stop(&self, state: &State) -> Option<&'static str> {
+        if state.clock.is_void(self.evidence) {
+            return Some(EVIDENCE_VOID);
+        }
+        let is_orphaning = state.is_orphaning(&self.owner, &self.dependent.namespace)
+            || state.owners.is_uid_orphaned(&self.owner);
+        (!is_orphaning).then_some(POLICY_CHANGED)
+    }
+
+    /// Chooses between a check of the other owners and a patch from the graph. The choice is made as late as possible,
+    /// because the other owners can change their policy while this attempt waits in its batch.
+    fn start(&mut self, state: &State) {
+        self.starts += 1;
+        // Without a numeric resourceVersion in the graph, only a read shows that the graph is current.
+        let needs_check = |node: &Node<'_>| {
+            node.version() == 0 && !node.is_malformed() || !has_many_owners(*node) && has_other_owners(*node)
+        };
+        let Some(node) = state.graph().get(self.uid()).filter(|node| self.was_owned && !needs_check(node))
+        else {
+            return self.check_other_owners(state);
+        };
+        self.patch = self.new_patch(state);
+        if let Some(patch) = &mut self.patch {
+            // The graph may be stale, so its resourceVersion is a precondition of the patch.
+            patch.graph_version = Some(node.version()).filter(|version| *version != 0);
+        }
+    }
+
+    fn check_other_owners(&mut self, state: &State) {
+        self.other_owners = DeleteAttempt::before_release(state, self.dependent.clone()).map(Box::new);
+        self.patch = self.new_patch(state);
+    }
+
+    fn new_patch(&self, state: &State) -> Option<PatchAttempt> {
+        PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()))
     }
 
     fn remove_reference(&mut self, state: &mut State, reply: Option<Reply>) -> Step {

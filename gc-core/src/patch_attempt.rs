@@ -4,6 +4,7 @@
 use gc_graph::{Coordinate, Uid};
 
 use crate::evidence::Evidence;
+use crate::orphan::has_many_owners;
 use crate::patch::{self, Edit};
 use crate::{
     ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
@@ -103,12 +104,23 @@ impl PatchAttempt {
         })
     }
 
+    /// Switches the resource to JSON patches if `reply` rejects the type of the patch. Returns whether it did.
+    pub(crate) fn fall_back_to_json(&self, state: &mut State, reply: Option<&Reply>) -> bool {
+        let is_rejected = self.sent == Sent::Patch && reply == Some(&Reply::UnsupportedMediaType);
+        if is_rejected {
+            state.stop_strategic_merge(&self.target.resource);
+        }
+        is_rejected
+    }
+
     fn begin(&mut self, state: &State) -> Step {
         let patch = match &self.change {
             Change::RemoveOwner(owner) => {
-                // The caller checks the remaining owners only before the first patch. One of them may have begun to
-                // orphan the object since then, so a later patch must keep their references.
-                let removes_others = self.sent == Sent::Nothing;
+                // Removing another orphaning owner needs a check of the remaining owners. The caller makes it in the
+                // graph, right before the first patch, if the patch names the graph's version or there are many owners.
+                let is_checked = self.graph_version.is_some()
+                    || state.graph().get(&self.object.uid).is_some_and(has_many_owners);
+                let removes_others = self.sent == Sent::Nothing && is_checked;
                 patch::remove_owners(
                     state,
                     &self.target,

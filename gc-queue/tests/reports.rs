@@ -347,7 +347,7 @@ fn fail(queue: &mut WorkQueue<&'static str>, now: Duration) -> Duration {
     assert_eq!(queue.get(now), Some("item"));
     queue.add_rate_limited(now, "item");
     queue.done(now, &"item");
-    queue.next_ready(now).unwrap().saturating_sub(now)
+    queue.next_ready(now).map_or(Duration::MAX, |at| at.saturating_sub(now))
 }
 
 #[test]

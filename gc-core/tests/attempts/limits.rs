@@ -319,19 +319,16 @@ fn o1_delete_attempt_confirms_one_of_many_owners() {
 }
 
 /// `x0` is confirmed, and then deleted with Orphan. The server refuses the format of the first patch. The second patch
-/// must keep the reference to `x0`, because no read has confirmed any other owner.
+/// removes the reference to `x0`, so a read must confirm another owner first.
 #[test]
-fn o1_patch_after_415_keeps_the_confirmed_owner() {
+fn o1_patch_after_415_confirms_an_owner_again() {
     let mut world = World::new(&format!(
         "{}\n#2 415\nafter #2 both cm/x0 @ns uid=x0 rv=2 finalizers=[orphan] deleting",
         dependent_of_17_owners("both")
     ));
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
     let transcript = world.transcript();
-    assert!(
-        transcript.contains("ownerReferences/0") && !transcript.contains("ownerReferences/1"),
-        "{transcript}"
-    );
+    assert!(transcript.contains("-> 415\nread ns/x1 -> x1 v1\npatch "), "{transcript}");
 }
 
 #[test]
@@ -651,4 +648,19 @@ fn o1_busy_dependent_forgets_an_owner_that_is_gone() {
     let mut world = answering(objects, "conflict", (3..=21).step_by(2));
     let end = world.orphan("o");
     assert_eq!(patches(world, &end), 10);
+}
+
+/// The tenth decision confirms `x`. Then `x` is deleted, and `p` is deleted with Orphan. The patch for `o` must keep the
+/// reference to `p`, so that the release for `p` finds out that `x` is gone.
+#[test]
+fn o1_busy_dependent_keeps_a_later_orphaning_owner() {
+    let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/x @ns uid=x
+         both cm/p @ns uid=p
+         both cm/d @ns uid=d owners=[cm/o#o cm/x#x cm/p#p]
+         after #30 dead cm/x @ns
+         after #30 both cm/p @ns uid=p rv=2 finalizers=[orphan] deleting";
+    let mut world = answering(objects, "conflict", (3..=30).step_by(3));
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(!world.transcript().contains(r#""uid":"p""#), "{}", world.transcript());
 }

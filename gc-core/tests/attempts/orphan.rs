@@ -455,3 +455,52 @@ fn o1_slow_read_of_unwatched_owner_allows_orphaning() {
         > patch ns/owner o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
     "#]]);
 }
+
+/// While `2` waits in its batch, the watch shows that `p` is in foreground deletion. `2` must lose both references.
+#[test]
+fn o1_other_owners_are_checked_after_waiting() {
+    check_from_graph(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/p @ns uid=p finalizers=[orphan] deleting
+        both cm/1 @ns uid=1 owners=[cm/o#o cm/p#p]
+        both cm/2 @ns uid=2 owners=[cm/o#o cm/p#p]
+        after #1 both cm/p @ns uid=p rv=2 finalizers=[foregroundDeletion] deleting
+        orphan o
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"p"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
+        > - 1: stays; 1 owner references removed; read ns/2 -> 2 v1; read ns/p -> p v2
+        > patch ns/2 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"p"}],"resourceVersion":"1","uid":"2"}} -> 2 v1'
+        > - 2: stays; 2 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > = finalizer orphan removed
+    "#]]);
+}
+
+#[test]
+fn o1_other_owners_are_checked_after_a_415() {
+    check_from_graph(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/p @ns uid=p finalizers=[orphan] deleting
+        both w/1 @ns uid=1 owners=[cm/o#o cm/p#p]
+        after #1 both cm/p @ns uid=p rv=2 finalizers=[foregroundDeletion] deleting
+        orphan o
+        > patch widgets.example.com ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"p"}],"resourceVersion":"1","uid":"1"}} -> 415
+        > read widgets.example.com ns/1 -> 1 v1; read ns/p -> p v2
+        > patch widgets.example.com ns/1 1 v1 remove ownerReferences/1 remove ownerReferences/0 -> 1 v1'
+        > - 1: stays; 2 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > = finalizer orphan removed
+    "#]]);
+}
+
+/// The owner gets the policy Foreground, and then Orphan again, which its watch has not shown yet. A read would count it
+/// as an existing owner, and nobody would notice that `x` is gone.
+#[test]
+fn o1_release_stops_after_a_change_of_policy() {
+    check_from_graph(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        graph cm/x @ns uid=x
+        both cm/d @ns uid=d owners=[cm/o#o cm/x#x]
+        after #1 graph cm/o @ns uid=o rv=2 finalizers=[foregroundDeletion] deleting
+        orphan o
+        > read ns/d -> d v1; - d: will be tried again: its owner is no longer being orphaned
+        > = will be tried again: a dependent was not orphaned: its owner is no longer being orphaned
+    "#]]);
+}
