@@ -154,6 +154,11 @@ impl DeleteAttempt {
         Some(DeleteAttempt { is_before_release: true, stage, evidence, ..attempt })
     }
 
+    /// Whether an attempt from [`DeleteAttempt::before_release`] relies on an owner that it has found earlier.
+    pub(crate) fn has_solid_owner(&self) -> bool {
+        self.solid_owner.is_some()
+    }
+
     /// The node's UID.
     pub fn uid(&self) -> &Uid {
         &self.uid
@@ -411,12 +416,9 @@ impl DeleteAttempt {
         if DECISIONS_MAX < self.decisions {
             let is_orphaned =
                 |it: &OwnerReference| state.is_orphaning(&Uid::new(&it.uid), &item.target.namespace);
-            let is_solid =
-                |it: &OwnerReference| self.solid_owner.as_ref() == Some(&it.uid) && !is_orphaned(it);
             let references = &live.owner_references;
-            if self.is_before_release
-                && (references.iter().all(is_orphaned) || references.iter().any(is_solid))
-            {
+            self.solid_owner.take_if(|uid| !references.iter().any(|it| it.uid == *uid && !is_orphaned(it)));
+            if self.is_before_release && (self.has_solid_owner() || references.iter().all(is_orphaned)) {
                 // The object keeps changing, but orphaning it cannot cause its deletion: either another owner exists,
                 // or all owners are orphaning it. So let the caller patch it without a resourceVersion precondition.
                 return forget(Why::OwnerAlive);
@@ -613,10 +615,12 @@ impl DeleteAttempt {
         index: usize,
         reply: Reply,
     ) -> Step {
-        let uid = decision.live.owner_references.get(index).map(|it| it.uid.clone());
-        let exists = matches!(&reply, Reply::Object(live) | Reply::Malformed(live)
-            if uid.as_ref() == Some(&live.uid) && !live.is_in_foreground_deletion());
-        match exists {
+        let reference = decision.live.owner_references.get(index);
+        if reference.is_some_and(|it| state.is_orphaned(it, &item.target.namespace)) {
+            // This owner has begun to remove its reference, so it cannot keep the item alive.
+            return self.read_item(item);
+        }
+        match reference.is_some_and(|it| is_solid_owner(&reply, &it.uid)) {
             true if self.evidence.has_expired() => return retry_expired(),
             true => return self.patch_references(state, item, decision),
             false => self.decisions += 1,
@@ -777,6 +781,11 @@ impl Decision {
 /// object in the same namespace could: a namespaced object cannot own a cluster-scoped one.
 fn may_be_in_a_cycle(node: Node<'_>) -> bool {
     node.dependents().any(|it| it.is_in_foreground_deletion() && it.namespace() == node.namespace())
+}
+
+/// Whether `reply` shows that the owner with this UID exists and does not wait for its dependents.
+pub(crate) fn is_solid_owner(reply: &Reply, uid: &str) -> bool {
+    matches!(reply, Reply::Object(live) | Reply::Malformed(live) if live.uid == uid && !live.is_in_foreground_deletion())
 }
 
 /// Whether `reply` shows that reading this owner again would not help. Some kinds that cannot be watched, such as

@@ -15,7 +15,9 @@ use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::classify::{Known, is_orphaning_in, is_possible_name};
+use crate::delete::is_solid_owner;
 use crate::evidence::{EVIDENCE_VOID, Evidence};
+use crate::patch::OrphaningOwners;
 use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
 use crate::{
@@ -381,10 +383,8 @@ impl OrphanAttempt {
             owner,
             was_owned,
             evidence: state.evidence(),
-            starts: 0,
-            other_owners: None,
-            confirming: None,
-            patch: None,
+            stage: ReleaseStage::Start,
+            confirmation: None,
         }
     }
 
@@ -432,20 +432,21 @@ fn has_other_owners(dependent: Node<'_>) -> bool {
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
 }
 
-pub(crate) fn has_many_owners(dependent: Node<'_>) -> bool {
+fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
 /// Whether the dependent has more than `CHECKED_OWNERS_MAX` owners, and those that are not orphaning it seem to be
 /// gone. Removing only the orphaning owner's reference would then get the dependent garbage collected. So its own
 /// [`DeleteAttempt`] removes the references instead, under the limits for objects with many owners (F2).
-fn has_many_lost_owners(state: &State, dependent: &Uid) -> bool {
+fn has_many_lost_owners(state: &State, dependent: &Uid, releasing: &Uid) -> bool {
     let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
     let Some(node) = node else { return false };
     // The references that are not classified here may name deleted owners.
     let mut has_lost_owner = node.named_owners().nth(CLASSIFIED_OWNERS_MAX).is_some();
     for reference in node.owner_references().take(CLASSIFIED_OWNERS_MAX) {
-        if state.is_orphaning(&Uid::new(&reference.uid), node.namespace()) {
+        let owner = Uid::new(&reference.uid);
+        if owner == *releasing || state.is_orphaning(&owner, node.namespace()) {
             continue;
         }
         match state.classify(&reference, node.namespace(), false) {
@@ -508,17 +509,20 @@ pub struct ReleaseAttempt {
     was_owned: bool,
     /// The epoch in which the owner was orphaning its dependents.
     evidence: Evidence,
-    /// The attempt starts a second time if the server needs another type of patch.
-    starts: u8,
-    /// A nested attempt that runs first. It checks the other owners, and removes the references to absent, waiting and
-    /// orphaning owners in one patch. Its DELETE requests are never sent.
-    other_owners: Option<Box<DeleteAttempt>>,
-    /// If the dependent has too many owners for `other_owners`: the UID of the owner that is being read instead, and
-    /// the step that follows if it exists. The step is built before the read, so that its patch removes no owner that
-    /// began to orphan the dependent later.
-    confirming: Option<(String, Box<Step>)>,
-    /// `None` if no request can be made for the dependent, for example because its kind is not served.
-    patch: Option<PatchAttempt>,
+    stage: ReleaseStage,
+    /// If the dependent has too many owners to check: the UID of the one owner that is being read, and the request that
+    /// follows if it exists. The request is built before the read, so that it removes no owner that began to orphan the
+    /// dependent later.
+    confirmation: Option<(String, Box<Request>)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum ReleaseStage {
+    Start,
+    /// A nested attempt checks the other owners, and removes the references to absent, waiting and orphaning owners in
+    /// one patch. Its DELETE requests are never sent.
+    CheckOwners(Box<DeleteAttempt>),
+    Patch(Box<PatchAttempt>),
 }
 
 impl ReleaseAttempt {
@@ -534,51 +538,37 @@ impl ReleaseAttempt {
 
     /// Works like [`DeleteAttempt::step`](crate::DeleteAttempt::step). Any [`Outcome::Forget`] is a success. After
     /// [`Outcome::Enqueue`], the caller must add the dependent to the attempt-to-delete queue.
-    pub fn step(&mut self, state: &mut State, now: Duration, mut reply: Option<Reply>) -> Step {
+    pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {
         state.set_now(now);
         state.record_reply(reply.as_ref());
         if let Some(reason) = self.reason_to_stop(state) {
             return Step::Done(Outcome::Retry(reason.into()));
         }
-        if let Some((uid, next)) = self.confirming.take() {
+        if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
+            return Step::Done(outcome);
+        }
+        if state.graph().get(self.uid()).is_some_and(Node::is_malformed)
+            && !state.is_impossible(&self.dependent)
+        {
+            // A malformed dependent is never patched (S9), so the owner must wait. If the owner were removed now, the
+            // dependent could later be garbage collected.
+            return Step::Done(Outcome::RetryAfter(MALFORMED_RETRY, keeps_owner(&self.dependent)));
+        }
+        if let Some((uid, request)) = self.confirmation.take() {
             return match reply {
-                Some(Reply::Object(live) | Reply::Malformed(live))
-                    if live.uid == uid && !live.is_in_foreground_deletion() =>
-                {
-                    *next
-                }
-                other => {
-                    let retry = Outcome::Retry("a read has not confirmed that its other owner exists".into());
-                    Step::Done(Reply::unprocessed(other.as_ref()).unwrap_or(retry))
+                Some(reply) if is_solid_owner(&reply, &uid) => Step::Call(*request),
+                _ => {
+                    Step::Done(Outcome::Retry("a read has not confirmed that its other owner exists".into()))
                 }
             };
         }
-        let falls_back = |patch: &PatchAttempt| patch.fall_back_to_json(state, reply.as_ref());
-        if self.starts == 0 || self.starts == 1 && self.patch.as_ref().is_some_and(falls_back) {
-            self.start(state);
-            reply = None;
-        } else if self.patch.as_ref().is_some_and(|patch| patch.shows_stale_graph(reply.as_ref())) {
+        match std::mem::replace(&mut self.stage, ReleaseStage::Start) {
+            ReleaseStage::Start => self.start(state),
+            ReleaseStage::CheckOwners(attempt) => self.check_owners(state, attempt, reply),
             // The graph is stale, so the dependent may have other owners after all.
-            self.check_other_owners(state);
-            reply = None;
+            ReleaseStage::Patch(patch) if patch.shows_stale_graph(reply.as_ref()) => self.start_check(state),
+            ReleaseStage::Patch(patch) => self.patch(state, patch, reply),
         }
-        if let Some(attempt) = &mut self.other_owners {
-            match attempt.step(state, now, reply.take()) {
-                Step::Call(Request::Delete { .. }) => {
-                    return Step::Done(Outcome::Retry(POLICY_CHANGED.into()));
-                }
-                Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)))
-                    if state.owners.is_uid_orphaned(&self.owner) =>
-                {
-                    return Step::Done(Outcome::Forget(Why::ReferencesRemoved(count)));
-                }
-                step @ (Step::Call(_) | Step::Done(Outcome::Retry(_) | Outcome::RetryAfter(..))) => {
-                    return step;
-                }
-                Step::Done(_) => self.other_owners = None,
-            }
-        }
-        self.remove_reference(state, reply)
     }
 
     /// Why the owner may not be orphaning its dependents any more. The checks of the other owners could then count this
@@ -594,68 +584,107 @@ impl ReleaseAttempt {
 
     /// Chooses between a check of the other owners and a patch from the graph. The choice is made as late as possible,
     /// because the other owners can change their policy while this attempt waits in its batch.
-    fn start(&mut self, state: &State) {
-        self.starts += 1;
+    fn start(&mut self, state: &mut State) -> Step {
         // Without a numeric resourceVersion in the graph, only a read shows that the graph is current.
-        let needs_check = |node: &Node<'_>| {
-            node.version() == 0 && !node.is_malformed() || !has_many_owners(*node) && has_other_owners(*node)
-        };
+        let needs_check =
+            |node: &Node<'_>| node.version() == 0 || !has_many_owners(*node) && has_other_owners(*node);
         let Some(node) = state.graph().get(self.uid()).filter(|node| self.was_owned && !needs_check(node))
         else {
-            return self.check_other_owners(state);
+            return self.start_check(state);
         };
-        self.patch = self.new_patch(state);
-        if let Some(patch) = &mut self.patch {
-            // The graph may be stale, so its resourceVersion is a precondition of the patch.
-            patch.graph_version = Some(node.version()).filter(|version| *version != 0);
+        // The graph may be stale, so its resourceVersion is a precondition of the patch.
+        let graph_version = Some(node.version()).filter(|version| *version != 0);
+        self.start_patch(state, self.orphaning_owners(state), graph_version)
+    }
+
+    fn start_check(&mut self, state: &mut State) -> Step {
+        match DeleteAttempt::before_release(state, self.dependent.clone()) {
+            Some(attempt) => self.check_owners(state, Box::new(attempt), None),
+            None => self.without_target(state),
         }
     }
 
-    fn check_other_owners(&mut self, state: &State) {
-        self.other_owners = DeleteAttempt::before_release(state, self.dependent.clone()).map(Box::new);
-        self.patch = self.new_patch(state);
+    fn check_owners(
+        &mut self,
+        state: &mut State,
+        mut attempt: Box<DeleteAttempt>,
+        reply: Option<Reply>,
+    ) -> Step {
+        match attempt.step(state, state.now(), reply) {
+            Step::Call(Request::Delete { .. }) => Step::Done(Outcome::Retry(POLICY_CHANGED.into())),
+            Step::Call(request) => {
+                self.stage = ReleaseStage::CheckOwners(attempt);
+                Step::Call(request)
+            }
+            step @ Step::Done(Outcome::Forget(Why::ReferencesRemoved(_)))
+                if state.owners.is_uid_orphaned(&self.owner) =>
+            {
+                step
+            }
+            step @ Step::Done(Outcome::Retry(_) | Outcome::RetryAfter(..)) => step,
+            // Another owner may have begun to orphan the dependent after the solid owner was read. It needs its own check.
+            Step::Done(_) if attempt.has_solid_owner() => {
+                self.start_patch(state, OrphaningOwners::only(self.owner.clone()), None)
+            }
+            Step::Done(_) => self.start_patch(state, self.orphaning_owners(state), None),
+        }
     }
 
-    fn new_patch(&self, state: &State) -> Option<PatchAttempt> {
-        PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwner(self.owner.clone()))
+    fn orphaning_owners(&self, state: &State) -> OrphaningOwners {
+        match state.graph().get(self.uid()) {
+            Some(dependent) => OrphaningOwners::all(self.owner.clone(), dependent),
+            None => OrphaningOwners::only(self.owner.clone()),
+        }
     }
 
-    fn remove_reference(&mut self, state: &mut State, reply: Option<Reply>) -> Step {
-        if self.patch.is_none() && state.is_impossible(&self.dependent) {
+    fn start_patch(
+        &mut self,
+        state: &mut State,
+        owners: OrphaningOwners,
+        graph_version: Option<u64>,
+    ) -> Step {
+        if self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
+            // The patch for another owner has already removed the reference.
+            return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
+        }
+        let Some(mut patch) = PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwners(owners))
+        else {
+            return self.without_target(state);
+        };
+        if has_many_lost_owners(state, self.uid(), &self.owner) {
+            return Step::Done(Outcome::Enqueue(vec![self.uid().clone()]));
+        }
+        patch.graph_version = graph_version;
+        let step = self.patch(state, Box::new(patch), None);
+        match (solid_one_of_many_owners(state, self.uid()), step) {
+            (Some((uid, target)), Step::Call(request)) => {
+                self.confirmation = Some((uid, Box::new(request)));
+                Step::Call(Request::Read(target))
+            }
+            (_, step) => step,
+        }
+    }
+
+    fn patch(&mut self, state: &mut State, mut patch: Box<PatchAttempt>, reply: Option<Reply>) -> Step {
+        let step = patch.step(state, state.evidence(), |_| None, reply);
+        self.stage = ReleaseStage::Patch(patch);
+        match step {
+            // A dependent that is gone counts as released (O1). Its watch will remove it from the graph.
+            Step::Done(Outcome::Found(_)) => Step::Done(Outcome::Forget(Why::Gone)),
+            step => step,
+        }
+    }
+
+    /// Ends the attempt for a dependent that no request can reach.
+    fn without_target(&self, state: &mut State) -> Step {
+        if state.is_impossible(&self.dependent) {
             // Skip a dependent whose name cannot be used in a request, such as a Role with a very long name. This is
             // safe, because the garbage collector cannot delete it either.
             return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
         }
-        if state.graph().get(self.uid()).is_some_and(Node::is_malformed) {
-            // A malformed dependent is never patched (S9), so the owner must wait. If the owner were removed now, the
-            // dependent could later be garbage collected.
-            return Step::Done(Outcome::RetryAfter(MALFORMED_RETRY, keeps_owner(&self.dependent)));
-        }
-        if reply.is_none() && self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
-            // The patch for another owner has already removed the reference.
-            return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
-        }
-        if reply.is_none() && has_many_lost_owners(state, self.uid()) {
-            return Step::Done(Outcome::Enqueue(vec![self.uid().clone()]));
-        }
-        let solid_owner = reply.is_none().then(|| solid_one_of_many_owners(state, self.uid())).flatten();
-        let Some(patch) = &mut self.patch else {
-            let Coordinate { api_version, kind, .. } = self.dependent.clone();
-            // Queue the owner, because it is the owner's attempt that must run when the kind is served again.
-            state.kind_queue.add(&state.graph, &self.owner, &api_version, &kind);
-            return Step::Done(Outcome::WaitForKind { api_version, kind });
-        };
-        if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
-            return Step::Done(outcome);
-        }
-        match (patch.step(state, state.evidence(), |_| None, reply), solid_owner) {
-            // A dependent that is gone counts as released (O1). Its watch will remove it from the graph.
-            (Step::Done(Outcome::Found(_)), _) => Step::Done(Outcome::Forget(Why::Gone)),
-            (next, Some((uid, target))) => {
-                self.confirming = Some((uid, Box::new(next)));
-                Step::Call(Request::Read(target))
-            }
-            (step, None) => step,
-        }
+        let Coordinate { api_version, kind, .. } = self.dependent.clone();
+        // Queue the owner, because it is the owner's attempt that must run when the kind is served again.
+        state.kind_queue.add(&state.graph, &self.owner, &api_version, &kind);
+        Step::Done(Outcome::WaitForKind { api_version, kind })
     }
 }

@@ -27,6 +27,33 @@ pub(crate) enum Edit {
     Unblock,
 }
 
+/// The owners whose references one release removes from a dependent (O1).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OrphaningOwners {
+    /// The owner that releases the dependent.
+    pub(crate) releasing: Uid,
+    /// Sorted, because an object may have 100,000 references.
+    others: Vec<Uid>,
+}
+
+impl OrphaningOwners {
+    pub(crate) fn only(releasing: Uid) -> OrphaningOwners {
+        OrphaningOwners { releasing, others: Vec::new() }
+    }
+
+    /// `releasing`, and all other owners that are orphaning the dependent according to the graph (F2).
+    pub(crate) fn all(releasing: Uid, dependent: Node<'_>) -> OrphaningOwners {
+        let orphaning = dependent.owners().filter(|owner| is_orphaning_in(*owner, dependent.namespace()));
+        let mut others: Vec<Uid> = orphaning.map(Node::uid).filter(|uid| *uid != releasing).collect();
+        others.sort_unstable();
+        OrphaningOwners { releasing, others }
+    }
+
+    pub(crate) fn contains(&self, owner: &Uid) -> bool {
+        self.releasing == *owner || self.others.binary_search(owner).is_ok()
+    }
+}
+
 /// Creates a patch that edits the owner references of `live`, and applies only to the version that was read (D12).
 /// `edit` gets each reference with its index, and returns `None` to leave the reference unchanged.
 pub(crate) fn edit_references(
@@ -110,31 +137,27 @@ fn edit_one(index: usize, edit: Edit) -> String {
     operation.to_string()
 }
 
-/// Uses the graph to create a patch that removes the dependent's references to `owner`. With `removes_others`, it also
-/// removes those to all other orphaning owners (F2). `version` is an optional resourceVersion precondition; a JSON patch
-/// also fails if the references' indexes have changed. Returns `None` if the dependent must be read first, because the
-/// graph lacks the reference to `owner`, or there are too many references to remove.
+/// Uses the graph to create a patch that removes the dependent's references to `owners`. `version` is an optional
+/// resourceVersion precondition; a JSON patch also fails if the references' indexes have changed. Returns `None` if the
+/// dependent must be read first, because the graph lacks the reference to the releasing owner, or there are too many
+/// references to remove.
 pub(crate) fn remove_owners(
     state: &State,
     target: &Target,
     dependent: &Uid,
     version: Option<u64>,
-    owner: &Uid,
-    removes_others: bool,
+    owners: &OrphaningOwners,
 ) -> Option<Request> {
     let version = version.map(|it| it.to_string());
-    let node = state.graph().get(owner)?;
     let references = || state.graph().get(dependent).into_iter().flat_map(Node::named_owners).enumerate();
     let removed = references().filter_map(|(i, (_, state))| match state {
-        OwnerState::Observed(it) | OwnerState::Virtual(it)
-            if it == node || removes_others && is_orphaning_in(it, &target.namespace) =>
-        {
+        OwnerState::Observed(it) | OwnerState::Virtual(it) if owners.contains(&it.uid()) => {
             Some((i, it.uid()))
         }
         _ => None,
     });
     let removed: Vec<(usize, Uid)> = removed.take(EDITS_MAX + 1).collect();
-    if EDITS_MAX < removed.len() || !removed.iter().any(|(_, uid)| uid == owner) {
+    if EDITS_MAX < removed.len() || !removed.iter().any(|(_, uid)| *uid == owners.releasing) {
         return None;
     }
     let has_few_owners = references().nth(STRATEGIC_REFERENCES_MAX).is_none();

@@ -4,8 +4,7 @@
 use gc_graph::{Coordinate, Uid};
 
 use crate::evidence::Evidence;
-use crate::orphan::has_many_owners;
-use crate::patch::{self, Edit};
+use crate::patch::{self, Edit, OrphaningOwners};
 use crate::{
     ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
 };
@@ -22,8 +21,8 @@ const SEARCHES_MAX: u32 = 5;
 pub(crate) enum Change {
     /// Removes this finalizer (D13).
     RemoveFinalizer(&'static str),
-    /// Removes the references to this owner (O1).
-    RemoveOwner(Uid),
+    /// Removes the references to these owners (O1).
+    RemoveOwners(OrphaningOwners),
     /// Makes the references to these owners non-blocking (D3). The UIDs must be sorted.
     Unblock(Vec<Uid>),
 }
@@ -74,7 +73,7 @@ impl PatchAttempt {
             (Sent::Patch, Some(Reply::Object(_) | Reply::Deleted)) => {
                 Step::Done(Outcome::Forget(match &self.change {
                     Change::RemoveFinalizer(finalizer) => Why::FinalizerRemoved(finalizer),
-                    Change::RemoveOwner(_) => Why::ReferencesRemoved(1),
+                    Change::RemoveOwners(_) => Why::ReferencesRemoved(1),
                     Change::Unblock(owners) => Why::ReferencesUnblocked(owners.len()),
                 }))
             }
@@ -104,31 +103,10 @@ impl PatchAttempt {
         })
     }
 
-    /// Switches the resource to JSON patches if `reply` rejects the type of the patch. Returns whether it did.
-    pub(crate) fn fall_back_to_json(&self, state: &mut State, reply: Option<&Reply>) -> bool {
-        let is_rejected = self.sent == Sent::Patch && reply == Some(&Reply::UnsupportedMediaType);
-        if is_rejected {
-            state.stop_strategic_merge(&self.target.resource);
-        }
-        is_rejected
-    }
-
     fn begin(&mut self, state: &State) -> Step {
         let patch = match &self.change {
-            Change::RemoveOwner(owner) => {
-                // Removing another orphaning owner needs a check of the remaining owners. The caller makes it in the
-                // graph, right before the first patch, if the patch names the graph's version or there are many owners.
-                let is_checked = self.graph_version.is_some()
-                    || state.graph().get(&self.object.uid).is_some_and(has_many_owners);
-                let removes_others = self.sent == Sent::Nothing && is_checked;
-                patch::remove_owners(
-                    state,
-                    &self.target,
-                    &self.object.uid,
-                    self.graph_version,
-                    owner,
-                    removes_others,
-                )
+            Change::RemoveOwners(owners) => {
+                patch::remove_owners(state, &self.target, &self.object.uid, self.graph_version, owners)
             }
             Change::RemoveFinalizer(_) | Change::Unblock(_) => None,
         };
@@ -173,7 +151,7 @@ impl PatchAttempt {
                 }
                 patch::remove_finalizer(&self.target, live, finalizer)
             }
-            Change::RemoveOwner(_) | Change::Unblock(_) => {
+            Change::RemoveOwners(_) | Change::Unblock(_) => {
                 patch::edit_references(state, &self.target, live, edit)
             }
         };
@@ -182,7 +160,7 @@ impl PatchAttempt {
 
     fn edit(&self, reference: &OwnerReference) -> Option<Edit> {
         match &self.change {
-            Change::RemoveOwner(owner) if Uid::new(&reference.uid) == *owner => Some(Edit::Remove),
+            Change::RemoveOwners(owners) if owners.contains(&Uid::new(&reference.uid)) => Some(Edit::Remove),
             // Use a binary search, because an object may have 100,000 references.
             Change::Unblock(owners)
                 if reference.blocks() && owners.binary_search(&Uid::new(&reference.uid)).is_ok() =>
@@ -202,7 +180,7 @@ impl PatchAttempt {
                 let is_removed = !live.has_finalizer(finalizer) || !live.being_deleted;
                 is_removed.then_some(Why::FinalizerRemoved(finalizer))
             }
-            Change::RemoveOwner(_) => (!is_edited).then_some(Why::ReferencesRemoved(0)),
+            Change::RemoveOwners(_) => (!is_edited).then_some(Why::ReferencesRemoved(0)),
             Change::Unblock(_) => {
                 (!is_edited || !live.is_in_foreground_deletion()).then_some(Why::WaitsForDependents)
             }
@@ -224,7 +202,7 @@ impl PatchAttempt {
             Change::RemoveFinalizer(finalizer) => {
                 format!("finalizer {finalizer} of {target} not removed: {reason}")
             }
-            Change::RemoveOwner(_) | Change::Unblock(_) => {
+            Change::RemoveOwners(_) | Change::Unblock(_) => {
                 format!("owner references of {target} not changed: {reason}")
             }
         }))

@@ -319,16 +319,19 @@ fn o1_delete_attempt_confirms_one_of_many_owners() {
 }
 
 /// `x0` is confirmed, and then deleted with Orphan. The server refuses the format of the first patch. The second patch
-/// removes the reference to `x0`, so a read must confirm another owner first.
+/// must keep the reference to `x0`, because no read has confirmed any other owner.
 #[test]
-fn o1_patch_after_415_confirms_an_owner_again() {
+fn o1_patch_after_415_keeps_the_confirmed_owner() {
     let mut world = World::new(&format!(
         "{}\n#2 415\nafter #2 both cm/x0 @ns uid=x0 rv=2 finalizers=[orphan] deleting",
         dependent_of_17_owners("both")
     ));
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
     let transcript = world.transcript();
-    assert!(transcript.contains("-> 415\nread ns/x1 -> x1 v1\npatch "), "{transcript}");
+    assert!(
+        transcript.contains("ownerReferences/0") && !transcript.contains("ownerReferences/1"),
+        "{transcript}"
+    );
 }
 
 #[test]
@@ -663,4 +666,56 @@ fn o1_busy_dependent_keeps_a_later_orphaning_owner() {
     let mut world = answering(objects, "conflict", (3..=30).step_by(3));
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
     assert!(!world.transcript().contains(r#""uid":"p""#), "{}", world.transcript());
+}
+
+/// The watch may be late, so `p` may be in foreground deletion already. The reference to `p` must not remain.
+#[test]
+fn o1_busy_dependent_loses_all_orphaning_owners() {
+    let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/p @ns uid=p finalizers=[orphan] deleting
+         both cm/d @ns uid=d owners=[cm/o#o cm/p#p]";
+    let mut world = answering(objects, "conflict", (1..=21).step_by(2));
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(world.transcript().contains(r#""uid":"p"}],"uid":"d"}}"#), "{}", world.transcript());
+}
+
+#[test]
+fn o1_one_patch_removes_thousands_of_orphaning_references() {
+    let references: String = (0..1_001).map(|n| format!(" cm/wrong{n}#p")).collect();
+    let mut world = World::new(&format!(
+        "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/p @ns uid=p finalizers=[orphan] deleting
+         both cm/d @ns uid=d owners=[cm/o#o{references}]"
+    ));
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert!(world.transcript().contains("patch ns/d d v1 replace ownerReferences"), "{}", world.transcript());
+}
+
+/// The policy of `o` is changed to Background while `d` waits in its batch. The patch would remove the unresolvable
+/// reference too, so this reference keeps nothing alive.
+#[test]
+fn o1_unresolvable_duplicate_is_no_surviving_owner() {
+    let references: String = (0..15).map(|n| format!(" cm/x{n}#x{n}")).collect();
+    let mut world = World::new(&format!(
+        "both cm/o @ns uid=o finalizers=[orphan hold] deleting
+         both cm/c @ns uid=c owners=[cm/o#o]
+         both cm/d @ns uid=d owners=[cm/o#o cm/..#o{references}]
+         after #1 both cm/o @ns uid=o rv=2 finalizers=[hold] deleting"
+    ));
+    world.orphan("o");
+    assert!(!world.transcript().contains("patch ns/d"), "{}", world.transcript());
+}
+
+/// `o` is deleted with Orphan while it is read, so its release may be about to remove the reference.
+#[test]
+fn d8_orphaning_owner_confirms_nothing() {
+    let mut world = World::new(
+        "both cm/o @ns uid=o
+         both cm/p @ns uid=p finalizers=[orphan] deleting
+         graph cm/lost @ns uid=l
+         both cm/d @ns uid=d owners=[cm/o#o cm/p#p cm/lost#l]
+         after #2 both cm/o @ns uid=o rv=2 finalizers=[orphan] deleting",
+    );
+    let end = world.attempt("d");
+    assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }

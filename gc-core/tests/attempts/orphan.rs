@@ -475,7 +475,7 @@ fn o1_other_owners_are_checked_after_waiting() {
 }
 
 #[test]
-fn o1_other_owners_are_checked_after_a_415() {
+fn o1_patch_after_415_removes_the_same_owners() {
     check_from_graph(expect![[r#"
         both cm/o @ns uid=o finalizers=[orphan] deleting
         both cm/p @ns uid=p finalizers=[orphan] deleting
@@ -483,9 +483,8 @@ fn o1_other_owners_are_checked_after_a_415() {
         after #1 both cm/p @ns uid=p rv=2 finalizers=[foregroundDeletion] deleting
         orphan o
         > patch widgets.example.com ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"p"}],"resourceVersion":"1","uid":"1"}} -> 415
-        > read widgets.example.com ns/1 -> 1 v1; read ns/p -> p v2
-        > patch widgets.example.com ns/1 1 v1 remove ownerReferences/1 remove ownerReferences/0 -> 1 v1'
-        > - 1: stays; 2 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > patch widgets.example.com ns/1 1 v1 test ownerReferences/1/uid=p remove ownerReferences/1 test ownerReferences/0/uid=o remove ownerReferences/0 -> 1 v1'
+        > - 1: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
         > = finalizer orphan removed
     "#]]);
 }
