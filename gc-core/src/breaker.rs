@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 
 use crate::{ApiResource, Target};
 
@@ -45,6 +45,11 @@ const CIRCUITS_MAX: usize = 10_000;
 /// The maximum number of namespaces in [`Circuit::unanswered`] and [`CircuitBreaker::response_times`]. A full map is
 /// cleared, after which all namespaces count as healthy again.
 const NAMESPACES_MAX: usize = 10_000;
+/// After a read has taken [`TIMEOUT_MIN`] or longer, the reads of its resource in its namespace are sent one at a time
+/// for this long. It is longer than [`DELAY_SPREAD`], so that the limit lasts until postponed items return.
+const SERIAL_READS_LAST: Duration = Duration::from_secs(20);
+/// A serial read waits for the request in flight until that is this old. After that, its item returns to the queue.
+const SERIAL_WAIT_MAX: Duration = Duration::from_millis(100);
 /// A namespace counts as slow if its average response time exceeds this.
 const SLOW_AFTER: Duration = Duration::from_millis(750);
 
@@ -143,6 +148,8 @@ struct Circuit {
     /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when a request
     /// that was sent at or after that time is answered.
     unanswered: HashMap<String, Unanswered>,
+    /// The namespaces whose reads are sent one at a time.
+    serial_reads: HashMap<String, SerialReads>,
     postponed: Postponed,
     warned_at: Option<Duration>,
     /// The duration of the slowest recent request, answered or not, and the time at which the last late request ended.
@@ -154,6 +161,12 @@ struct Unanswered {
     at: Duration,
     /// True if the request has failed. False if it was sent as a probe and has no answer yet.
     has_failed: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+struct SerialReads {
+    until: Duration,
+    postponed: Postponed,
 }
 
 /// How fast the requests for the objects of a namespace are answered.
@@ -189,6 +202,25 @@ impl CircuitBreaker {
         CircuitBreaker { circuits: HashMap::new(), response_times: HashMap::new(), workers: workers.max(1) }
     }
 
+    /// Like [`CircuitBreaker::admit`], for a read. Report its result with [`CircuitBreaker::finish_read`].
+    ///
+    /// A tenant can store an object that takes the API server seconds of CPU time to read, and name it in thousands of
+    /// owner references. So a namespace with very slow reads may send only one at a time (F2).
+    pub fn admit_read(&mut self, target: &Target, now: Duration) -> Admission {
+        let Circuit { serial_reads, in_flight, .. } = self.circuit(&target.resource);
+        let serial = serial_reads.get_mut(&target.namespace).filter(|it| now < it.until);
+        match serial.and_then(|it| {
+            Some((it, in_flight.iter().find(|(_, namespace)| *namespace == target.namespace)?))
+        }) {
+            Some((_, (sent_at, _))) if now < *sent_at + SERIAL_WAIT_MAX => Admission::Wait,
+            Some((serial, _)) => {
+                let delay = serial.postponed.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
+                Admission::Postpone { delay, should_warn: false }
+            }
+            None => self.admit(target, now),
+        }
+    }
+
     /// Decides whether a request for `target` may be sent now.
     pub fn admit(&mut self, target: &Target, now: Duration) -> Admission {
         let (workers, namespace) = (self.workers, target.namespace.as_str());
@@ -212,24 +244,30 @@ impl CircuitBreaker {
                 let (delay, should_warn) = circuit.postpone(now);
                 return Admission::Postpone { delay, should_warn };
             }
-            let places = if circuit.is_trusted(now) { workers } else { (free / 2).max(1) };
-            if places <= in_flight && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
+            let has_place = match circuit.is_trusted(now) {
+                true => in_flight < workers,
+                false => circuit.places_taken(namespace) < (free / 2).max(1),
+            };
+            if !has_place && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
                 // The resource is broken, so its requests in flight will probably fail. Postpone the item instead of
                 // blocking a worker until they end.
                 return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
             }
-            return circuit.send_if(in_flight < places, namespace, now);
+            return circuit.send_if(has_place, namespace, now);
         }
         // Limit each broken resource to a share of the free workers, so that some remain for healthy resources.
-        let is_below_share = |divisor: usize| occupied == 0 || in_flight < free / divisor;
+        let is_below_share = |taken: usize, divisor: usize| occupied == 0 || taken < free / divisor;
         let own = circuit.unanswered.get(namespace).filter(|it| now < it.at + NAMESPACE_PROBE_INTERVAL);
-        if circuit.probe_at <= now && is_below_share(8) {
+        if circuit.probe_at <= now && is_below_share(in_flight, 8) {
             circuit.probe_at = now + PROBE_INTERVAL;
         } else if own.is_some_and(|it| !it.has_failed && now < it.at + LATE_AFTER) {
             // This namespace's probe is in flight and may succeed soon. So retry after the minimum delay, ahead of the
             // items of failing namespaces.
             return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
-        } else if now < circuit.busy_until || !is_below_share(2) || own.is_some() {
+        } else if now < circuit.busy_until
+            || !is_below_share(circuit.places_taken(namespace), 2)
+            || own.is_some()
+        {
             let (delay, should_warn) = circuit.postpone(now);
             return Admission::Postpone { delay, should_warn };
         }
@@ -248,6 +286,16 @@ impl CircuitBreaker {
     /// Returns the delay, and whether to log a warning.
     pub fn postpone(&mut self, resource: &Arc<ApiResource>, now: Duration) -> (Duration, bool) {
         self.circuit(resource).postpone(now)
+    }
+
+    /// Like [`CircuitBreaker::finish`], for a read.
+    pub fn finish_read(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
+        if sent_at + TIMEOUT_MIN <= now {
+            let serial_reads = &mut self.circuit(&target.resource).serial_reads;
+            serial_reads.retain(|_, it| now < it.until);
+            serial_reads.entry_ref(&target.namespace).or_default().until = now + SERIAL_READS_LAST;
+        }
+        self.finish(target, sent_at, now, end);
     }
 
     /// Records the result of the request for `target` that was sent at `sent_at`.
@@ -358,6 +406,13 @@ impl CircuitBreaker {
 impl Circuit {
     fn is_trusted(&self, now: Duration) -> bool {
         self.has_answered_lately(now) && !self.is_broken(now)
+    }
+
+    /// The number of requests in flight that count against a request of `namespace`. For its first request, each other
+    /// namespace counts only once, so that one tenant's slow requests cannot take all places (F2).
+    fn places_taken(&self, namespace: &str) -> usize {
+        let namespaces: HashSet<&str> = self.in_flight.iter().map(|(_, it)| it.as_str()).collect();
+        if namespaces.contains(namespace) { self.in_flight.len() } else { namespaces.len() }
     }
 
     fn has_answered_lately(&self, now: Duration) -> bool {

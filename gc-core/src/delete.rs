@@ -6,7 +6,7 @@ use gc_graph::{Coordinate, Node, Uid, quoted};
 
 use crate::blocking_cycle::owners_in_a_cycle;
 use crate::classify::Known;
-use crate::evidence::{EVIDENCE_VOID, Evidence, WAITING_AGE_MAX};
+use crate::evidence::{EVIDENCE_EXPIRED, EVIDENCE_VOID, Evidence, WAITING_AGE_MAX};
 use crate::journal::{FactSource, OwnerFact, Reason};
 use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
@@ -580,7 +580,7 @@ impl DeleteAttempt {
                 retry("its owner exists, but no watch has shown it yet".into())
             }
             Verdict::Keep => forget(Why::OwnerAlive),
-            _ if self.evidence.has_expired() => retry_expired(),
+            _ if self.evidence.has_expired() => retry(EVIDENCE_EXPIRED.into()),
             Verdict::Delete { .. } if has_stopped_waiting(state, &decision) => {
                 retry("an owner has left foreground deletion since it was read".into())
             }
@@ -621,7 +621,7 @@ impl DeleteAttempt {
             return self.read_item(item);
         }
         match reference.is_some_and(|it| is_solid_owner(&reply, &it.uid)) {
-            true if self.evidence.has_expired() => return retry_expired(),
+            true if self.evidence.has_expired() => return retry(EVIDENCE_EXPIRED.into()),
             true => return self.patch_references(state, item, decision),
             false => self.decisions += 1,
         }
@@ -871,9 +871,4 @@ fn forget(why: Why) -> Step {
 
 fn retry(reason: String) -> Step {
     Step::Done(Outcome::Retry(reason))
-}
-
-fn retry_expired() -> Step {
-    let reason = "the server answers so slowly that earlier reads have expired";
-    Step::Done(Outcome::RetryAfter(CONFIRM_DELAY, reason.into()))
 }

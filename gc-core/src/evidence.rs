@@ -20,6 +20,8 @@ pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
 /// It covers about one read and one delete, which is enough for many dependents to share the read.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
+/// Why an attempt ends if its evidence has expired.
+pub(crate) const EVIDENCE_EXPIRED: &str = "the server answers so slowly that earlier reads have expired";
 /// Why an attempt ends if its evidence is from an earlier epoch.
 pub(crate) const EVIDENCE_VOID: &str = "the server was restored from a backup: earlier reads no longer count";
 

@@ -321,3 +321,38 @@ fn f2_tenant_cannot_take_all_probes() {
     };
     assert_eq!((2..60).find(other_may_send), Some(31));
 }
+
+fn in_namespace(target: &Target, namespace: &str) -> Target {
+    Target { namespace: namespace.into(), ..target.clone() }
+}
+
+#[test]
+fn f2_very_slow_reads_are_sent_one_by_one() {
+    let (mut breaker, own) = (CircuitBreaker::new(WORKERS), resource("widgets"));
+    let mut read = |target: &Target, from: u64, to: u64| {
+        assert_eq!(breaker.admit_read(target, ms(from)), Admission::Send);
+        let admissions = [50, 150].map(|later| breaker.clone().admit_read(target, ms(from + later)));
+        breaker.finish_read(target, ms(from), ms(to), RequestEnd::Answered);
+        admissions
+    };
+    let serial = [Admission::Wait, Admission::Postpone { delay: ms(200), should_warn: false }];
+    assert_eq!(read(&own, 0, 1_999), [Admission::Send; 2]);
+    assert_eq!(read(&own, 2_000, 4_000), [Admission::Send; 2]);
+    assert_eq!(read(&own, 4_000, 4_200), serial);
+    assert_eq!(read(&in_namespace(&own, "other"), 5_000, 5_200), [Admission::Send; 2]);
+    assert_eq!(read(&resource("pods"), 6_000, 6_200), [Admission::Send; 2]);
+    assert_eq!(read(&own, 23_800, 23_999), serial);
+    assert_eq!(read(&own, 24_000, 24_200), [Admission::Send; 2]);
+}
+
+#[test]
+fn f2_late_requests_leave_places_for_other_namespaces() {
+    let (mut breaker, own) = (CircuitBreaker::new(WORKERS), resource("widgets"));
+    let other = in_namespace(&own, "other");
+    breaker.admit(&own, ms(0));
+    answer(&mut breaker, &own, ms(0), ms(1));
+    (0..WORKERS / 2).for_each(|_| assert_eq!(breaker.admit(&own, ms(2)), Admission::Send));
+    assert_eq!(breaker.admit(&other, ms(600)), Admission::Send, "the resource seems broken");
+    answer(&mut breaker, &other, ms(600), ms(601));
+    assert_eq!(breaker.admit(&other, ms(2_000)), Admission::Send, "the resource is not trusted any more");
+}

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use gc_core::{Admission, ApiResource, CircuitBreaker, Reply, RequestEnd, Target};
+use gc_core::{Admission, ApiResource, CircuitBreaker, LATE_AFTER, Reply, Request, RequestEnd, Target};
 use log::warn;
 
 use crate::threads::lock;
@@ -25,6 +25,7 @@ pub struct Permits {
 pub struct Permit<'p> {
     permits: &'p Permits,
     target: Target,
+    is_read: bool,
     sent_at: Duration,
     end: RequestEnd,
     /// The timeout of the request.
@@ -41,28 +42,32 @@ impl Permits {
         }
     }
 
-    /// Blocks until a permit is available, which usually takes milliseconds, or until `wait_max` has passed.
+    /// Blocks until a permit is available, which usually takes milliseconds. A write waits for at most [`LATE_AFTER`],
+    /// because the data that justifies it becomes stale after a few seconds (S7).
     ///
     /// # Errors
     ///
     /// If the resource is unresponsive or the wait times out, returns a synthetic reply to pass to the attempt.
     #[expect(clippy::result_large_err, reason = "it is rare, and a network request is slower than any copy")]
-    pub fn acquire(&self, target: &Target, wait_max: Duration) -> Result<Permit<'_>, Reply> {
+    pub fn acquire(&self, request: &Request) -> Result<Permit<'_>, Reply> {
+        let (target, is_read) = (request.target(), matches!(request, Request::Read(_)));
         let resource = &target.resource;
         let began = self.start.elapsed();
         let mut breaker = lock(&self.breaker);
         loop {
             let sent_at = self.start.elapsed();
-            match breaker.admit(target, sent_at) {
+            let admission =
+                if is_read { breaker.admit_read(target, sent_at) } else { breaker.admit(target, sent_at) };
+            match admission {
                 Admission::Send => {
                     let response_timeout = breaker.response_timeout(resource, sent_at);
                     drop(breaker);
                     // Wake the next waiting worker, because another permit may be free.
                     self.request_ended.notify_one();
                     let (target, end) = (target.clone(), RequestEnd::Failed);
-                    return Ok(Permit { permits: self, target, sent_at, end, response_timeout });
+                    return Ok(Permit { permits: self, target, is_read, sent_at, end, response_timeout });
                 }
-                Admission::Wait if wait_max <= sent_at.saturating_sub(began) => {
+                Admission::Wait if !is_read && LATE_AFTER <= sent_at.saturating_sub(began) => {
                     return Err(Reply::Failed(format!(
                         "not sent: too many requests for {resource} are in flight"
                     )));
@@ -116,7 +121,8 @@ impl Permit<'_> {
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
         let now = self.permits.start.elapsed();
-        lock(&self.permits.breaker).finish(&self.target, self.sent_at, now, self.end);
+        let finish = if self.is_read { CircuitBreaker::finish_read } else { CircuitBreaker::finish };
+        finish(&mut lock(&self.permits.breaker), &self.target, self.sent_at, now, self.end);
         self.permits.request_ended.notify_one();
     }
 }
@@ -139,11 +145,13 @@ mod tests {
             ..ApiResource::default()
         };
         let pod = Target { resource: Arc::new(pods), namespace: "ns".into(), name: "web".into() };
+        let (uid, policy) = (gc_graph::Uid::new("web"), gc_core::Propagation::Background);
+        let delete = Request::Delete { target: pod, uid, resource_version: "1".into(), policy };
         let permits = Permits::new(1);
-        let first = permits.acquire(&pod, Duration::ZERO);
+        let first = permits.acquire(&delete);
         assert!(first.is_ok());
-        assert!(matches!(permits.acquire(&pod, Duration::ZERO), Err(Reply::Failed(_))));
+        assert!(matches!(permits.acquire(&delete), Err(Reply::Failed(_))));
         first.unwrap().finish(RequestEnd::NotSent);
-        assert!(permits.acquire(&pod, Duration::ZERO).is_ok());
+        assert!(permits.acquire(&delete).is_ok());
     }
 }

@@ -11,8 +11,8 @@ use crossbeam_channel::Sender;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep, Entry};
 use gc_core::{
-    DeleteAttempt, Finding, LATE_AFTER, OrphanAttempt, OrphanStep, Outcome, ReleaseAttempt, Reply, Request,
-    RequestEnd, State, Step, Target, Why,
+    DeleteAttempt, Finding, OrphanAttempt, OrphanStep, Outcome, ReleaseAttempt, Reply, Request, RequestEnd,
+    State, Step, Target, Why,
 };
 use gc_graph::{Effect, Node, Uid};
 use gc_queue::Queue;
@@ -273,15 +273,12 @@ impl Shared {
     }
 
     fn send(&self, request: &Request, reason: Reason<'_>) -> Reply {
-        // The data that justifies a write becomes stale after a few seconds (S7). So the write is dropped if it waits
-        // too long for a permit, or if the workers were paused during that wait. A later attempt decides again.
-        let is_write = !matches!(request, Request::Read(_));
-        let wait_max = if is_write { LATE_AFTER } else { Duration::MAX };
-        let permit = match self.sources.permits.acquire(request.target(), wait_max) {
+        let permit = match self.sources.permits.acquire(request) {
             Ok(permit) => permit,
             Err(not_sent) => return not_sent,
         };
-        if is_write && self.is_paused() {
+        // The workers may have been paused during the wait for the permit. A later attempt then decides again (S7).
+        if !matches!(request, Request::Read(_)) && self.is_paused() {
             permit.finish(RequestEnd::NotSent);
             return Reply::Failed("not sent: collection is paused".into());
         }

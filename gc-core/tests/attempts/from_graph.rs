@@ -178,7 +178,7 @@ fn d15_s7_proofs_expire_while_waiting_for_shared_reads() {
         after #1 live cm/first @ns uid=f
         share never d c
         > read ns/never -> 404; delete ns/other d v8 Background -> ok; = deleted (Background); read ns/never -> 404
-        > = will be tried again in 2000 ms: the server answers so slowly that earlier reads have expired
+        > = will be tried again: the server answers so slowly that earlier reads have expired
     "#]]);
 }
 
@@ -197,7 +197,7 @@ fn d15_s7_older_proof_expires_during_a_shared_read() {
         later 3
         share never d c
         > read ns/never -> 404; delete ns/other d v8 Background -> ok; = deleted (Background)
-        > = will be tried again in 2000 ms: the server answers so slowly that earlier reads have expired
+        > = will be tried again: the server answers so slowly that earlier reads have expired
     "#]]);
 }
 

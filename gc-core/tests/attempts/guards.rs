@@ -365,7 +365,7 @@ fn s7_proofs_expire_while_waiting_for_responses() {
         let mut world =
             World::deciding_from_graph(&format!("both cm/c @ns uid=c rv=7 owners=[cm/g#g cm/h#h]\n{more}"));
         world.slow_by = Duration::from_millis(slow_by_ms);
-        if let Outcome::RetryAfter(..) = world.attempt("c") {
+        if let Outcome::Retry(_) = world.attempt("c") {
             world.slow_by = Duration::ZERO;
             world.attempt("c");
         }
@@ -383,7 +383,7 @@ fn s7_proofs_expire_while_waiting_for_responses() {
     expect![[r#"
         read ns/g -> 404
         read ns/h -> 404
-        = will be tried again in 2000 ms: the server answers so slowly that earlier reads have expired
+        = will be tried again: the server answers so slowly that earlier reads have expired
         read ns/g -> g v1
         read ns/c -> c v7
         read ns/g -> g v1
@@ -407,7 +407,7 @@ fn s7_proof_from_the_graph_expires_during_reads() {
         );
         world.now += Duration::from_secs(3);
         world.slow_by = Duration::from_millis(slow_by_ms);
-        if let Outcome::RetryAfter(..) = world.attempt("c") {
+        if let Outcome::Retry(_) = world.attempt("c") {
             world.slow_by = Duration::ZERO;
             world.attempt("c");
         }
@@ -421,7 +421,7 @@ fn s7_proof_from_the_graph_expires_during_reads() {
     .assert_eq(&transcript_at(2_000));
     expect![[r#"
         read ns/h -> 404
-        = will be tried again in 2000 ms: the server answers so slowly that earlier reads have expired
+        = will be tried again: the server answers so slowly that earlier reads have expired
         read ns/g -> g v1
         read ns/c -> c v7
         read ns/g -> g v1

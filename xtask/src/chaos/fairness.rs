@@ -113,6 +113,33 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
+/// One object takes the API server seconds of CPU time to read. A ConfigMap names it as its owner with 900 wrong UIDs,
+/// each of which causes a read.
+pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+    const UIDS: usize = 900;
+    let mut attack = Attack::start(setup, "fair-slow", false)?;
+    let gadgets = kinds::namespaced("fair-slow.example", "v1", "gadgets", "Gadget");
+    attack.api.define(&gadgets, &kinds::simple_definition(&gadgets))?;
+    // Go parses subnormal numbers very slowly.
+    let gadget = json!({
+        "apiVersion": gadgets.api_version(),
+        "kind": gadgets.kind,
+        "metadata": { "name": "slow", "managedFields": [{}] },
+        "spec": { "numbers": vec![5e-324; 100_000] },
+    });
+    attack.api.create(&gadgets.path(attack.namespace, ""), &gadget)?;
+    let owners: Vec<Value> = (0..UIDS).map(|i| reference(&gadgets, "slow", i)).collect();
+    attack.create("dependent", &owners)?;
+    attack.wait_for_metric("gc_requests_total", "verb=\"GET\"", 20.0)?;
+    let start = Instant::now();
+    while start.elapsed() < Duration::from_secs(15) {
+        attack.measure()?;
+    }
+    let figures = attack.finish()?;
+    setup.api.undefine(&gadgets)?;
+    Ok(figures)
+}
+
 /// Twenty ConfigMaps have `Setup::objects` absent owners each, by default more than a thousand. A proxy delays every
 /// request by 10 ms.
 pub fn absent_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {

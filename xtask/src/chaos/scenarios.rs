@@ -52,6 +52,7 @@ pub const ALL: &[Scenario] = &[
     alone("list-of-300-mb", "a list of 300 MB, and an object of 300 MB", hostile::long_list),
     alone("fair-hanging-kind", "owners whose conversion webhook never responds", fairness::hanging_kind),
     alone("fair-busy-kind", "owners that are answered with 429", fairness::busy_kind),
+    alone("fair-slow-reads", "an owner that takes the API server seconds to read", fairness::slow_reads),
     alone("fair-absent-owners", "objects with a thousand absent owners each", fairness::absent_owners),
     alone("fair-large-cascade", "an owner with thousands of dependents", fairness::large_cascade),
     alone("fair-rewritten-owners", "objects that get new owners all the time", fairness::rewritten_owners),
