@@ -401,7 +401,7 @@ impl DeleteAttempt {
         if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
             // The object has too many owners to read them all, so `ReleaseAttempt` checks them in the graph. Retry
             // until the graph has these owner references.
-            return match state.graph().get(&self.uid).is_some_and(|node| has_same_owners(node, &live)) {
+            return match has_same_owners(state, &self.uid, &live) {
                 true => forget(Why::OwnerAlive),
                 false => retry(format!("no watch has shown the owners of {} yet", item.target)),
             };
@@ -418,7 +418,11 @@ impl DeleteAttempt {
                 |it: &OwnerReference| state.is_orphaning(&Uid::new(&it.uid), &item.target.namespace);
             let references = &live.owner_references;
             self.solid_owner.take_if(|uid| !references.iter().any(|it| it.uid == *uid && !is_orphaned(it)));
-            if self.is_before_release && (self.has_solid_owner() || references.iter().all(is_orphaned)) {
+            // The caller takes the other orphaning owners from the graph.
+            let is_in_graph = references.len() == 1 || has_same_owners(state, &self.uid, &live);
+            if self.is_before_release
+                && (self.has_solid_owner() || is_in_graph && references.iter().all(is_orphaned))
+            {
                 // The object keeps changing, but orphaning it cannot cause its deletion: either another owner exists,
                 // or all owners are orphaning it. So let the caller patch it without a resourceVersion precondition.
                 return forget(Why::OwnerAlive);
@@ -617,7 +621,7 @@ impl DeleteAttempt {
     ) -> Step {
         let reference = decision.live.owner_references.get(index);
         if reference.is_some_and(|it| state.is_orphaned(it, &item.target.namespace)) {
-            // This owner has begun to remove its reference, so it cannot keep the item alive.
+            // This owner is now being orphaned, so its reference will be removed.
             return self.read_item(item);
         }
         match reference.is_some_and(|it| is_solid_owner(&reply, &it.uid)) {
@@ -746,7 +750,7 @@ impl Decision {
     fn has_expiring_facts(&self) -> bool {
         self.classes.iter().zip(&self.facts).any(|(class, fact)| match class {
             Class::Solid => false,
-            // A read gives this class to an owner that it has not found in another API version.
+            // `owner_read` also uses `Orphaned` for an owner that a read in another API version did not find.
             Class::Orphaned => fact.source != FactSource::Watch,
             Class::Dangling | Class::Waiting => true,
         })
@@ -800,7 +804,8 @@ fn is_unreadable(state: &State, owner: &Coordinate, reply: &Reply) -> bool {
 }
 
 /// Whether the graph has the same owners for an object as a read has shown.
-fn has_same_owners(node: Node<'_>, live: &ObjectMeta) -> bool {
+fn has_same_owners(state: &State, object: &Uid, live: &ObjectMeta) -> bool {
+    let Some(node) = state.graph().get(object) else { return false };
     let coordinate = |reference: &OwnerReference| reference.coordinate_in("");
     node.owner_references().map(|it| coordinate(&it)).eq(live.owner_references.iter().map(coordinate))
 }

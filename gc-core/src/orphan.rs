@@ -500,7 +500,8 @@ fn stays(owner: &Coordinate, Wait { delay, reason }: Wait) -> OrphanStep {
     OrphanStep::Done(Outcome::RetryAfter(delay, format!("{owner} stays: {reason}")))
 }
 
-/// Removes the references to one owner from one dependent (O1, D12).
+/// Removes the references to an orphaning owner from one dependent (O1, D12). The same patch also removes other owners
+/// that cannot keep the dependent alive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReleaseAttempt {
     dependent: Coordinate,
@@ -571,8 +572,8 @@ impl ReleaseAttempt {
         }
     }
 
-    /// Why the owner may not be orphaning its dependents any more. The checks of the other owners could then count this
-    /// owner as the one that keeps the dependent alive.
+    /// Returns a reason if a restore or a change of policy may have ended the orphaning. The check of the other owners
+    /// could otherwise count this owner as existing.
     fn reason_to_stop(&self, state: &State) -> Option<&'static str> {
         if state.clock.is_void(self.evidence) {
             return Some(EVIDENCE_VOID);
@@ -622,7 +623,12 @@ impl ReleaseAttempt {
                 step
             }
             step @ Step::Done(Outcome::Retry(_) | Outcome::RetryAfter(..)) => step,
-            // Another owner may have begun to orphan the dependent after the solid owner was read. It needs its own check.
+            // No owner is orphaning the dependent any more. An unreadable reference may be all that keeps it alive.
+            Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner)) => {
+                Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)))
+            }
+            // Keep the references to other orphaning owners. They may have been deleted after the solid owner, so their
+            // releases must check again.
             Step::Done(_) if attempt.has_solid_owner() => {
                 self.start_patch(state, OrphaningOwners::only(self.owner.clone()), None)
             }

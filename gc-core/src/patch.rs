@@ -30,9 +30,8 @@ pub(crate) enum Edit {
 /// The owners whose references one release removes from a dependent (O1).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OrphaningOwners {
-    /// The owner that releases the dependent.
     pub(crate) releasing: Uid,
-    /// Sorted, because an object may have 100,000 references.
+    /// Sorted for a binary search, because an object may have 100,000 references.
     others: Vec<Uid>,
 }
 

@@ -719,3 +719,29 @@ fn d8_orphaning_owner_confirms_nothing() {
     let end = world.attempt("d");
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
+
+/// The graph lacks the reference to `p`, so a patch from the graph would leave it, and `p` may have changed its policy.
+#[test]
+fn o1_busy_dependent_waits_for_its_watch() {
+    let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/p @ns uid=p finalizers=[orphan] deleting
+         graph cm/d @ns uid=d owners=[cm/o#o]
+         live cm/d @ns uid=d owners=[cm/o#o cm/p#p]";
+    let mut world = answering(objects, "conflict", (1..=21).step_by(2));
+    assert!(world.orphan("o").to_string().ends_with("another client keeps changing it"));
+}
+
+/// The policy of `o` is changed to Background while `d` waits in its batch.
+#[test]
+fn o1_unreadable_reference_stays_after_the_orphaning() {
+    for reference in ["cm/..#o", "late/o#o"] {
+        let mut world = World::new(&format!(
+            "both cm/o @ns uid=o finalizers=[orphan hold] deleting
+             both cm/c @ns uid=c owners=[cm/o#o]
+             both cm/d @ns uid=d owners=[{reference} cm/lost#l]
+             after #1 both cm/o @ns uid=o rv=2 finalizers=[hold] deleting"
+        ));
+        world.orphan("o");
+        assert!(!world.transcript().contains("patch ns/d"), "{}", world.transcript());
+    }
+}
