@@ -94,6 +94,18 @@ impl Client {
         fields: Option<&Fields>,
         sink: ItemSink<'_>,
     ) -> Result<(), Error> {
+        self.list_within(resource, namespace, fields, SILENCE_MAX, sink)
+    }
+
+    /// Like [`Client::list_fields`], with another timeout for the response headers and for each read.
+    pub(crate) fn list_within(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        fields: Option<&Fields>,
+        silence_max: Duration,
+        sink: ItemSink<'_>,
+    ) -> Result<(), Error> {
         let path = resource.path(namespace, "");
         // An object from another namespace fails the list: either the response belongs to another request, or an
         // aggregated API ignores the namespace.
@@ -113,7 +125,7 @@ impl Client {
             let page = if is_paged { page_path(&path, page_size, &continue_token) } else { path.clone() };
             let mut read = |accept| {
                 let _permit = self.list_permit()?;
-                self.read_page(&page, accept, fields, (SILENCE_MAX, PAGE_TIME_MAX), &never, &mut sink)
+                self.read_page(&page, accept, fields, (silence_max, PAGE_TIME_MAX), &never, &mut sink)
             };
             let accept = if fields.is_some() { ACCEPT_JSON } else { ACCEPT_METADATA_LIST };
             let end = match read(accept) {

@@ -633,6 +633,19 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
 }
 
 #[test]
+fn s11_next_round_skips_a_hanging_namespace() {
+    let mut script = unreadable_object(3, &["hangs", "victim"]);
+    script.extend([Reply::Hang(Vec::new()), list(&[], "1", ""), list(&["b"], "1", "")]);
+    script.extend(unreadable_object(1, &["hangs", "victim"]));
+    script.push(list(&["b"], "2", ""));
+    let transcript = reflect(script);
+    let lists_of =
+        |namespace: &str| transcript.matches(&format!("GET /api/v1/namespaces/{namespace}/")).count();
+    assert_eq!([lists_of("hangs"), lists_of("victim")], [1, 2], "{transcript}");
+    assert_eq!(transcript.matches(r#"listed {"victim"}"#).count(), 2, "{transcript}");
+}
+
+#[test]
 fn s11_broken_storage_ends_the_lists_by_namespace() {
     let mut script = unreadable_object(3, &["a", "b"]);
     script.extend([status(500, "InternalError"), status(500, "InternalError")]);

@@ -45,11 +45,8 @@ const CIRCUITS_MAX: usize = 10_000;
 /// The maximum number of namespaces in [`Circuit::unanswered`] and [`CircuitBreaker::response_times`]. A full map is
 /// cleared, after which all namespaces count as healthy again.
 const NAMESPACES_MAX: usize = 10_000;
-/// After a read has taken [`TIMEOUT_MIN`] or longer, the reads of its resource in its namespace are sent one at a time
-/// for this long. It is longer than [`DELAY_SPREAD`], so that the limit lasts until postponed items return.
-const SERIAL_READS_LAST: Duration = Duration::from_secs(20);
-/// A serial read waits for the request in flight until that is this old. After that, its item returns to the queue.
-const SERIAL_WAIT_MAX: Duration = Duration::from_millis(100);
+/// The maximum number of names in [`SlowObjects`]. A full set is cleared.
+const SLOW_OBJECTS_MAX: usize = 1_000;
 /// A namespace counts as slow if its average response time exceeds this.
 const SLOW_AFTER: Duration = Duration::from_millis(750);
 
@@ -99,9 +96,9 @@ pub struct CircuitBreaker {
 /// Whether a request may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Admission {
-    /// Send the request, and report its result with [`CircuitBreaker::finish`].
+    /// Send the request, and report its result with [`CircuitBreaker::finish`] or [`CircuitBreaker::finish_read`].
     Send,
-    /// The resource answers, but has the maximum number of requests in flight. Call [`CircuitBreaker::admit`] again
+    /// The resource answers, but has the maximum number of requests in flight. Ask again
     /// when one of them has ended, or after [`LATE_AFTER`].
     Wait,
     /// Return the item to the queue. The resource does not answer, or too many workers are already waiting for slow
@@ -148,8 +145,8 @@ struct Circuit {
     /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when a request
     /// that was sent at or after that time is answered.
     unanswered: HashMap<String, Unanswered>,
-    /// The namespaces whose reads are sent one at a time.
-    serial_reads: HashMap<String, SerialReads>,
+    /// By namespace. Each slow read removes the entries that are older than [`SLOWNESS_LASTS`].
+    slow_objects: HashMap<String, SlowObjects>,
     postponed: Postponed,
     warned_at: Option<Duration>,
     /// The duration of the slowest recent request, answered or not, and the time at which the last late request ended.
@@ -163,9 +160,13 @@ struct Unanswered {
     has_failed: bool,
 }
 
+/// The objects of one namespace and resource whose last read took [`TIMEOUT_MIN`] or longer.
 #[derive(Clone, Debug, Default)]
-struct SerialReads {
-    until: Duration,
+struct SlowObjects {
+    names: HashSet<String>,
+    /// The send time of the read of such an object that is in flight.
+    read_sent_at: Option<Duration>,
+    ended_at: Duration,
     postponed: Postponed,
 }
 
@@ -204,21 +205,23 @@ impl CircuitBreaker {
 
     /// Like [`CircuitBreaker::admit`], for a read. Report its result with [`CircuitBreaker::finish_read`].
     ///
-    /// A tenant can store an object that takes the API server seconds of CPU time to read, and name it in thousands of
-    /// owner references. So a namespace with very slow reads may send only one at a time (F2).
+    /// A tenant can store objects that take the API server seconds of CPU time to read, and name them in thousands of
+    /// owner references. So each namespace may read only one such object at a time (F2).
     pub fn admit_read(&mut self, target: &Target, now: Duration) -> Admission {
-        let Circuit { serial_reads, in_flight, .. } = self.circuit(&target.resource);
-        let serial = serial_reads.get_mut(&target.namespace).filter(|it| now < it.until);
-        match serial.and_then(|it| {
-            Some((it, in_flight.iter().find(|(_, namespace)| *namespace == target.namespace)?))
-        }) {
-            Some((_, (sent_at, _))) if now < *sent_at + SERIAL_WAIT_MAX => Admission::Wait,
-            Some((serial, _)) => {
-                let delay = serial.postponed.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
-                Admission::Postpone { delay, should_warn: false }
-            }
-            None => self.admit(target, now),
+        if let Some(slow) = self.slow_object(target).filter(|slow| slow.read_sent_at.is_some()) {
+            let delay = slow.postponed.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
+            return Admission::Postpone { delay, should_warn: false };
         }
+        let admission = self.admit(target, now);
+        if let Some(slow) = self.slow_object(target).filter(|_| admission == Admission::Send) {
+            slow.read_sent_at = Some(now);
+        }
+        admission
+    }
+
+    fn slow_object(&mut self, target: &Target) -> Option<&mut SlowObjects> {
+        let slow = self.circuits.get_mut(&target.resource)?.slow_objects.get_mut(&target.namespace)?;
+        slow.names.contains(&target.name).then_some(slow)
     }
 
     /// Decides whether a request for `target` may be sent now.
@@ -246,7 +249,7 @@ impl CircuitBreaker {
             }
             let has_place = match circuit.is_trusted(now) {
                 true => in_flight < workers,
-                false => circuit.places_taken(namespace) < (free / 2).max(1),
+                false => circuit.competing_requests(namespace) < (free / 2).max(1),
             };
             if !has_place && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
                 // The resource is broken, so its requests in flight will probably fail. Postpone the item instead of
@@ -265,7 +268,7 @@ impl CircuitBreaker {
             // items of failing namespaces.
             return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
         } else if now < circuit.busy_until
-            || !is_below_share(circuit.places_taken(namespace), 2)
+            || !is_below_share(circuit.competing_requests(namespace), 2)
             || own.is_some()
         {
             let (delay, should_warn) = circuit.postpone(now);
@@ -290,10 +293,19 @@ impl CircuitBreaker {
 
     /// Like [`CircuitBreaker::finish`], for a read.
     pub fn finish_read(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
+        let slow_objects = &mut self.circuit(&target.resource).slow_objects;
+        if let Some(slow) = slow_objects.get_mut(&target.namespace) {
+            slow.read_sent_at.take_if(|at| *at == sent_at);
+            slow.names.remove(&target.name);
+        }
         if sent_at + TIMEOUT_MIN <= now {
-            let serial_reads = &mut self.circuit(&target.resource).serial_reads;
-            serial_reads.retain(|_, it| now < it.until);
-            serial_reads.entry_ref(&target.namespace).or_default().until = now + SERIAL_READS_LAST;
+            slow_objects.retain(|_, slow| now < slow.ended_at + SLOWNESS_LASTS);
+            let slow = slow_objects.entry_ref(&target.namespace).or_default();
+            if SLOW_OBJECTS_MAX <= slow.names.len() {
+                slow.names.clear();
+            }
+            slow.names.insert(target.name.clone());
+            slow.ended_at = now;
         }
         self.finish(target, sent_at, now, end);
     }
@@ -408,9 +420,9 @@ impl Circuit {
         self.has_answered_lately(now) && !self.is_broken(now)
     }
 
-    /// The number of requests in flight that count against a request of `namespace`. For its first request, each other
-    /// namespace counts only once, so that one tenant's slow requests cannot take all places (F2).
-    fn places_taken(&self, namespace: &str) -> usize {
+    /// The number of requests in flight that count against a request of `namespace`. If `namespace` has none in flight,
+    /// each other namespace counts once, so that one tenant's slow requests leave room for others (F2).
+    fn competing_requests(&self, namespace: &str) -> usize {
         let namespaces: HashSet<&str> = self.in_flight.iter().map(|(_, it)| it.as_str()).collect();
         if namespaces.contains(namespace) { self.in_flight.len() } else { namespaces.len() }
     }

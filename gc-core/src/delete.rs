@@ -180,6 +180,11 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::ReadOwner(..))
     }
 
+    /// Whether the request in flight reads the item itself.
+    pub fn reads_item(&self) -> bool {
+        matches!(self.stage, Stage::ReadItem(_))
+    }
+
     /// The number of the item's owner references, if the request in flight reads one of the owners.
     pub fn owners_len(&self) -> Option<usize> {
         let Stage::ReadOwner(_, decision) = &self.stage else { return None };
@@ -418,7 +423,7 @@ impl DeleteAttempt {
                 |it: &OwnerReference| state.is_orphaning(&Uid::new(&it.uid), &item.target.namespace);
             let references = &live.owner_references;
             self.solid_owner.take_if(|uid| !references.iter().any(|it| it.uid == *uid && !is_orphaned(it)));
-            // The caller takes the other orphaning owners from the graph.
+            // The caller builds its patch from the graph, so the graph must have the same owners.
             let is_in_graph = references.len() == 1 || has_same_owners(state, &self.uid, &live);
             if self.is_before_release
                 && (self.has_solid_owner() || is_in_graph && references.iter().all(is_orphaned))

@@ -612,7 +612,12 @@ impl ReleaseAttempt {
         reply: Option<Reply>,
     ) -> Step {
         match attempt.step(state, state.now(), reply) {
-            Step::Call(Request::Delete { .. }) => Step::Done(Outcome::Retry(POLICY_CHANGED.into())),
+            // These steps occur only if no owner is orphaning the dependent. A patch could then remove the reference
+            // that keeps it alive.
+            Step::Call(Request::Delete { .. })
+            | Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner)) => {
+                Step::Done(Outcome::Retry(POLICY_CHANGED.into()))
+            }
             Step::Call(request) => {
                 self.stage = ReleaseStage::CheckOwners(attempt);
                 Step::Call(request)
@@ -623,10 +628,6 @@ impl ReleaseAttempt {
                 step
             }
             step @ Step::Done(Outcome::Retry(_) | Outcome::RetryAfter(..)) => step,
-            // No owner is orphaning the dependent any more. An unreadable reference may be all that keeps it alive.
-            Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner)) => {
-                Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)))
-            }
             // Keep the references to other orphaning owners. They may have been deleted after the solid owner, so their
             // releases must check again.
             Step::Done(_) if attempt.has_solid_owner() => {

@@ -327,22 +327,24 @@ fn in_namespace(target: &Target, namespace: &str) -> Target {
 }
 
 #[test]
-fn f2_very_slow_reads_are_sent_one_by_one() {
-    let (mut breaker, own) = (CircuitBreaker::new(WORKERS), resource("widgets"));
-    let mut read = |target: &Target, from: u64, to: u64| {
-        assert_eq!(breaker.admit_read(target, ms(from)), Admission::Send);
-        let admissions = [50, 150].map(|later| breaker.clone().admit_read(target, ms(from + later)));
-        breaker.finish_read(target, ms(from), ms(to), RequestEnd::Answered);
-        admissions
+fn f2_slow_objects_are_read_one_by_one() {
+    let mut breaker = CircuitBreaker::new(WORKERS);
+    let object = |namespace: &str, name: &str| Target {
+        name: name.into(),
+        ..in_namespace(&resource("widgets"), namespace)
     };
-    let serial = [Admission::Wait, Admission::Postpone { delay: ms(200), should_warn: false }];
-    assert_eq!(read(&own, 0, 1_999), [Admission::Send; 2]);
-    assert_eq!(read(&own, 2_000, 4_000), [Admission::Send; 2]);
-    assert_eq!(read(&own, 4_000, 4_200), serial);
-    assert_eq!(read(&in_namespace(&own, "other"), 5_000, 5_200), [Admission::Send; 2]);
-    assert_eq!(read(&resource("pods"), 6_000, 6_200), [Admission::Send; 2]);
-    assert_eq!(read(&own, 23_800, 23_999), serial);
-    assert_eq!(read(&own, 24_000, 24_200), [Admission::Send; 2]);
+    let [a, b, fast, foreign] =
+        [object("ns", "a"), object("ns", "b"), object("ns", "fast"), object("other", "a")];
+    for (target, sent_at) in [(&a, 0), (&b, 0), (&fast, 1), (&foreign, 0)] {
+        breaker.finish_read(target, ms(sent_at), ms(2_000), RequestEnd::Answered);
+    }
+    assert_eq!(breaker.admit_read(&a, ms(2_000)), Admission::Send);
+    assert_eq!(delay(breaker.admit_read(&b, ms(2_001))), ms(200));
+    assert_eq!([&fast, &foreign].map(|it| breaker.admit_read(it, ms(2_002))), [Admission::Send; 2]);
+    breaker.finish_read(&fast, ms(2_002), ms(2_003), RequestEnd::Answered);
+    assert_eq!(delay(breaker.admit_read(&b, ms(2_003))), ms(200));
+    breaker.finish_read(&a, ms(2_000), ms(2_004), RequestEnd::Answered);
+    assert_eq!([&b, &a].map(|it| breaker.admit_read(it, ms(2_005))), [Admission::Send; 2], "`a` is fast now");
 }
 
 #[test]

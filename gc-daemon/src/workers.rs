@@ -81,7 +81,9 @@ pub struct Shared {
     pub context: Arc<Context>,
     /// Sends findings to the event loop, which applies them to the graph.
     findings: Sender<Finding>,
-    reads: Reads,
+    owner_reads: Reads,
+    /// Many virtual nodes can have the same name, and must not be read at the same time (F2).
+    item_reads: Reads,
     pub(crate) searches: Searches,
     /// While this is true, no worker begins an attempt.
     paused: Mutex<bool>,
@@ -108,7 +110,8 @@ impl Shared {
             sources,
             context,
             findings,
-            reads: Reads::default(),
+            owner_reads: Reads::default(),
+            item_reads: Reads::default(),
             paused: Mutex::new(false),
             resumed: Condvar::new(),
             hasher: RandomState::new(),
@@ -272,6 +275,22 @@ impl Shared {
         moment.saturating_duration_since(self.sources.journal.start())
     }
 
+    fn read(&self, target: &Target) -> Reply {
+        // The reason is a placeholder: reads are not recorded in the journal.
+        self.send(&Request::Read(target.clone()), Reason::DependentsDone)
+    }
+
+    /// Reads the object of an attempt, after other workers have finished reading the same name.
+    fn read_item(&self, item: &Target) -> Reply {
+        loop {
+            match self.item_reads.begin(item) {
+                SharedRead::Send(_reading) => return self.read(item),
+                SharedRead::Late => return self.sources.permits.postpone(&item.resource),
+                SharedRead::Ended => {}
+            }
+        }
+    }
+
     fn send(&self, request: &Request, reason: Reason<'_>) -> Reply {
         let permit = match self.sources.permits.acquire(request) {
             Ok(permit) => permit,
@@ -431,7 +450,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                     continue;
                 }
             }
-            match shared.reads.begin(owner) {
+            match shared.owner_reads.begin(owner) {
                 SharedRead::Ended => {
                     has_waited = true;
                     continue;
@@ -446,7 +465,10 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         // Discard the prefetched replies. If this request leads to a conflict, the attempt decides again and needs
         // fresh reads.
         read_ahead.clear();
-        reply = Some(shared.send(&request, attempt.reason()));
+        reply = Some(match &request {
+            Request::Read(item) if attempt.reads_item() => shared.read_item(item),
+            _ => shared.send(&request, attempt.reason()),
+        });
         conflicts += usize::from(matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))));
         if budget.slot.is_some() && LONG_CONFLICTS_MAX < conflicts {
             return Some(Outcome::Retry("it keeps changing while its owners are read".into()));
@@ -492,9 +514,7 @@ fn read_all(shared: &Shared, owners: Vec<Target>) -> HashMap<Target, (Duration, 
     let owners = Vec::from_iter(HashSet::<Target>::from_iter(owners));
     let read = |owner: &Target| {
         let sent_at = shared.now();
-        // The reason is a placeholder: reads are not recorded in the journal.
-        let reply = shared.send(&Request::Read(owner.clone()), Reason::DependentsDone);
-        (owner.clone(), (sent_at, reply.about_owner()))
+        (owner.clone(), (sent_at, shared.read(owner).about_owner()))
     };
     in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().collect()
 }

@@ -18,8 +18,9 @@ use crate::{ApiResource, Error, WatchEvent};
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
 /// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(10);
-/// The back-off between two rounds of per-namespace lists is capped at this value or at the duration of the last round,
-/// whichever is longer. The normal back-off is too long, because owners in foreground deletion wait for the next round.
+/// The back-off between two rounds of per-namespace lists is capped at this value or at the duration of the last round
+/// without its slow lists, whichever is longer. The normal back-off is too long, because owners in foreground deletion
+/// wait for the next round.
 const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
@@ -41,17 +42,18 @@ impl Reflector {
         // Schedule a relist, because resuming the watch would replay events that are older than the lists below.
         self.list_watch.start_list();
         sink(WatchEvent::ListStarted)?;
-        let began = Instant::now();
-        let (mut listed, fields) = (BTreeSet::new(), self.options.fields.as_ref());
+        let (mut listed, began, mut slow_time) = (BTreeSet::new(), Instant::now(), Duration::ZERO);
+        self.slow_namespaces.begin_round(&namespaces, began);
         // A namespace that was deleted since the previous round is listed once more, so that the sink learns that its
         // objects are gone.
         for namespace in namespaces.union(&self.previous_namespaces) {
-            let mut flow = ControlFlow::Continue(());
-            let result = self.client.list_fields(&self.resource, namespace, fields, &mut |meta| {
-                flow = sink(WatchEvent::Listed(meta));
-                flow
-            });
-            flow?;
+            let sent_at = Instant::now();
+            let Some(timeout) = self.slow_namespaces.timeout(namespace, sent_at) else { continue };
+            let result = self.list_namespace(namespace, timeout, sink)?;
+            let took = sent_at.elapsed();
+            if self.slow_namespaces.record(namespace, sent_at, took) {
+                slow_time += took;
+            }
             match result {
                 Ok(()) => _ = listed.insert(namespace.clone()),
                 // Skip this namespace only if `kube-system` can still be listed. Otherwise stop: etcd may be unhealthy,
@@ -67,9 +69,32 @@ impl Reflector {
         }
         self.previous_namespaces = namespaces;
         if !matches!(error, Error::Status(status) if status.retry_after.is_some()) {
-            self.list_watch.shorten_wait(began.elapsed().max(PAUSE_LIMIT_MIN));
+            self.list_watch.shorten_wait(began.elapsed().saturating_sub(slow_time).max(PAUSE_LIMIT_MIN));
         }
         sink(WatchEvent::NamespacesListed(listed))
+    }
+
+    /// Lists one namespace. Fails if the server is silent for `timeout`, or if the list takes twice as long.
+    fn list_namespace(
+        &self,
+        namespace: &str,
+        timeout: Duration,
+        sink: Sink<'_>,
+    ) -> ControlFlow<(), Result<(), Error>> {
+        let (deadline, fields) = (Instant::now() + 2 * timeout, self.options.fields.as_ref());
+        let (mut flow, mut is_late) = (ControlFlow::Continue(()), false);
+        let result = self.client.list_within(&self.resource, namespace, fields, timeout, &mut |meta| {
+            flow = sink(WatchEvent::Listed(meta));
+            is_late = deadline < Instant::now();
+            if is_late { ControlFlow::Break(()) } else { flow }
+        });
+        flow?;
+        if is_late {
+            let request = format!("GET {}", self.resource.path(namespace, ""));
+            let cause = format!("the list takes more than {:?}", 2 * timeout);
+            return ControlFlow::Continue(Err(Error::Transport { request, cause }));
+        }
+        ControlFlow::Continue(result)
     }
 
     /// Returns the names of all namespaces. Fails if the resource cannot be listed even in `TRUSTED_NAMESPACE`.

@@ -3,6 +3,7 @@
 mod by_namespace;
 pub mod list_watch;
 mod random;
+mod slow_namespaces;
 pub(crate) mod timeout_reader;
 
 use std::cell::Cell;
@@ -18,6 +19,7 @@ use crate::http::format_of;
 use crate::wire::{WatchReader, WireError};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 use list_watch::{Call, Close, ListWatch, Sink};
+use slow_namespaces::SlowNamespaces;
 use timeout_reader::{TimeoutReader, is_stopped};
 
 /// How much longer than requested a watch may last before its connection counts as dead.
@@ -118,6 +120,7 @@ pub struct Reflector {
     ended_outages: u64,
     /// The namespaces that existed when the resource was last listed namespace by namespace (S11).
     previous_namespaces: BTreeSet<String>,
+    slow_namespaces: SlowNamespaces,
 }
 
 impl Reflector {
@@ -131,6 +134,7 @@ impl Reflector {
             list_watch,
             ended_outages: 0,
             previous_namespaces: BTreeSet::new(),
+            slow_namespaces: SlowNamespaces::default(),
         }
     }
 

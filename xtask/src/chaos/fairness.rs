@@ -129,8 +129,9 @@ pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     });
     attack.api.create(&gadgets.path(attack.namespace, ""), &gadget)?;
     let owners: Vec<Value> = (0..UIDS).map(|i| reference(&gadgets, "slow", i)).collect();
+    let reads = attack.reads()?;
     attack.create("dependent", &owners)?;
-    attack.wait_for_metric("gc_requests_total", "verb=\"GET\"", 20.0)?;
+    attack.wait_for_metric("gc_requests_total", "verb=\"GET\"", reads + 1.0)?;
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(15) {
         attack.measure()?;
