@@ -633,16 +633,13 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
 }
 
 #[test]
-fn s11_next_round_skips_a_hanging_namespace() {
+fn s11_hanging_namespace_is_not_reported_as_listed() {
     let mut script = unreadable_object(3, &["hangs", "victim"]);
     script.extend([Reply::Hang(Vec::new()), list(&[], "1", ""), list(&["b"], "1", "")]);
-    script.extend(unreadable_object(1, &["hangs", "victim"]));
-    script.push(list(&["b"], "2", ""));
+    let start = Instant::now();
     let transcript = reflect(script);
-    let lists_of =
-        |namespace: &str| transcript.matches(&format!("GET /api/v1/namespaces/{namespace}/")).count();
-    assert_eq!([lists_of("hangs"), lists_of("victim")], [1, 2], "{transcript}");
-    assert_eq!(transcript.matches(r#"listed {"victim"}"#).count(), 2, "{transcript}");
+    assert!(transcript.contains(r#"listed b; listed {"victim"}"#), "{transcript}");
+    assert!(start.elapsed() < Duration::from_secs(15), "the long timeout is only for repeated slow lists");
 }
 
 #[test]

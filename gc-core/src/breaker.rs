@@ -98,8 +98,8 @@ pub struct CircuitBreaker {
 pub enum Admission {
     /// Send the request, and report its result with [`CircuitBreaker::finish`] or [`CircuitBreaker::finish_read`].
     Send,
-    /// The resource answers, but has the maximum number of requests in flight. Ask again
-    /// when one of them has ended, or after [`LATE_AFTER`].
+    /// The resource answers, but has the maximum number of requests in flight. Ask again when one of them has ended, or
+    /// after [`LATE_AFTER`].
     Wait,
     /// Return the item to the queue. The resource does not answer, or too many workers are already waiting for slow
     /// namespaces or for other resources.
@@ -145,7 +145,7 @@ struct Circuit {
     /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when a request
     /// that was sent at or after that time is answered.
     unanswered: HashMap<String, Unanswered>,
-    /// By namespace. Each slow read removes the entries that are older than [`SLOWNESS_LASTS`].
+    /// The slow objects of each namespace. Each slow read removes the entries older than [`SLOWNESS_LASTS`].
     slow_objects: HashMap<String, SlowObjects>,
     postponed: Postponed,
     warned_at: Option<Duration>,

@@ -612,10 +612,11 @@ impl ReleaseAttempt {
         reply: Option<Reply>,
     ) -> Step {
         match attempt.step(state, state.now(), reply) {
-            // These steps occur only if no owner is orphaning the dependent. A patch could then remove the reference
-            // that keeps it alive.
-            Step::Call(Request::Delete { .. })
-            | Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner)) => {
+            Step::Call(Request::Delete { .. }) => Step::Done(Outcome::Retry(POLICY_CHANGED.into())),
+            // The unreadable reference may name this owner, and may be all that keeps the dependent alive.
+            Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner))
+                if !state.is_orphaning(&self.owner, &self.dependent.namespace) =>
+            {
                 Step::Done(Outcome::Retry(POLICY_CHANGED.into()))
             }
             Step::Call(request) => {

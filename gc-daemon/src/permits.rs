@@ -147,11 +147,15 @@ mod tests {
         let pod = Target { resource: Arc::new(pods), namespace: "ns".into(), name: "web".into() };
         let (uid, policy) = (gc_graph::Uid::new("web"), gc_core::Propagation::Background);
         let delete = Request::Delete { target: pod, uid, resource_version: "1".into(), policy };
-        let permits = Permits::new(1);
-        let first = permits.acquire(&delete);
-        assert!(first.is_ok());
+        let permits = Permits::new(2);
+        permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
+        let first = permits.acquire(&delete).unwrap();
+        // The resource answers after the first request was sent, so that request never makes it count as broken.
+        permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
+        let second = permits.acquire(&delete).unwrap();
         assert!(matches!(permits.acquire(&delete), Err(Reply::Failed(_))));
-        first.unwrap().finish(RequestEnd::NotSent);
+        first.finish(RequestEnd::NotSent);
+        second.finish(RequestEnd::NotSent);
         assert!(permits.acquire(&delete).is_ok());
     }
 }

@@ -8,6 +8,8 @@ use gc_core::{LATE_AFTER, Postponed, Target};
 
 use crate::threads::lock;
 
+/// The spacing between the retries of attempts that need the same name. A read usually takes less time than this.
+const READ_RETRY_STEP: Duration = Duration::from_millis(10);
 /// The minimum retry delay for an attempt that gets no slot in `LongAttempts`.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
 /// A namespace loses its place in `Running::waiting` if its retry is overdue by this long. The retry may never come,
@@ -17,11 +19,12 @@ const RETRY_LATE_MAX: Duration = Duration::from_secs(3);
 /// which there may be tens of thousands.
 const LONG_ATTEMPT_STEP: Duration = Duration::from_millis(10);
 
-/// The owner reads that are in flight, at most one per worker.
+/// The reads that are in flight, at most one per worker.
 #[derive(Debug, Default)]
 pub struct Reads {
     in_flight: Mutex<Vec<(Target, Instant)>>,
     one_ended: Condvar,
+    postponed: Mutex<Postponed>,
 }
 
 /// Tells a worker whether to read an owner itself, or what happened to another worker's read.
@@ -61,8 +64,23 @@ impl Reads {
         if has_waited {
             return SharedRead::Ended;
         }
+        SharedRead::Send(self.register(&mut in_flight, target))
+    }
+
+    /// Registers a read of `target`, unless another worker is already reading it.
+    pub fn try_begin(&self, target: &Target) -> Option<Reading<'_>> {
+        let mut in_flight = lock(&self.in_flight);
+        in_flight.iter().all(|(read, _)| read != target).then(|| self.register(&mut in_flight, target))
+    }
+
+    /// The retry delay after [`Reads::try_begin`] has failed. `now` is the time since any fixed moment.
+    pub fn postpone(&self, now: Duration) -> Duration {
+        lock(&self.postponed).next(now + READ_RETRY_STEP, READ_RETRY_STEP).saturating_sub(now)
+    }
+
+    fn register(&self, in_flight: &mut Vec<(Target, Instant)>, target: &Target) -> Reading<'_> {
         in_flight.push((target.clone(), Instant::now()));
-        SharedRead::Send(Reading { reads: self, target: target.clone() })
+        Reading { reads: self, target: target.clone() }
     }
 }
 
@@ -188,6 +206,20 @@ mod tests {
         });
         assert!(lock(&reads.in_flight).is_empty());
         assert!(matches!(reads.begin(&owner("a")), SharedRead::Send(_)));
+    }
+
+    #[test]
+    fn f2_second_read_of_a_name_is_postponed() {
+        let reads = Reads::default();
+        let first = reads.try_begin(&owner("a"));
+        assert!(
+            first.is_some()
+                && reads.try_begin(&owner("a")).is_none()
+                && reads.try_begin(&owner("b")).is_some()
+        );
+        assert_eq!([(); 2].map(|()| reads.postpone(Duration::ZERO).as_millis()), [10, 20]);
+        drop(first);
+        assert!(reads.try_begin(&owner("a")).is_some());
     }
 
     #[test]

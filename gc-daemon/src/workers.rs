@@ -82,7 +82,7 @@ pub struct Shared {
     /// Sends findings to the event loop, which applies them to the graph.
     findings: Sender<Finding>,
     owner_reads: Reads,
-    /// Many virtual nodes can have the same name, and must not be read at the same time (F2).
+    /// Allows one read of each name at a time, because many virtual nodes can have the same name (F2).
     item_reads: Reads,
     pub(crate) searches: Searches,
     /// While this is true, no worker begins an attempt.
@@ -280,13 +280,14 @@ impl Shared {
         self.send(&Request::Read(target.clone()), Reason::DependentsDone)
     }
 
-    /// Reads the object of an attempt, after other workers have finished reading the same name.
+    /// Reads the object of an attempt, or postpones the attempt if another worker is reading the same name. Waiting for
+    /// that read could occupy all workers.
     fn read_item(&self, item: &Target) -> Reply {
-        loop {
-            match self.item_reads.begin(item) {
-                SharedRead::Send(_reading) => return self.read(item),
-                SharedRead::Late => return self.sources.permits.postpone(&item.resource),
-                SharedRead::Ended => {}
+        match self.item_reads.try_begin(item) {
+            Some(_reading) => self.read(item),
+            None => {
+                let message = format!("{item} is being read for another UID");
+                Reply::TooManyRequests { retry_after: self.item_reads.postpone(self.now()), message }
             }
         }
     }

@@ -47,11 +47,9 @@ impl Reflector {
         // A namespace that was deleted since the previous round is listed once more, so that the sink learns that its
         // objects are gone.
         for namespace in namespaces.union(&self.previous_namespaces) {
-            let sent_at = Instant::now();
-            let Some(timeout) = self.slow_namespaces.timeout(namespace, sent_at) else { continue };
-            let result = self.list_namespace(namespace, timeout, sink)?;
-            let took = sent_at.elapsed();
-            if self.slow_namespaces.record(namespace, sent_at, took) {
+            let Some(timeout) = self.slow_namespaces.timeout(namespace, Instant::now()) else { continue };
+            let (result, took) = self.list_namespace(namespace, timeout, sink)?;
+            if self.slow_namespaces.record(namespace, took, Instant::now()) {
                 slow_time += took;
             }
             match result {
@@ -74,27 +72,30 @@ impl Reflector {
         sink(WatchEvent::NamespacesListed(listed))
     }
 
-    /// Lists one namespace. Fails if the server is silent for `timeout`, or if the list takes twice as long.
+    /// Lists one namespace, and returns how long that took without the time in `sink`. The list fails if the server is
+    /// silent for `timeout`, or if the list takes twice as long.
     fn list_namespace(
         &self,
         namespace: &str,
         timeout: Duration,
         sink: Sink<'_>,
-    ) -> ControlFlow<(), Result<(), Error>> {
-        let (deadline, fields) = (Instant::now() + 2 * timeout, self.options.fields.as_ref());
-        let (mut flow, mut is_late) = (ControlFlow::Continue(()), false);
-        let result = self.client.list_within(&self.resource, namespace, fields, timeout, &mut |meta| {
+    ) -> ControlFlow<(), (Result<(), Error>, Duration)> {
+        let (mut flow, mut took, mut resumed_at) =
+            (ControlFlow::Continue(()), Duration::ZERO, Instant::now());
+        let (fields, time_max) = (self.options.fields.as_ref(), 2 * timeout);
+        let mut result = self.client.list_within(&self.resource, namespace, fields, timeout, &mut |meta| {
+            took += resumed_at.elapsed();
             flow = sink(WatchEvent::Listed(meta));
-            is_late = deadline < Instant::now();
-            if is_late { ControlFlow::Break(()) } else { flow }
+            resumed_at = Instant::now();
+            if time_max < took { ControlFlow::Break(()) } else { flow }
         });
         flow?;
-        if is_late {
+        if time_max < took {
             let request = format!("GET {}", self.resource.path(namespace, ""));
-            let cause = format!("the list takes more than {:?}", 2 * timeout);
-            return ControlFlow::Continue(Err(Error::Transport { request, cause }));
+            result =
+                Err(Error::Transport { request, cause: format!("the list takes more than {time_max:?}") });
         }
-        ControlFlow::Continue(result)
+        ControlFlow::Continue((result, took + resumed_at.elapsed()))
     }
 
     /// Returns the names of all namespaces. Fails if the resource cannot be listed even in `TRUSTED_NAMESPACE`.

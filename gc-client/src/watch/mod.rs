@@ -224,6 +224,8 @@ impl Reflector {
         let stream = self.client.open_watch(path, accept, self.options.watch_within)?;
         let format = format_of(stream.content_type(), || self.label())?;
         drop(permit);
+        // A watch follows a complete list, so the resource is no longer listed by namespace.
+        self.slow_namespaces = SlowNamespaces::default();
         or_stop(self.list_watch.opened(sink))?;
         let reading_max = timeout + WATCH_GRACE;
         let silence_max = Cell::new(Duration::ZERO);

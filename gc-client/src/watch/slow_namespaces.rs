@@ -10,8 +10,10 @@ use std::time::{Duration, Instant};
 const SLOW_AFTER: Duration = Duration::from_secs(2);
 /// The timeout for a namespace that has been slow repeatedly, for example because it has very many objects.
 const LONG_TIMEOUT: Duration = Duration::from_secs(15);
-/// After a slow list, its namespace is skipped for this many times the duration of the list.
-const BACK_OFF_FACTOR: u32 = 10;
+/// The back-off after the second slow list in a row. It doubles with each further one. The first slow list has no
+/// back-off, because a busy server may have caused it.
+const BACK_OFF_MIN: Duration = Duration::from_secs(20);
+const BACK_OFF_MAX: Duration = Duration::from_secs(320);
 /// After a list with the long timeout, no other such list is sent for this many times its duration.
 const LONG_LIST_PAUSE_FACTOR: u32 = 4;
 
@@ -20,54 +22,56 @@ const LONG_LIST_PAUSE_FACTOR: u32 = 4;
 pub(super) struct SlowNamespaces {
     /// Limited by the number of namespaces in the cluster.
     slow: BTreeMap<String, Slow>,
-    /// The one namespace that gets [`LONG_TIMEOUT`] in this round.
-    long_list: Option<String>,
+    /// The one namespace that gets [`LONG_TIMEOUT`] in this round, even during its back-off.
+    long_timeout_namespace: Option<String>,
     next_long_list_at: Option<Instant>,
 }
 
 #[derive(Debug)]
 struct Slow {
-    retry_at: Instant,
-    /// False after the first slow list, which a busy server may have caused.
-    is_repeated: bool,
+    back_off: Duration,
+    ended_at: Instant,
+    last_long_list_at: Option<Instant>,
 }
 
 impl SlowNamespaces {
-    /// Forgets deleted namespaces, and gives the long timeout to the namespace that has waited longest.
+    /// Forgets deleted namespaces, and gives the long timeout to the namespace that has waited longest for it.
     pub(super) fn begin_round(&mut self, namespaces: &BTreeSet<String>, now: Instant) {
         self.slow.retain(|namespace, _| namespaces.contains(namespace));
         let is_due = self.next_long_list_at.is_none_or(|at| at <= now);
-        let waiting = self.slow.iter().filter(|(_, slow)| is_due && slow.is_repeated);
-        self.long_list =
-            waiting.min_by_key(|(_, slow)| slow.retry_at).map(|(namespace, _)| namespace.clone());
+        let waiting = self.slow.iter().filter(|(_, slow)| is_due && !slow.back_off.is_zero());
+        self.long_timeout_namespace =
+            waiting.min_by_key(|(_, slow)| slow.last_long_list_at).map(|(namespace, _)| namespace.clone());
     }
 
     /// The timeout for listing `namespace`, or `None` if this round skips it.
     pub(super) fn timeout(&self, namespace: &str, now: Instant) -> Option<Duration> {
-        match self.slow.get(namespace) {
-            Some(slow) if now < slow.retry_at => None,
-            Some(slow) if slow.is_repeated => {
-                (self.long_list.as_deref() == Some(namespace)).then_some(LONG_TIMEOUT)
-            }
-            _ => Some(SLOW_AFTER),
+        if self.has_long_timeout(namespace) {
+            return Some(LONG_TIMEOUT);
         }
+        self.slow.get(namespace).is_none_or(|slow| slow.ended_at + slow.back_off <= now).then_some(SLOW_AFTER)
     }
 
-    /// Records the duration of a list, whether it succeeded or not. Returns whether the list was slow.
-    pub(super) fn record(&mut self, namespace: &str, sent_at: Instant, took: Duration) -> bool {
-        let ended_at = sent_at + took;
-        if self.long_list.as_deref() == Some(namespace) {
-            self.next_long_list_at = Some(ended_at + took * LONG_LIST_PAUSE_FACTOR);
+    /// Records the duration of a list that has just ended, whether it succeeded or not. Returns whether it was slow.
+    pub(super) fn record(&mut self, namespace: &str, took: Duration, now: Instant) -> bool {
+        let long_list_at = self.has_long_timeout(namespace).then_some(now);
+        if long_list_at.is_some() {
+            self.next_long_list_at = Some(now + took * LONG_LIST_PAUSE_FACTOR);
         }
-        let is_repeated = self.slow.remove(namespace).is_some();
-        let is_slow = SLOW_AFTER <= took;
-        if is_slow {
-            self.slow.insert(
-                namespace.to_owned(),
-                Slow { retry_at: ended_at + took * BACK_OFF_FACTOR, is_repeated },
-            );
+        let before = self.slow.remove(namespace);
+        if took < SLOW_AFTER {
+            return false;
         }
-        is_slow
+        let back_off = before
+            .as_ref()
+            .map_or(Duration::ZERO, |slow| (2 * slow.back_off).clamp(BACK_OFF_MIN, BACK_OFF_MAX));
+        let last_long_list_at = long_list_at.or(before.and_then(|slow| slow.last_long_list_at));
+        self.slow.insert(namespace.to_owned(), Slow { back_off, ended_at: now, last_long_list_at });
+        true
+    }
+
+    fn has_long_timeout(&self, namespace: &str) -> bool {
+        self.long_timeout_namespace.as_deref() == Some(namespace)
     }
 }
 
@@ -86,29 +90,36 @@ mod tests {
             for (name, needs) in namespaces {
                 let Some(timeout) = slow.timeout(name, now) else { continue };
                 let took = timeout.min(Duration::from_secs(*needs));
-                if slow.record(name, now, took) {
+                if slow.record(name, took, now + took) {
                     lists.push(format!("{name}@{}+{}", (now - start).as_secs(), took.as_secs()));
                 }
                 now += took;
             }
             now += Duration::from_secs(2);
         }
-        lists.join(" ")
+        lists.chunks(6).map(|line| line.join(" ") + "\n").collect()
     }
 
     #[test]
     fn s11_slow_namespaces_take_turns() {
-        expect_test::expect!["a@0+2 b@2+2 c@4+2 large@6+2 a@22+2 b@24+2 c@26+2 large@28+2 a@44+15 b@119+15 c@194+15 large@269+3 a@284+15 b@359+15"]
-            .assert_eq(&slow_lists(&[("a", 99), ("b", 99), ("c", 99), ("fast", 0), ("large", 3)], 400));
+        let lists = slow_lists(&[("a", 99), ("b", 99), ("fast", 0), ("large", 3)], 200);
+        expect_test::expect![[r#"
+            a@0+2 b@2+2 large@4+2 a@8+2 b@10+2 large@12+2
+            a@16+15 b@33+2 large@35+2 a@71+2 b@75+2 large@77+2
+            b@91+15 a@154+2 large@160+2 large@166+3 a@181+15
+        "#]]
+        .assert_eq(&lists);
     }
 
     #[test]
     fn s11_fast_list_or_deletion_ends_the_back_off() {
         let (mut slow, now) = (SlowNamespaces::default(), Instant::now());
-        assert!(slow.record("deleted", now, SLOW_AFTER) && slow.record("recovered", now, SLOW_AFTER));
+        for namespace in ["deleted", "deleted", "recovered", "recovered"] {
+            assert!(slow.record(namespace, SLOW_AFTER, now));
+        }
         assert_eq!(slow.timeout("deleted", now), None);
+        assert!(!slow.record("recovered", SLOW_AFTER / 2, now));
         slow.begin_round(&["recovered".to_owned()].into(), now);
-        assert!(!slow.record("recovered", now, SLOW_AFTER / 2));
         assert_eq!(["deleted", "recovered"].map(|it| slow.timeout(it, now)), [Some(SLOW_AFTER); 2]);
     }
 }

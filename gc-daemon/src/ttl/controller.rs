@@ -11,7 +11,7 @@ use std::time::Duration;
 use gc_client::{ApiResource, Discovery, Fields, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::recording::ControllerInput;
 use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report};
-use gc_core::{Reply, Step, journal};
+use gc_core::{PROOF_AGE_MAX, Reply, Request, Step, journal};
 use gc_graph::{Coordinate, Uid};
 use gc_queue::{Guard, Queue};
 use log::{debug, info, trace, warn};
@@ -130,7 +130,10 @@ impl TtlController {
                 let step = |reply| self.step(&mut attempt, &resource, reply);
                 self.context.run_attempt(step, |request| {
                     let reason = journal::Reason::Expired;
-                    let (reply, _) = requests::send(&self.context, request, reason, Some(&self.fields), None);
+                    // The attempt would discard a slower read, so the worker need not wait for it (F2).
+                    let timeout = matches!(request, Request::Read(_)).then_some(PROOF_AGE_MAX);
+                    let (reply, _) =
+                        requests::send(&self.context, request, reason, Some(&self.fields), timeout);
                     if reply != Reply::Deleted {
                         trace!("{request:?} -> {reply:?}");
                     }

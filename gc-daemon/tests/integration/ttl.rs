@@ -235,6 +235,26 @@ fn f1_expired_jobs_do_not_wait_for_another_kind() {
 }
 
 #[test]
+fn f2_hanging_reads_free_their_workers() {
+    let world = World::with("ns/ns", ALONE, |server| {
+        (0..5).for_each(|n| job(server, JOBS, &format!("slow-{n}"), &json!(0), &complete(100)));
+        let hangs = FaultRule::new(&format!("{JOBS}/slow-*"), Effect::Delay(Duration::from_secs(60)));
+        server.faults.push(for_daemon(hangs.for_method(Method::Get)));
+    });
+    world.until("all workers read a slow job", |world| {
+        5 <= world
+            .requests()
+            .iter()
+            .filter(|it| it.method == Method::Get && path_of(it).contains("/jobs/slow-"))
+            .count()
+    });
+    let start = Instant::now();
+    world.server(|server| job(server, JOBS, "due", &json!(0), &complete(5)));
+    wait_until_deleted(&world, JOBS, "due");
+    assert!(start.elapsed() < Duration::from_secs(20), "{:?}", start.elapsed());
+}
+
+#[test]
 fn t7_cluster_scoped_objects_are_never_deleted() {
     let file = write_kubeconfig(REPORT_PROFILE);
     let flags = ["--controllers=ttl-after-finished-controller", "--ttl-config", file.to_str().unwrap()];
