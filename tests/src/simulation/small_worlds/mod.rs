@@ -54,7 +54,7 @@
 //! `bounds.rs` has the expected counts of worlds, states and steps. These commands fail if a count changes:
 //!
 //! - `cargo test` tries 24,942 states.
-//! - `cargo xtask simulate --small-worlds` tries 1,633,470 more, in less than a minute.
+//! - `cargo xtask simulate --small-worlds` tries 1,717,278 more, in less than a minute.
 //! - `cargo xtask simulate --small-worlds all` tries 51,953,060 more and takes about ten minutes.
 //!
 //! The real graph, the real attempts and the simulated API server compute what each component does in a given state.
