@@ -5,41 +5,48 @@
 //! itself, and two workers can race to close a cycle. The attempt for the last object then finds the cycle in the
 //! graph, and makes that object's references to owners in the cycle non-blocking.
 
-use gc_graph::{Graph, Node, Uid};
-use hashbrown::HashSet;
+use std::collections::VecDeque;
 
-/// The maximum number of owner references that a search for a cycle visits, which takes less than a millisecond. The
+use gc_graph::{Node, Uid};
+use hashbrown::{HashMap, HashSet};
+
+/// The maximum number of owner references that a search for a cycle visits, which takes about a millisecond. The
 /// limit is needed because the search holds the state lock, and tenants can create thousands of objects that own each
 /// other.
 const REFERENCES_MAX: usize = 10_000;
 
-/// The owners that a node in foreground deletion blocks, and that directly or indirectly wait for this node.
-pub(crate) fn owners_in_a_cycle(graph: &Graph, node: Node<'_>) -> Vec<Uid> {
-    let mut looked_at = 0;
-    let mut owners: Vec<Uid> = node.blocked_owners().flatten().map(Node::uid).collect();
+/// The owners that a node in foreground deletion blocks, and that directly or indirectly wait for this node. The UIDs
+/// are sorted.
+pub(crate) fn owners_in_a_cycle(node: Node<'_>) -> Vec<Uid> {
+    let mut blockers = blockers_of_indirect_owners(node);
+    let (mut in_cycle, mut to_do) = (HashSet::new(), vec![node.uid()]);
+    while let Some(next) = to_do.pop() {
+        to_do.extend(blockers.remove(&next).unwrap_or_default());
+        in_cycle.insert(next);
+    }
+    let mut owners: Vec<Uid> =
+        node.blocked_owners().flatten().map(Node::uid).filter(|it| in_cycle.contains(it)).collect();
     owners.sort_unstable();
     owners.dedup();
-    owners.retain(|owner| graph.get(owner).is_some_and(|owner| waits_for(owner, node, &mut looked_at)));
     owners
 }
 
-/// Whether `node` is reachable from `owner` through blocked owners. The search follows references from dependents to
-/// owners, because most objects have fewer owners than dependents. Returns false once `looked_at` exceeds
-/// [`REFERENCES_MAX`].
-fn waits_for(owner: Node<'_>, node: Node<'_>, looked_at: &mut usize) -> bool {
-    let mut seen: HashSet<Uid> = HashSet::from([owner.uid()]);
-    let mut to_do = vec![owner];
-    while let Some(next) = to_do.pop() {
-        if next == node {
-            return true;
-        }
-        for above in next.blocked_owners() {
-            *looked_at += 1;
-            if REFERENCES_MAX < *looked_at {
-                return false;
-            }
-            to_do.extend(above.filter(|above| seen.insert(above.uid())));
+/// Follows blocking references from `node` to its owners and their owners, and returns the dependents through which
+/// each object was reached. Most objects have fewer owners than dependents, so this direction is the cheaper one.
+///
+/// The search is breadth-first, so it finds the shortest cycles before it ends at [`REFERENCES_MAX`].
+fn blockers_of_indirect_owners(node: Node<'_>) -> HashMap<Uid, Vec<Uid>> {
+    let mut seen: HashSet<Uid> = HashSet::from([node.uid()]);
+    let mut to_do: VecDeque<Node<'_>> =
+        node.blocked_owners().flatten().filter(|it| seen.insert(it.uid())).collect();
+    let (mut blockers, mut references_left) = (HashMap::<Uid, Vec<Uid>>::new(), REFERENCES_MAX);
+    while let Some(next) = to_do.pop_front() {
+        for owner in next.blocked_owners().take(references_left) {
+            references_left -= 1;
+            let Some(owner) = owner else { continue };
+            blockers.entry(owner.uid()).or_default().push(next.uid());
+            to_do.extend(seen.insert(owner.uid()).then_some(owner));
         }
     }
-    false
+    blockers
 }

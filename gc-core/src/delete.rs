@@ -333,7 +333,7 @@ impl DeleteAttempt {
         }
         let coordinate = node.coordinate();
         let change = if node.is_blocked() {
-            let owners = owners_in_a_cycle(state.graph(), node);
+            let owners = owners_in_a_cycle(node);
             if owners.is_empty() {
                 // The item is queued again when its last blocking dependent is gone.
                 return forget(Why::WaitsForDependents);

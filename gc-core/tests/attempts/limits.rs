@@ -117,6 +117,23 @@ fn d3_cycle_search_visits_ten_thousand_owners() {
     assert_eq!(circle_of(10_002), Outcome::Forget(Why::WaitsForDependents));
 }
 
+/// The 110 objects have 11,990 references to each other. A separate search for each owner of `0` would use up the limit
+/// on the first few.
+#[test]
+fn d3_dense_cycle_is_broken() {
+    let object = |i: usize| {
+        let blocks = |owner: usize| if i == 0 || owner != 0 || 50 < i { "!" } else { "" };
+        let owners: Vec<String> =
+            (0..110).filter(|it| *it != i).map(|it| format!("cm/{it}#{it}{}", blocks(it))).collect();
+        format!(
+            "both cm/{i} @ns uid={i} finalizers=[foregroundDeletion] deleting owners=[{}]\n",
+            owners.join(" ")
+        )
+    };
+    let outcome = World::new(&(0..110).map(object).collect::<String>()).attempt("0");
+    assert!(matches!(outcome, Outcome::Forget(Why::ReferencesUnblocked(90..))), "{outcome}");
+}
+
 /// A tenant can refer to one owner UID by thousands of invalid names. One attempt must be enough to skip them all.
 #[test]
 fn f2_d17_many_impossible_coordinates_need_one_attempt() {
