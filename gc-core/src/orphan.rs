@@ -266,7 +266,14 @@ impl OrphanAttempt {
 
     /// Releases the dependents that the graph has. `None` when there are none.
     fn release_known(&mut self, state: &State, owner: &Coordinate) -> Option<OrphanStep> {
-        let unreleased: Vec<Uid> = self.unreleased_dependents(state).map(Node::uid).collect();
+        // One malformed dependent is enough to keep the owner. Trying all of them at each retry would let a tenant keep
+        // the state locked (F2).
+        let blocker = self
+            .unreleased_dependents(state)
+            .find(|it| it.is_malformed() && !state.is_impossible(&it.coordinate()));
+        let is_needed = |it: &Node<'_>| !it.is_malformed() || blocker.is_none_or(|blocker| blocker == *it);
+        let unreleased: Vec<Uid> =
+            self.unreleased_dependents(state).filter(is_needed).map(Node::uid).collect();
         if unreleased.is_empty() {
             return None;
         }

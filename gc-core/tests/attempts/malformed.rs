@@ -117,3 +117,18 @@ fn d18_object_is_read_through_its_listed_resource() {
     "#]]
     .assert_eq(&world.transcript());
 }
+
+#[test]
+fn f2_orphaning_tries_only_one_malformed_dependent() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/1 @ns uid=1 owners=[cm/o#o] malformed
+        both cm/2 @ns uid=2 owners=[cm/o#o] malformed
+        both cm/3 @ns uid=3 owners=[cm/o#o]
+        orphan o
+        > - 1: will be tried again in 10000 ms: ConfigMap.v1 ns/1 (1) is malformed and keeps its owner
+        > patch ns/3 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"3"}} -> 3 v1'
+        > - 3: stays; 1 owner references removed
+        > = will be tried again in 10000 ms: ConfigMap.v1 ns/1 (1) is malformed and keeps its owner
+    "#]]);
+}
