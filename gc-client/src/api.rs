@@ -1,6 +1,7 @@
 //! Reads of single objects.
 
 use crate::http::{Client, Method, Request, Response, format_of};
+use crate::wire::Parts;
 use crate::{ApiResource, Error, Fields, ObjectFields, ObjectMeta};
 use crate::{Field, wire};
 
@@ -27,9 +28,33 @@ impl Client {
     /// As [`Client::send_ok`]. [`Error::Decode`] if the response is not the requested object. [`Error::Invalid`] for a
     /// name that client-go also rejects: one that is empty, is `.` or `..`, or contains `/` or `%`.
     pub fn read(&self, resource: &ApiResource, namespace: &str, name: &str) -> Result<ObjectMeta, Error> {
+        self.read_metadata(resource, namespace, name, Parts::Metadata)
+    }
+
+    /// Like [`Client::read`], but returns no owner references, to save memory.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::read`].
+    pub fn read_without_owners(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Result<ObjectMeta, Error> {
+        self.read_metadata(resource, namespace, name, Parts::WithoutOwners)
+    }
+
+    fn read_metadata(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+        parts: Parts<'_>,
+    ) -> Result<ObjectMeta, Error> {
         let path = object_path(&Method::GET, resource, namespace, name)?;
         let request = Request::get(&path, ACCEPT_METADATA);
-        Ok(decode(&request, &self.send_without_waiting(&request)?, namespace, name, None)?.0)
+        Ok(decode(&request, &self.send_without_waiting(&request)?, namespace, name, parts)?.0)
     }
 
     /// Reads one object's metadata and the requested `fields`. The values have the same order as the paths in `fields`.
@@ -47,7 +72,7 @@ impl Client {
         let path = object_path(&Method::GET, resource, namespace, name)?;
         let request = Request::get(&path, ACCEPT_JSON);
         let response = self.send_without_waiting(&request)?;
-        let (meta, values) = decode(&request, &response, namespace, name, Some(fields))?;
+        let (meta, values) = decode(&request, &response, namespace, name, Parts::Fields(fields))?;
         Ok(ObjectFields { meta, values, server_time_ms: response.server_time_ms() })
     }
 
@@ -109,10 +134,10 @@ pub(crate) fn decode(
     response: &Response,
     namespace: &str,
     name: &str,
-    fields: Option<&Fields>,
+    parts: Parts<'_>,
 ) -> Result<(ObjectMeta, Vec<Field>), Error> {
     let format = format_of(&response.content_type, || request.label())?;
-    let (meta, values) = wire::read_object_fields(format, response.body.as_slice(), fields)
+    let (meta, values) = wire::read_object_parts(format, response.body.as_slice(), parts)
         .map_err(|cause| undecodable(request, cause.to_string()))?;
     let is_elsewhere = !meta.namespace.is_empty() && meta.namespace != namespace;
     if meta.name != name || meta.uid.is_empty() || is_elsewhere {

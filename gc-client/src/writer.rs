@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, check_segment, decode, decode_object, object_path};
 use crate::http::{Client, Method, Request, Response, require_success};
+use crate::wire::Parts;
 use crate::{ApiResource, Error, ObjectMeta, PatchType, Propagation};
 
 /// The options of a delete request. The UID and the resourceVersion are always sent as preconditions (D11), so the
@@ -99,7 +100,7 @@ impl Writer {
         let path = object_path(&Method::PATCH, resource, namespace, name)?;
         let content_type = patch_type.content_type();
         let request = Request { content_type, ..self.request(Method::PATCH, &path, body) };
-        Ok(decode(&request, &self.send_ok(&request)?, namespace, name, None)?.0)
+        Ok(decode(&request, &self.send_ok(&request)?, namespace, name, Parts::Metadata)?.0)
     }
 
     /// Replaces a subresource of an object, such as `status`, and returns the object after the change. The UID and the

@@ -185,6 +185,16 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::ReadItem(_))
     }
 
+    /// Whether the reply to the request in flight must have the owner references of its object. If not, the caller may
+    /// skip them to save memory (F3).
+    pub fn needs_owner_references(&self) -> bool {
+        match &self.stage {
+            Stage::ReadOwner(..) | Stage::ConfirmOwner(..) => false,
+            Stage::ReadItem(item) => !item.is_virtual,
+            _ => true,
+        }
+    }
+
     /// The number of the item's owner references, if the request in flight reads one of the owners.
     pub fn owners_len(&self) -> Option<usize> {
         let Stage::ReadOwner(_, decision) = &self.stage else { return None };

@@ -544,6 +544,14 @@ impl ReleaseAttempt {
         &self.owner
     }
 
+    /// Works like [`DeleteAttempt::needs_owner_references`].
+    pub fn needs_owner_references(&self) -> bool {
+        match &self.stage {
+            ReleaseStage::CheckOwners(attempt) => attempt.needs_owner_references(),
+            ReleaseStage::Start | ReleaseStage::Patch(_) => self.confirmation.is_none(),
+        }
+    }
+
     /// Works like [`DeleteAttempt::step`](crate::DeleteAttempt::step). Any [`Outcome::Forget`] is a success. After
     /// [`Outcome::Enqueue`], the caller must add the dependent to the attempt-to-delete queue.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {

@@ -2,20 +2,21 @@
 
 use std::time::Duration;
 
-use gc_client::{DeleteOptions, Error, Fields};
+use gc_client::wire::Parts;
+use gc_client::{DeleteOptions, Error};
 use gc_core::journal::Reason;
 use gc_core::{Reply, Request, RequestEnd};
 
 use crate::controller::Context;
 
 /// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
-/// recorded in the journal with their `reason`, and deletions are logged. If `fields` is set, a read also returns those
-/// fields. If `timeout` is `None`, the client's own timeout applies.
+/// recorded in the journal with their `reason`, and deletions are logged. A read returns `parts` of its object.
+/// If `timeout` is `None`, the client's own timeout applies.
 pub fn send(
     context: &Context,
     request: &Request,
     reason: Reason<'_>,
-    fields: Option<&Fields>,
+    parts: Parts<'_>,
     timeout: Option<Duration>,
 ) -> (Reply, RequestEnd) {
     let (reply, end) = context.journal.record(request, reason, |audit_id| {
@@ -28,9 +29,14 @@ pub fn send(
             (&*target.resource, target.namespace.as_str(), target.name.as_str());
         let metrics = &context.metrics;
         let answer = match (request, &writer) {
-            (Request::Read(_), _) => metrics.measure("GET", || match fields {
-                Some(fields) => client.read_fields(resource, namespace, name, fields).map(Reply::Fields),
-                None => client.read(resource, namespace, name).map(Reply::from),
+            (Request::Read(_), _) => metrics.measure("GET", || match parts {
+                Parts::Metadata => client.read(resource, namespace, name).map(Reply::from),
+                Parts::WithoutOwners => {
+                    client.read_without_owners(resource, namespace, name).map(Reply::from)
+                }
+                Parts::Fields(fields) => {
+                    client.read_fields(resource, namespace, name, fields).map(Reply::Fields)
+                }
             }),
             (_, None) => {
                 metrics.dry_run_writes.inc();

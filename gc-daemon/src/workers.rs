@@ -1,5 +1,6 @@
 //! The workers of the garbage collector: each takes a UID from a queue, runs an attempt and sends its requests.
 
+use std::cell::Cell;
 use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,6 +9,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
+use gc_client::wire::Parts;
 use gc_core::journal::Reason;
 use gc_core::recording::{AttemptId, AttemptStep, Entry};
 use gc_core::{
@@ -275,16 +277,16 @@ impl Shared {
         moment.saturating_duration_since(self.sources.journal.start())
     }
 
-    fn read(&self, target: &Target) -> Reply {
+    fn read(&self, target: &Target, parts: Parts<'_>) -> Reply {
         // The reason is a placeholder: reads are not recorded in the journal.
-        self.send(&Request::Read(target.clone()), Reason::DependentsDone)
+        self.send(&Request::Read(target.clone()), Reason::DependentsDone, parts)
     }
 
     /// Reads the object of an attempt, or postpones the attempt if another worker is reading the same name. Waiting for
     /// that read could occupy all workers.
-    fn read_item(&self, item: &Target) -> Reply {
+    fn read_item(&self, item: &Target, parts: Parts<'_>) -> Reply {
         match self.item_reads.try_begin(item) {
-            Some(_reading) => self.read(item),
+            Some(_reading) => self.read(item, parts),
             None => {
                 let message = format!("{item} is being read for another UID");
                 Reply::TooManyRequests { retry_after: self.item_reads.postpone(self.now()), message }
@@ -292,7 +294,7 @@ impl Shared {
         }
     }
 
-    fn send(&self, request: &Request, reason: Reason<'_>) -> Reply {
+    fn send(&self, request: &Request, reason: Reason<'_>, parts: Parts<'_>) -> Reply {
         let permit = match self.sources.permits.acquire(request) {
             Ok(permit) => permit,
             Err(not_sent) => return not_sent,
@@ -307,7 +309,7 @@ impl Shared {
             watch_lag.delete_sent(uid, Instant::now());
         }
         let (reply, end) =
-            requests::send(&self.context, request, reason, None, Some(permit.response_timeout));
+            requests::send(&self.context, request, reason, parts, Some(permit.response_timeout));
         permit.finish(end);
         if let Request::Delete { uid, .. } = request {
             watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
@@ -466,15 +468,20 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         // Discard the prefetched replies. If this request leads to a conflict, the attempt decides again and needs
         // fresh reads.
         read_ahead.clear();
+        let parts = parts_to_read(attempt.needs_owner_references());
         reply = Some(match &request {
-            Request::Read(item) if attempt.reads_item() => shared.read_item(item),
-            _ => shared.send(&request, attempt.reason()),
+            Request::Read(item) if attempt.reads_item() => shared.read_item(item, parts),
+            _ => shared.send(&request, attempt.reason(), parts),
         });
         conflicts += usize::from(matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))));
         if budget.slot.is_some() && LONG_CONFLICTS_MAX < conflicts {
             return Some(Outcome::Retry("it keeps changing while its owners are read".into()));
         }
     }
+}
+
+fn parts_to_read(needs_owner_references: bool) -> Parts<'static> {
+    if needs_owner_references { Parts::Metadata } else { Parts::WithoutOwners }
 }
 
 /// Counts the reads of one attempt, and holds a slot once the attempt is long or its object is large (F2).
@@ -515,7 +522,7 @@ fn read_all(shared: &Shared, owners: Vec<Target>) -> HashMap<Target, (Duration, 
     let owners = Vec::from_iter(HashSet::<Target>::from_iter(owners));
     let read = |owner: &Target| {
         let sent_at = shared.now();
-        (owner.clone(), (sent_at, shared.read(owner).about_owner()))
+        (owner.clone(), (sent_at, shared.read(owner, Parts::WithoutOwners).about_owner()))
     };
     in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().collect()
 }
@@ -573,7 +580,9 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         match step {
             OrphanStep::Done(outcome) => return Some(outcome),
             _ if shared.context.is_stopping() => return None,
-            OrphanStep::Call(request) => reply = Some(shared.send(&request, Reason::DependentsDone)),
+            OrphanStep::Call(request) => {
+                reply = Some(shared.send(&request, Reason::DependentsDone, Parts::Metadata))
+            }
             OrphanStep::Search(search) => {
                 return Some(if shared.searches.wait(search, attempt) {
                     wait_for_search()
@@ -640,11 +649,14 @@ fn release_all(
 fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {
     let owner = release.owner().clone();
     let id = AttemptId::Release(owner.clone(), release.uid().clone());
+    let parts = Cell::new(Parts::Metadata);
     let step = |reply: Option<Reply>| {
         let recorded = AttemptStep { is_new: reply.is_none(), ..AttemptStep::next(id.clone()) };
-        shared.step(recorded, reply, |state, now, reply| release.step(state, now, reply))
+        let step = shared.step(recorded, reply, |state, now, reply| release.step(state, now, reply));
+        parts.set(parts_to_read(release.needs_owner_references()));
+        step
     };
-    let send = |request: &Request| shared.send(request, Reason::Orphaned(&owner));
+    let send = |request: &Request| shared.send(request, Reason::Orphaned(&owner), parts.get());
     let outcome = shared.context.run_attempt(step, send);
     if let Some(enqueue @ Outcome::Enqueue(_)) = &outcome {
         settle(shared, enqueue.clone());
@@ -654,8 +666,6 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use std::cell::Cell;
-
     use super::*;
     use crate::threads;
 

@@ -79,6 +79,7 @@ pub(super) struct MetaBuffer {
     pub being_deleted: bool,
     finalizers: Vec<Span>,
     owners: Vec<OwnerSpans>,
+    skips_owners: bool,
     /// Whether the object has exceeded `OWNERS_LIMIT`.
     has_too_many_owners: bool,
     /// Why some of the metadata is missing (S9).
@@ -93,16 +94,21 @@ pub(super) struct MetaBuffer {
 const POLICY_FINALIZERS: [&[u8]; 2] = [b"orphan", b"foregroundDeletion"];
 
 impl MetaBuffer {
+    /// Creates a buffer that stores no owner references.
+    pub(super) fn without_owners() -> MetaBuffer {
+        MetaBuffer { skips_owners: true, ..MetaBuffer::default() }
+    }
+
     /// Prepares for the next object.
     pub(super) fn clear(&mut self) {
-        let MetaBuffer { mut text, mut finalizers, mut owners, .. } = std::mem::take(self);
+        let MetaBuffer { mut text, mut finalizers, mut owners, skips_owners, .. } = std::mem::take(self);
         text.clear();
         text.shrink_to(IDLE_BYTES);
         finalizers.clear();
         finalizers.shrink_to(IDLE_BYTES / size_of::<Span>());
         owners.clear();
         owners.shrink_to(IDLE_BYTES / size_of::<OwnerSpans>());
-        *self = MetaBuffer { text, finalizers, owners, ..MetaBuffer::default() };
+        *self = MetaBuffer { text, finalizers, owners, skips_owners, ..MetaBuffer::default() };
     }
 
     /// Adds a finalizer whose text begins at `start`. Above `FINALIZERS_LIMIT`, marks the object as malformed and keeps
@@ -125,6 +131,9 @@ impl MetaBuffer {
     /// Adds an owner reference whose text begins at `start`. If the reference exceeds a size limit, marks the object as
     /// malformed and drops all or part of the reference.
     pub(super) fn push_owner(&mut self, mut owner: OwnerSpans, start: usize) {
+        if self.skips_owners {
+            return self.text.truncate(start);
+        }
         for (text, bytes_max) in [
             (&mut owner.uid, IDENTIFIER_BYTES_MAX),
             (&mut owner.kind, IDENTIFIER_BYTES_MAX),

@@ -174,8 +174,31 @@ pub fn read_object_fields<R: Read>(
     reader: R,
     fields: Option<&Fields>,
 ) -> Result<(ObjectMeta, Vec<Field>), WireError> {
+    read_object_parts(format, reader, fields.map_or(Parts::Metadata, Parts::Fields))
+}
+
+/// The parts of an object that a read returns.
+#[derive(Clone, Copy, Debug)]
+pub enum Parts<'f> {
+    /// The metadata.
+    Metadata,
+    /// The metadata without the owner references, which can take 20 MB of memory (F3).
+    WithoutOwners,
+    /// The metadata and these fields.
+    Fields(&'f Fields),
+}
+
+pub(crate) fn read_object_parts<R: Read>(
+    format: Format,
+    reader: R,
+    parts: Parts<'_>,
+) -> Result<(ObjectMeta, Vec<Field>), WireError> {
     let mut source = Source::of_list(reader);
-    let mut buffer = MetaBuffer::default();
+    let (mut buffer, fields) = match parts {
+        Parts::Metadata => (MetaBuffer::default(), None),
+        Parts::WithoutOwners => (MetaBuffer::without_owners(), None),
+        Parts::Fields(fields) => (MetaBuffer::default(), Some(fields)),
+    };
     match format {
         Format::Json => json::read_object(&mut source, &mut buffer, fields)?,
         Format::Protobuf if fields.is_some() => return Err(source.malformed(NOT_JSON)),

@@ -516,7 +516,8 @@ impl World {
                                 && classes.len() == facts.len()
                         );
                     }
-                    reply = Some(self.call_for(&request, attempt.reason()));
+                    let answer = self.call_for(&request, attempt.reason());
+                    reply = Some(only_needed(answer, attempt.needs_owner_references()));
                     self.reads_of_owners.extend(attempt.reads_owner().then_some(self.requests));
                     if let Request::Read(_) = request {
                         self.now += self.slow_by;
@@ -570,7 +571,8 @@ impl World {
                         let outcome = loop {
                             match release.step(&mut self.state, self.now, reply.take()) {
                                 Step::Call(request) => {
-                                    reply = Some(self.call_for(&request, Reason::Orphaned(release.owner())));
+                                    let answer = self.call_for(&request, Reason::Orphaned(release.owner()));
+                                    reply = Some(only_needed(answer, release.needs_owner_references()));
                                 }
                                 Step::Done(outcome) => break outcome,
                             }
@@ -885,4 +887,9 @@ fn show_reply(reply: &Reply) -> String {
         Reply::Fields(_) => "fields".into(),
         Reply::DryRun => "dry run".into(),
     }
+}
+
+/// Removes the owner references from a reply if the attempt does not need them, as the daemon does.
+fn only_needed(reply: Reply, needs_owner_references: bool) -> Reply {
+    if needs_owner_references { reply } else { reply.about_owner() }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use gc_client::wire::Parts;
 use gc_client::{ApiResource, Error};
 use gc_core::journal::Reason;
 use gc_core::namespaces::{Listing, Namespace, Outcome, Reply, Step, Termination};
@@ -83,8 +84,16 @@ fn send(controller: &NamespaceController, name: &str, step: &Step) -> Reply {
         Step::Delete(requests, before) => {
             let replies = in_parallel(requests, REQUESTS_IN_PARALLEL, "namespace-delete", |request| {
                 let is_due = controller.now() < *before && !controller.context.is_stopping();
-                let send =
-                    || requests::send(&controller.context, request, Reason::NamespaceDeleted, None, None).0;
+                let send = || {
+                    requests::send(
+                        &controller.context,
+                        request,
+                        Reason::NamespaceDeleted,
+                        Parts::Metadata,
+                        None,
+                    )
+                    .0
+                };
                 is_due.then(|| (request.clone(), send()))
             });
             Reply::Deleted(replies.into_iter().flatten().collect())

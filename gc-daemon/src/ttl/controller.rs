@@ -8,6 +8,7 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use gc_client::wire::Parts;
 use gc_client::{ApiResource, Discovery, Fields, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::recording::ControllerInput;
 use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report};
@@ -133,7 +134,7 @@ impl TtlController {
                     // The attempt would discard a slower read, so the worker need not wait for it (F2).
                     let timeout = matches!(request, Request::Read(_)).then_some(PROOF_AGE_MAX);
                     let (reply, _) =
-                        requests::send(&self.context, request, reason, Some(&self.fields), timeout);
+                        requests::send(&self.context, request, reason, Parts::Fields(&self.fields), timeout);
                     if reply != Reply::Deleted {
                         trace!("{request:?} -> {reply:?}");
                     }

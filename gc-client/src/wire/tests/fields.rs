@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::Field;
 use crate::fields::{FIELD_BYTES_MAX, Fields};
-use crate::wire::{Format, WatchReader, WireEvent, read_list, read_object_fields};
+use crate::wire::{Format, Parts, WatchReader, WireEvent, read_list, read_object_fields, read_object_parts};
 
 fn fields(paths: &[&str]) -> Fields {
     Fields::new(paths.iter().map(|path| path.split('.'))).unwrap()
@@ -279,4 +279,13 @@ fn r7_invalid_field_paths() {
         17 fields are requested; the limit is 1 to 16
         0 fields are requested; the limit is 1 to 16"#]]
     .assert_eq(&results);
+}
+
+#[test]
+fn f3_owner_references_can_be_skipped() {
+    let body = r#"{"metadata":{"ownerReferences":[{"name":"o","uid":"o"}],"name":"a","uid":"1","finalizers":["orphan"]}}"#;
+    let read = |parts| read_object_parts(Format::Json, body.as_bytes(), parts).unwrap().0;
+    let mut whole = read(Parts::Metadata);
+    assert_eq!(whole.owner_references.drain(..).count(), 1);
+    assert_eq!(read(Parts::WithoutOwners), whole);
 }
