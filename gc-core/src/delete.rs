@@ -180,9 +180,9 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::ReadOwner(..))
     }
 
-    /// Whether the request in flight reads the item itself.
-    pub fn reads_item(&self) -> bool {
-        matches!(self.stage, Stage::ReadItem(_))
+    /// Whether the request in flight reads the item itself, and the item is only known from owner references.
+    pub fn reads_virtual_item(&self) -> bool {
+        matches!(self.stage, Stage::ReadItem(Item { is_virtual: true, .. }))
     }
 
     /// Whether the reply to the request in flight must have the owner references of its object. If not, the caller may

@@ -470,7 +470,10 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         read_ahead.clear();
         let parts = parts_to_read(attempt.needs_owner_references());
         reply = Some(match &request {
-            Request::Read(item) if attempt.reads_item() => shared.read_item(item, parts),
+            // Any tenant can name a cluster-scoped object, and must not delay the others who need to read it.
+            Request::Read(item) if attempt.reads_virtual_item() && !item.namespace.is_empty() => {
+                shared.read_item(item, parts)
+            }
             _ => shared.send(&request, attempt.reason(), parts),
         });
         conflicts += usize::from(matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))));

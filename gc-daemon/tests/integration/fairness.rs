@@ -54,6 +54,28 @@ fn f1_many_hanging_kinds_delay_others_only_briefly() {
     others_are_collected(&world);
 }
 
+/// The tenant names a deleted Node with thousands of UIDs. Another namespace needs a read of the same name.
+#[test]
+fn f2_contested_name_does_not_delay_others() {
+    let world = World::new("ns/tenant\nns/others");
+    world.fault(for_daemon(FaultRule::new("/api/v1/nodes/gone", Effect::Delay(Duration::from_millis(50)))));
+    let create = |namespace: &str, uids: std::ops::Range<usize>| {
+        let owner = |uid: usize| json!({ "apiVersion": "v1", "kind": "Node", "name": "gone", "uid": uid.to_string() });
+        let owners: Vec<_> = uids.map(owner).collect();
+        let dependent = json!({
+            "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "dependent", "ownerReferences": owners },
+        });
+        let path = format!("/api/v1/namespaces/{namespace}/configmaps");
+        world.server(|server| write(server, &Request::post(&path, &dependent)));
+    };
+    create("tenant", 1..5_000);
+    world.until("the name is read", |world| {
+        10 < world.requests().iter().filter(|it| path_of(it).ends_with("/nodes/gone")).count()
+    });
+    create("others", 0..1);
+    others_are_collected(&world);
+}
+
 #[test]
 fn f2_slow_searches_do_not_delay_other_orphans() {
     const NAMESPACES: usize = 6;
