@@ -16,8 +16,8 @@ use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State,
 /// An object with more owner references than this gets JSON patches. For a strategic merge patch, even of a single
 /// reference, the API server compares the references with each other, which takes it half a minute for 10,000 of them.
 const STRATEGIC_REFERENCES_MAX: usize = 500;
-/// The maximum number of owner references that a JSON patch edits one by one. For more edits, the object is read and
-/// the whole list is replaced. API servers accept at most 10,000 operations, and copy the list for each one.
+/// The maximum number of owner references or finalizers that a JSON patch edits one by one. For more edits, the object
+/// is read and the whole list is replaced. API servers accept at most 10,000 operations, and copy the list for each.
 const EDITS_MAX: usize = 1_000;
 
 /// A change of an owner reference.
@@ -179,7 +179,13 @@ pub(crate) fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &s
     let places = live.finalizers.iter().enumerate().filter(|(_, held)| *held == finalizer);
     let removals =
         places.map(|(i, _)| json!({"op": "remove", "path": format!("/metadata/finalizers/{i}")}).to_string());
-    let operations = removals.rev().collect();
+    let mut operations: Vec<String> = removals.rev().take(EDITS_MAX + 1).collect();
+    if EDITS_MAX < operations.len() {
+        // The API server accepts duplicate finalizers.
+        let others: Vec<&String> = live.finalizers.iter().filter(|held| *held != finalizer).collect();
+        operations =
+            vec![json!({"op": "replace", "path": "/metadata/finalizers", "value": others}).to_string()];
+    }
     at_version(target, live, PatchedField::Finalizers, operations)
 }
 

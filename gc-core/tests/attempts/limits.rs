@@ -762,3 +762,11 @@ fn o1_unreadable_reference_stays_after_the_orphaning() {
         assert!(!world.transcript().contains("patch ns/d"), "{}", world.transcript());
     }
 }
+
+#[test]
+fn d13_duplicate_finalizers_are_removed_in_one_operation() {
+    let finalizers = "foregroundDeletion ".repeat(1_001);
+    let mut world = World::new(&format!("both cm/o @ns uid=o finalizers=[{finalizers}hold] deleting"));
+    assert_eq!(world.attempt("o"), Outcome::Forget(Why::FinalizerRemoved("foregroundDeletion")));
+    assert!(world.transcript().contains("patch ns/o o v1 replace finalizers"), "{}", world.transcript());
+}
