@@ -5,11 +5,14 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{LATE_AFTER, Postponed, Target};
+use hashbrown::HashMap;
 
 use crate::threads::lock;
 
 /// The spacing between the retries of attempts that need the same name. A read usually takes less time than this.
 const READ_RETRY_STEP: Duration = Duration::from_millis(10);
+/// The maximum number of namespaces in `Reads::postponed`. A full map is cleared, which only makes retries earlier.
+const POSTPONED_NAMESPACES_MAX: usize = 1_000;
 /// The minimum retry delay for an attempt that gets no slot in `LongAttempts`.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
 /// A namespace loses its place in `Running::waiting` if its retry is overdue by this long. The retry may never come,
@@ -24,7 +27,8 @@ const LONG_ATTEMPT_STEP: Duration = Duration::from_millis(10);
 pub struct Reads {
     in_flight: Mutex<Vec<(Target, Instant)>>,
     one_ended: Condvar,
-    postponed: Mutex<Postponed>,
+    /// The retries of each namespace are spread separately, so that one tenant cannot delay the others (F2).
+    postponed: Mutex<HashMap<String, Postponed>>,
 }
 
 /// Tells a worker whether to read an owner itself, or what happened to another worker's read.
@@ -74,8 +78,16 @@ impl Reads {
     }
 
     /// The retry delay after [`Reads::try_begin`] has failed. `now` is the time since any fixed moment.
-    pub fn postpone(&self, now: Duration) -> Duration {
-        lock(&self.postponed).next(now + READ_RETRY_STEP, READ_RETRY_STEP).saturating_sub(now)
+    pub fn postpone(&self, namespace: &str, now: Duration) -> Duration {
+        let mut postponed = lock(&self.postponed);
+        if POSTPONED_NAMESPACES_MAX <= postponed.len() {
+            postponed.clear();
+        }
+        postponed
+            .entry_ref(namespace)
+            .or_default()
+            .next(now + READ_RETRY_STEP, READ_RETRY_STEP)
+            .saturating_sub(now)
     }
 
     fn register(&self, in_flight: &mut Vec<(Target, Instant)>, target: &Target) -> Reading<'_> {
@@ -217,7 +229,10 @@ mod tests {
                 && reads.try_begin(&owner("a")).is_none()
                 && reads.try_begin(&owner("b")).is_some()
         );
-        assert_eq!([(); 2].map(|()| reads.postpone(Duration::ZERO).as_millis()), [10, 20]);
+        assert_eq!(
+            ["ns", "ns", "other"].map(|it| reads.postpone(it, Duration::ZERO).as_millis()),
+            [10, 20, 10]
+        );
         drop(first);
         assert!(reads.try_begin(&owner("a")).is_some());
     }

@@ -289,7 +289,10 @@ impl Shared {
             Some(_reading) => self.read(item, parts),
             None => {
                 let message = format!("{item} is being read for another UID");
-                Reply::TooManyRequests { retry_after: self.item_reads.postpone(self.now()), message }
+                Reply::TooManyRequests {
+                    retry_after: self.item_reads.postpone(&item.namespace, self.now()),
+                    message,
+                }
             }
         }
     }

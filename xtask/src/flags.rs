@@ -161,7 +161,7 @@ pub struct Simulate {
 /// Which small clusters the simulation tries.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum SmallWorlds {
-    /// About 1.6 million states
+    /// About 1.7 million states
     Quick,
     /// Another 50 million states
     All,
