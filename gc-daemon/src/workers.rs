@@ -587,7 +587,7 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             OrphanStep::Done(outcome) => return Some(outcome),
             _ if shared.context.is_stopping() => return None,
             OrphanStep::Call(request) => {
-                reply = Some(shared.send(&request, Reason::DependentsDone, Parts::Metadata))
+                reply = Some(shared.send(&request, Reason::DependentsDone, Parts::Metadata));
             }
             OrphanStep::Search(search) => {
                 return Some(if shared.searches.wait(search, attempt) {

@@ -783,6 +783,10 @@ fn json_patch(live: &mut ObjectMeta, operations: &[Value]) -> Reply {
                 *references = value.as_array().unwrap().iter().map(reference_from).collect();
                 true
             }
+            ("replace", ["finalizers"]) => {
+                patched.finalizers = serde_json::from_value(value.clone()).unwrap();
+                true
+            }
             ("remove", ["finalizers", _]) => !patched.finalizers.remove(index).is_empty(),
             _ => panic!("{operation}"),
         };
