@@ -206,7 +206,7 @@ impl CircuitBreaker {
     /// Like [`CircuitBreaker::admit`], for a read. Report its result with [`CircuitBreaker::finish_read`].
     ///
     /// A tenant can store objects that take the API server seconds of CPU time to read, and name them in thousands of
-    /// owner references. So each namespace may read only one such object at a time (F2).
+    /// owner references. So such objects are read one at a time, for each namespace and resource (F2).
     pub fn admit_read(&mut self, target: &Target, now: Duration) -> Admission {
         if let Some(slow) = self.slow_object(target).filter(|slow| slow.read_sent_at.is_some()) {
             let delay = slow.postponed.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
@@ -421,7 +421,7 @@ impl Circuit {
     }
 
     /// The number of requests in flight that count against a request of `namespace`. If `namespace` has none in flight,
-    /// each other namespace counts once, so that one tenant's slow requests leave room for others (F2).
+    /// each other namespace counts once, so that one tenant's slow requests do not block other tenants (F2).
     fn competing_requests(&self, namespace: &str) -> usize {
         let namespaces: HashSet<&str> = self.in_flight.iter().map(|(_, it)| it.as_str()).collect();
         if namespaces.contains(namespace) { self.in_flight.len() } else { namespaces.len() }

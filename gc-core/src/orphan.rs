@@ -515,7 +515,7 @@ pub struct ReleaseAttempt {
     owner: Uid,
     /// Whether the graph had the owner reference when the attempt was created.
     was_owned: bool,
-    /// The epoch in which the owner was orphaning its dependents.
+    /// The epoch in which this attempt was created. The attempt ends if the API server is restored after that (S7).
     evidence: Evidence,
     stage: ReleaseStage,
     /// If the dependent has too many owners to check: the UID of the one owner that is being read, and the request that

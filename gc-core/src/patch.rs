@@ -181,7 +181,7 @@ pub(crate) fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &s
         places.map(|(i, _)| json!({"op": "remove", "path": format!("/metadata/finalizers/{i}")}).to_string());
     let mut operations: Vec<String> = removals.rev().take(EDITS_MAX + 1).collect();
     if EDITS_MAX < operations.len() {
-        // The API server accepts duplicate finalizers.
+        // A tenant can repeat a finalizer more often than a patch can have operations.
         let others: Vec<&String> = live.finalizers.iter().filter(|held| *held != finalizer).collect();
         operations =
             vec![json!({"op": "replace", "path": "/metadata/finalizers", "value": others}).to_string()];
