@@ -31,21 +31,12 @@ impl Client {
         self.read_metadata(resource, namespace, name, Parts::Metadata)
     }
 
-    /// Like [`Client::read`], but returns no owner references, to save memory.
+    /// Like [`Client::read`], but decodes only these `parts`, to save memory.
     ///
     /// # Errors
     ///
     /// As [`Client::read`].
-    pub fn read_without_owners(
-        &self,
-        resource: &ApiResource,
-        namespace: &str,
-        name: &str,
-    ) -> Result<ObjectMeta, Error> {
-        self.read_metadata(resource, namespace, name, Parts::WithoutOwners)
-    }
-
-    fn read_metadata(
+    pub fn read_metadata(
         &self,
         resource: &ApiResource,
         namespace: &str,

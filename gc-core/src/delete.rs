@@ -50,7 +50,7 @@ const KIND_RECHECK_DELAY: Duration = Duration::from_secs(10);
 /// let step = attempt.step(&mut state, Duration::ZERO, None);
 /// assert_eq!(step, Step::Done(Outcome::Forget(Why::LeftGraph)));
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DeleteAttempt {
     uid: Uid,
     stage: Stage,
@@ -80,8 +80,9 @@ struct Item {
 }
 
 /// The state of the attempt. Each stage except the first and the last waits for a reply.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 enum Stage {
+    #[default]
     Start,
     ReadItem(Item),
     ReadOwner(Item, Decision),
@@ -131,17 +132,7 @@ enum Source {
 impl DeleteAttempt {
     /// Creates an attempt for the node with this UID.
     pub fn new(uid: Uid) -> DeleteAttempt {
-        DeleteAttempt {
-            uid,
-            stage: Stage::Start,
-            decisions: 0,
-            deleted_version: String::new(),
-            has_unblocked: false,
-            is_before_release: false,
-            solid_owner: None,
-            evidence: Evidence::default(),
-            request_evidence: Evidence::default(),
-        }
+        DeleteAttempt { uid, ..DeleteAttempt::default() }
     }
 
     /// Creates an attempt that checks the owners of a dependent before it is orphaned (O1). The dependent need not be

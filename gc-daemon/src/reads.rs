@@ -1,11 +1,13 @@
 //! Deduplicates concurrent reads of the same owner. An owner's dependents are queued together, so several workers need
 //! the owner at once: one worker reads it, and the others wait for the result.
+//!
+//! This module also limits how many workers and threads the attempts of one namespace occupy.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{LATE_AFTER, Postponed, Target};
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 
 use crate::threads::lock;
 
@@ -172,6 +174,48 @@ impl Drop for LongAttempt<'_> {
     }
 }
 
+/// Divides threads equally among namespaces, and the part of each namespace among its attempts. So a tenant gets no
+/// more threads by running more attempts (F2).
+#[derive(Debug, Default)]
+pub struct Shares {
+    /// The flow (namespace) of each running attempt.
+    flows: Mutex<Vec<u64>>,
+}
+
+/// A guard for an attempt that uses threads of [`Shares`].
+#[derive(Debug)]
+pub struct Share<'s> {
+    shares: &'s Shares,
+    flow: u64,
+}
+
+impl Shares {
+    /// Registers an attempt of `flow`, which identifies a namespace.
+    pub fn begin(&self, flow: u64) -> Share<'_> {
+        lock(&self.flows).push(flow);
+        Share { shares: self, flow }
+    }
+}
+
+impl Share<'_> {
+    /// How many of `threads` this attempt may use now. It is at least one.
+    pub fn of(&self, threads: usize) -> usize {
+        let flows = lock(&self.shares.flows);
+        let namespaces = HashSet::<&u64>::from_iter(flows.iter()).len();
+        let attempts = flows.iter().filter(|flow| **flow == self.flow).count();
+        (threads / (namespaces * attempts).max(1)).max(1)
+    }
+}
+
+impl Drop for Share<'_> {
+    fn drop(&mut self) {
+        let mut flows = lock(&self.shares.flows);
+        if let Some(place) = flows.iter().position(|flow| *flow == self.flow) {
+            flows.swap_remove(place);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -290,5 +334,15 @@ mod tests {
             reader.join().is_err()
         });
         assert!(panicked && matches!(reads.begin(&owner("a")), SharedRead::Send(_)));
+    }
+
+    #[test]
+    fn f2_namespaces_get_equal_shares_of_threads() {
+        let shares = Shares::default();
+        let many: Vec<_> = (0..10).map(|_| shares.begin(1)).collect();
+        let other = shares.begin(2);
+        assert_eq!((many[0].of(16), other.of(16)), (1, 8));
+        drop(many);
+        assert_eq!(other.of(16), 16);
     }
 }

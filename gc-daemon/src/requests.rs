@@ -30,9 +30,8 @@ pub fn send(
         let metrics = &context.metrics;
         let answer = match (request, &writer) {
             (Request::Read(_), _) => metrics.measure("GET", || match parts {
-                Parts::Metadata => client.read(resource, namespace, name).map(Reply::from),
-                Parts::WithoutOwners => {
-                    client.read_without_owners(resource, namespace, name).map(Reply::from)
+                Parts::Metadata | Parts::WithoutOwners => {
+                    client.read_metadata(resource, namespace, name, parts).map(Reply::from)
                 }
                 Parts::Fields(fields) => {
                     client.read_fields(resource, namespace, name, fields).map(Reply::Fields)

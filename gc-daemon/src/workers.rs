@@ -23,13 +23,13 @@ use log::{debug, info, trace, warn};
 
 use crate::controller::Context;
 use crate::metrics::Sources;
-use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead};
+use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead, Shares};
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
 use crate::threads::{STACK_BYTES, lock};
 
-/// The maximum number of dependents that are orphaned concurrently, divided among the owners in progress.
+/// The maximum number of dependents that are orphaned concurrently, divided among the namespaces in progress.
 /// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
@@ -97,8 +97,8 @@ pub struct Shared {
     large_attempts: LongAttempts,
     /// Limits how many owners may keep a worker for longer than [`ORPHAN_TURN`].
     long_orphanings: LongAttempts,
-    /// The number of owners whose dependents are being orphaned.
-    releasing_owners: AtomicUsize,
+    /// Divides [`RELEASES_IN_PARALLEL`] among the owners whose dependents are being orphaned.
+    releasing_owners: Shares,
 }
 
 impl Shared {
@@ -117,7 +117,7 @@ impl Shared {
             paused: Mutex::new(false),
             resumed: Condvar::new(),
             hasher: RandomState::new(),
-            releasing_owners: AtomicUsize::new(0),
+            releasing_owners: Shares::default(),
         }
     }
 
@@ -216,8 +216,11 @@ impl Shared {
     /// Takes one of the `slots` for the namespace of `object`. If none is available, returns the retry delay as the
     /// error.
     fn begin_long<'s>(&self, slots: &'s LongAttempts, object: &Uid) -> Result<LongAttempt<'s>, Duration> {
-        let flow = self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default();
-        slots.begin(flow, self.now())
+        slots.begin(self.flow(object), self.now())
+    }
+
+    fn flow(&self, object: &Uid) -> u64 {
+        self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default()
     }
 
     /// Whether the graph has more than `REFERENCES_MAX` owner references for this object.
@@ -560,6 +563,11 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(
 }
 
 fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
+    // Take the slot first, so that an owner that gets none keeps the result of its search.
+    let large_slot = match shared.is_large(uid).then(|| shared.begin_long(&shared.large_attempts, uid)) {
+        Some(Err(delay)) => return Some(wait_for_slot(delay)),
+        slot => slot,
+    };
     let id = || AttemptId::Orphan(uid.clone());
     let (mut attempt, mut recorded) = match shared.searches.take(uid) {
         Owner::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
@@ -597,18 +605,9 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 });
             }
             OrphanStep::Release(releases) => {
-                let outcomes = release_all(shared, &releases, must_yield);
+                let outcomes = release_all(shared, uid, &releases, large_slot.is_some(), must_yield);
                 if outcomes.len() < releases.len() {
-                    // The attempt was interrupted. Requeue the owner at once, unless a dependent failed and needs a
-                    // back-off.
-                    let failure = outcomes
-                        .into_iter()
-                        .map(|(_, it)| it)
-                        .find(|it| matches!(it, Outcome::Retry(_) | Outcome::RetryAfter(..)));
-                    return failure.or(Some(Outcome::RetryAfter(
-                        Duration::ZERO,
-                        "other owners have their turn".into(),
-                    )));
+                    return Some(after_yield(outcomes));
                 }
                 for (uid, outcome) in outcomes {
                     attempt.released(&uid, outcome);
@@ -616,6 +615,13 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             }
         }
     }
+}
+
+/// Requeues an owner that has given up its worker: at once, unless a dependent failed and needs a back-off.
+fn after_yield(releases: Vec<(Uid, Outcome)>) -> Outcome {
+    let mut outcomes = releases.into_iter().map(|(_, outcome)| outcome);
+    let failure = outcomes.find(|it| matches!(it, Outcome::Retry(_) | Outcome::RetryAfter(..)));
+    failure.unwrap_or_else(|| Outcome::RetryAfter(Duration::ZERO, "other owners have their turn".into()))
 }
 
 fn wait_for_slot(delay: Duration) -> Outcome {
@@ -630,33 +636,38 @@ fn wait_for_search() -> Outcome {
 /// true, and are missing from the result.
 fn release_all(
     shared: &Shared,
+    owner: &Uid,
     releases: &[ReleaseAttempt],
+    has_large_slot: bool,
     must_yield: impl Fn() -> bool + Sync,
 ) -> Vec<(Uid, Outcome)> {
     let release = |it: &&ReleaseAttempt| {
-        (!must_yield()).then(|| (it.uid().clone(), run_release(shared, (*it).clone())))
+        (!must_yield()).then(|| (it.uid().clone(), run_release(shared, (*it).clone(), &must_yield)))
     };
     let (large, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_large(it.uid()));
-    // All owners share the concurrency limit, so that one tenant cannot occupy all connections for a resource (F2).
-    let owners = shared.releasing_owners.fetch_add(1, Ordering::Relaxed) + 1;
-    let mut outcomes = in_parallel(&small, (RELEASES_IN_PARALLEL / owners).max(1), "orphan", release);
-    shared.releasing_owners.fetch_sub(1, Ordering::Relaxed);
+    let share = shared.releasing_owners.begin(shared.flow(owner));
+    let mut outcomes = in_parallel(&small, share.of(RELEASES_IN_PARALLEL), "orphan", release);
+    drop(share);
     // Large dependents share one slot and are released one after the other, to limit memory (F3).
-    match large.first().map(|first| shared.begin_long(&shared.large_attempts, first.uid())) {
-        Some(Ok(_slot)) => outcomes.extend(large.iter().map(release)),
+    let needs_slot = large.first().filter(|_| !has_large_slot);
+    match needs_slot.map(|first| shared.begin_long(&shared.large_attempts, first.uid())) {
         Some(Err(delay)) => {
             outcomes.extend(large.iter().map(|it| Some((it.uid().clone(), wait_for_slot(delay)))));
         }
-        None => {}
+        _slot => outcomes.extend(large.iter().map(release)),
     }
     outcomes.into_iter().flatten().collect()
 }
 
-fn run_release(shared: &Shared, mut release: ReleaseAttempt) -> Outcome {
+fn run_release(shared: &Shared, mut release: ReleaseAttempt, must_yield: impl Fn() -> bool) -> Outcome {
     let owner = release.owner().clone();
     let id = AttemptId::Release(owner.clone(), release.uid().clone());
     let parts = Cell::new(Parts::Metadata);
     let step = |reply: Option<Reply>| {
+        // After a conflict, the release starts again and may read other owners, which can take seconds each time (F2).
+        if matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))) && must_yield() {
+            return Step::Done(Outcome::Retry("it keeps changing while other owners wait".into()));
+        }
         let recorded = AttemptStep { is_new: reply.is_none(), ..AttemptStep::next(id.clone()) };
         let step = shared.step(recorded, reply, |state, now, reply| release.step(state, now, reply));
         parts.set(parts_to_read(release.needs_owner_references()));

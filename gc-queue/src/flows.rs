@@ -1,4 +1,5 @@
-//! Fair queuing of ready items. A flow is a FIFO sub-queue, for example for one tenant. Flows are served round-robin.
+//! Fair queuing of ready items. A flow is a FIFO sub-queue, for example for one tenant. The flow that occupies
+//! the fewest workers is served first, and equal flows are served round-robin.
 
 use std::collections::VecDeque;
 
@@ -11,6 +12,10 @@ pub(crate) const DEFAULT: u64 = 0;
 
 /// When only the default flow remains, `Flows::flows` shrinks to this capacity.
 const FLOWS_KEPT: usize = 64;
+
+/// The maximum number of flows that are compared to choose the next item. The comparison ends at the first flow that
+/// occupies no worker, so this limit only matters with more workers than this.
+const FLOWS_COMPARED_MAX: usize = 128;
 
 #[derive(Debug, Default)]
 pub(crate) struct Flows {
@@ -37,6 +42,8 @@ struct Flow {
     popped: u32,
     /// Number of the flow's items in the queue, ready or not. Always 0 for the default flow, which is never removed.
     items: u32,
+    /// Number of the flow's items that are being processed.
+    processing: u32,
     rate_limiter: RateLimiter,
 }
 
@@ -126,9 +133,21 @@ impl Flows {
         self.len -= 1;
     }
 
-    /// The slot of the item that [`Flows::pop_front`] would return.
-    pub(crate) fn front(&self) -> Option<u32> {
-        self.flows[*self.turns.front()? as usize].ready.front().copied()
+    /// The next item to process: the turn of its flow, for [`Flows::start`], and its slot.
+    ///
+    /// Plain round-robin order would be unfair, because a flow with slow items would soon occupy all workers.
+    pub(crate) fn next(&self) -> Option<(usize, u32)> {
+        let mut best: Option<(usize, &Flow)> = None;
+        for (turn, flow) in self.turns.iter().take(FLOWS_COMPARED_MAX).enumerate() {
+            let flow = &self.flows[*flow as usize];
+            if best.is_none_or(|(_, best)| flow.processing < best.processing) {
+                best = Some((turn, flow));
+            }
+            if flow.processing == 0 {
+                break;
+            }
+        }
+        best.and_then(|(turn, flow)| Some((turn, *flow.ready.front()?)))
     }
 
     /// The first ready item of each flow.
@@ -136,17 +155,32 @@ impl Flows {
         self.turns.iter().filter_map(|flow| self.flows[*flow as usize].ready.front().copied())
     }
 
-    /// Removes and returns the next item. Its flow moves to the back of the round-robin order.
-    pub(crate) fn pop_front(&mut self) -> Option<u32> {
-        let flow = self.turns.pop_front()?;
-        let Flow { ready, popped, .. } = &mut self.flows[flow as usize];
-        let slot = ready.pop_front()?;
+    /// Removes the item that [`Flows::next`] returned, and counts it as being processed. Its flow moves to the back of
+    /// the round-robin order.
+    pub(crate) fn start(&mut self, turn: usize) {
+        // `pop_front` is faster than `remove`, and a queue with one flow needs nothing else.
+        let Some(flow) = (if turn == 0 { self.turns.pop_front() } else { self.turns.remove(turn) }) else {
+            return;
+        };
+        let Flow { ready, popped, processing, .. } = &mut self.flows[flow as usize];
+        ready.pop_front();
         *popped = popped.wrapping_add(1);
+        *processing += 1;
         if !ready.is_empty() {
             self.turns.push_back(flow);
         }
         self.len -= 1;
-        Some(slot)
+    }
+
+    /// Records that an item of this flow is no longer being processed.
+    pub(crate) fn finish(&mut self, flow: u32) {
+        self.flows[flow as usize].processing -= 1;
+    }
+
+    /// Records that an item has changed its flow while it is being processed.
+    pub(crate) fn move_processing(&mut self, from: u32, to: u32) {
+        self.finish(from);
+        self.flows[to as usize].processing += 1;
     }
 
     /// Drops the ready items for which `keep` returns false. The order of the others stays the same.
@@ -189,7 +223,8 @@ impl Flows {
     }
 
     fn new_flow(&self, key: u64) -> Flow {
-        Flow { key, ready: VecDeque::new(), popped: 0, items: 0, rate_limiter: self.rate_limiter.clone() }
+        let rate_limiter = self.rate_limiter.clone();
+        Flow { key, ready: VecDeque::new(), popped: 0, items: 0, processing: 0, rate_limiter }
     }
 }
 
@@ -197,8 +232,14 @@ impl Flows {
 mod tests {
     use super::*;
 
+    fn pop(flows: &mut Flows) -> Option<u32> {
+        let (turn, slot) = flows.next()?;
+        flows.start(turn);
+        Some(slot)
+    }
+
     fn pop_all(flows: &mut Flows) -> Vec<u32> {
-        std::iter::from_fn(|| flows.pop_front()).collect()
+        std::iter::from_fn(|| pop(flows)).collect()
     }
 
     #[test]
@@ -208,7 +249,7 @@ mod tests {
         (0..5).for_each(|slot| flows.push(many, slot));
         (10..12).for_each(|slot| flows.push(few, slot));
         flows.push(0, 20);
-        assert_eq!((flows.front(), flows.len()), (Some(0), 8));
+        assert_eq!((flows.next(), flows.len()), (Some((0, 0)), 8));
         assert_eq!(pop_all(&mut flows), [0, 10, 20, 1, 11, 2, 3, 4]);
     }
 
@@ -229,7 +270,7 @@ mod tests {
         let mut flows = Flows::new(RateLimiter::default());
         flows.flows[0].popped = u32::MAX - 2;
         (0..10).for_each(|slot| flows.push(0, slot));
-        assert_eq!([flows.pop_front(), flows.pop_front()], [Some(0), Some(1)]);
+        assert_eq!([pop(&mut flows), pop(&mut flows)], [Some(0), Some(1)]);
         [3, 9, 7].into_iter().for_each(|slot| flows.remove(0, slot));
         flows.retain(|slot| slot != 2);
         flows.remove(0, 4);

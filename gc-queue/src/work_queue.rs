@@ -399,12 +399,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     pub(crate) fn get_slot(&mut self, now: Duration) -> Option<(u32, T)> {
         self.advance(now);
-        let slot = self.ready.front()?;
+        let (turn, slot) = self.ready.next()?;
         let entry = &mut self.entries[slot as usize];
         // Clone the item before anything else changes, so that a panic in `clone` leaves it in the queue. A ready entry
         // always has an item.
         let item = entry.item.clone()?;
-        self.ready.pop_front();
+        self.ready.start(turn);
         entry.pending = false;
         entry.processing_at = index(self.processing.len());
         if self.timing {
@@ -426,7 +426,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
         let entry = &mut self.entries[slot as usize];
         let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
-        let (pending, started_at) = (entry.pending, entry.started_at);
+        let (pending, started_at, flow) = (entry.pending, entry.started_at, entry.flow);
+        self.ready.finish(flow);
         self.processing.swap_remove(place as usize);
         if let Some(&moved) = self.processing.get(place as usize) {
             self.entries[moved as usize].processing_at = place;
@@ -436,7 +437,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
         if pending {
             self.pending_again -= 1;
-            self.ready.push(self.entries[slot as usize].flow, slot);
+            self.ready.push(flow, slot);
         } else if self.waiting.deadline(slot).is_none() {
             self.release(slot);
             self.shrink();
@@ -551,7 +552,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let to = self.ready.join(key);
         let entry = &mut self.entries[slot as usize];
         entry.flow = to;
-        if entry.pending && entry.processing_at == NOT_PROCESSING {
+        if entry.processing_at != NOT_PROCESSING {
+            self.ready.move_processing(from, to);
+        } else if entry.pending {
             self.ready.remove(from, slot);
             self.ready.push(to, slot);
         }
@@ -691,6 +694,34 @@ mod tests {
         );
         queue.add_hashed(START, "a", hash, flows::DEFAULT);
         assert!(queue.is_pending(&"a", hash, 0), "and again when it is done");
+    }
+
+    #[test]
+    fn f2_slow_flow_does_not_take_all_workers() {
+        let mut queue = WorkQueue::default();
+        for item in ["slow 1", "slow 2", "slow 3", "slow 4"] {
+            queue.add_to_flow(START, item, 1);
+        }
+        for item in ["fast 1", "fast 2", "fast 3"] {
+            queue.add_to_flow(START, item, 2);
+        }
+        assert_eq!(queue.get(START), Some("slow 1"));
+        for item in ["fast 1", "fast 2"] {
+            assert_eq!(queue.get(START), Some(item));
+            queue.done(START, &item);
+        }
+        assert_eq!([queue.get(START), queue.get(START)], [Some("fast 3"), Some("slow 2")]);
+    }
+
+    #[test]
+    fn f2_moved_item_counts_for_its_new_flow() {
+        let mut queue = WorkQueue::default();
+        queue.add_to_flow(START, "moves", 1);
+        assert_eq!(queue.get(START), Some("moves"));
+        queue.add_to_flow(START, "new flow", 2);
+        queue.add_to_flow(START, "old flow", 1);
+        queue.add_to_flow(START, "moves", 2);
+        assert_eq!([queue.get(START), queue.get(START)], [Some("old flow"), Some("new flow")]);
     }
 
     #[test]

@@ -12,12 +12,14 @@ use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target
 
 /// The maximum number of requests that are created from one list. The remaining objects are deleted after a later list.
 const DELETIONS_MAX: usize = 10_000;
+/// No more requests are created from a list once its patches have this size, because one patch can have a megabyte (F3).
+const PATCH_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of distinct finalizers that are counted, since users can create any number of them.
 const FINALIZERS_MAX: usize = 50;
 
 /// The objects of one resource in a namespace, according to one list. The list must be a consistent read (without a
 /// resourceVersion) that begins after [`Step::List`](super::Step::List).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Listing {
     pub(crate) resource: Arc<ApiResource>,
     pub(crate) count: usize,
@@ -26,6 +28,9 @@ pub struct Listing {
     /// The requests to send: deletions, and patches that remove `orphan` or `foregroundDeletion` from a terminating
     /// object.
     pub(crate) deletions: Vec<Request>,
+    /// The size of the patches in `deletions`.
+    #[serde(skip)]
+    patch_bytes: usize,
     /// Why the list is incomplete, or why an object cannot be deleted.
     pub(crate) failure: Option<String>,
 }
@@ -33,7 +38,7 @@ pub struct Listing {
 impl Listing {
     /// An empty list.
     pub fn new(resource: Arc<ApiResource>) -> Listing {
-        Listing { resource, count: 0, finalizers: BTreeMap::new(), deletions: Vec::new(), failure: None }
+        Listing { resource, ..Listing::default() }
     }
 
     /// Adds an object of the list.
@@ -47,7 +52,7 @@ impl Listing {
         let has = |finalizer: &str| object.finalizers.contains(&finalizer);
         let finalizer = [ORPHAN_FINALIZER, FOREGROUND_FINALIZER].into_iter().find(|it| has(it));
         let is_held = object.being_deleted && (finalizer.is_none() || object.malformed.is_some());
-        if is_held || DELETIONS_MAX <= self.deletions.len() {
+        if is_held || DELETIONS_MAX <= self.deletions.len() || PATCH_BYTES_MAX <= self.patch_bytes {
             return;
         }
         if object.uid.is_empty() || object.resource_version.is_empty() {
@@ -63,7 +68,7 @@ impl Listing {
             namespace: object.namespace.to_owned(),
             name: object.name.to_owned(),
         };
-        self.deletions.push(match finalizer {
+        let request = match finalizer {
             // Remove the finalizer here, because the garbage collector may be disabled or ignore this resource. The
             // object's dependents are deleted with the namespace anyway.
             Some(finalizer) if object.being_deleted => {
@@ -75,11 +80,36 @@ impl Listing {
                 resource_version: object.resource_version.to_owned(),
                 policy: policy_of_finalizers(has),
             },
-        });
+        };
+        if let Request::Patch { body, .. } = &request {
+            self.patch_bytes += body.len();
+        }
+        self.deletions.push(request);
     }
 
     /// Records that the list is incomplete, or that an object cannot be deleted. Only the first reason is kept.
     pub fn fail(&mut self, reason: String) {
         self.failure.get_or_insert(reason);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn f3_patches_of_one_list_are_limited() {
+        let finalizers = [ORPHAN_FINALIZER; 1_000];
+        let object = MetaRef {
+            uid: "u",
+            resource_version: "1",
+            being_deleted: true,
+            finalizers: &finalizers,
+            ..MetaRef::default()
+        };
+        let mut listing = Listing::default();
+        (0..1_000).for_each(|_| listing.add(&object));
+        assert_eq!(listing.count, 1_000);
+        assert!((10..100).contains(&listing.deletions.len()), "{}", listing.deletions.len());
     }
 }

@@ -434,7 +434,7 @@ fn report_malformed(state: &State, seen: &Observation<'_>, malformed: Malformed,
 /// (S2).
 fn record_event(monitor: &mut Monitor, version: &str, out: &mut Output) {
     monitor.record_version(version);
-    if monitor.defines_resources() {
+    if monitor.defines().is_some() {
         out.notices.push(Notice::Discover(DiscoveryTrigger::Changed));
     }
 }

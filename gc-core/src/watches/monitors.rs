@@ -99,11 +99,6 @@ impl Monitor {
         self.last_error.as_deref()
     }
 
-    /// Whether changes of this resource can change which resources are served (S2).
-    pub fn defines_resources(&self) -> bool {
-        self.defines().is_some()
-    }
-
     /// Converts an object of this resource to an observation for the graph.
     pub(crate) fn observation<'a>(&'a self, meta: &MetaRef<'a>) -> Observation<'a> {
         meta.observation(self.id.source, &self.api_version, &self.resource.kind)
@@ -438,7 +433,7 @@ impl Monitors {
 
     /// Whether the expected kinds are known, because the CRDs and APIServices have been listed.
     fn has_definitions(&self) -> bool {
-        let mut defining = self.iter().filter(|monitor| monitor.defines_resources()).peekable();
+        let mut defining = self.iter().filter(|monitor| monitor.defines().is_some()).peekable();
         defining.peek().is_some() && defining.all(Monitor::is_synced)
     }
 

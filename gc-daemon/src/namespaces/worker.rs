@@ -84,6 +84,7 @@ fn send(controller: &NamespaceController, name: &str, step: &Step) -> Reply {
         Step::Delete(requests, before) => {
             let replies = in_parallel(requests, REQUESTS_IN_PARALLEL, "namespace-delete", |request| {
                 let is_due = controller.now() < *before && !controller.context.is_stopping();
+                // Only the kind of reply matters, and a patched object can take megabytes (F3).
                 let send = || {
                     requests::send(
                         &controller.context,
@@ -93,6 +94,7 @@ fn send(controller: &NamespaceController, name: &str, step: &Step) -> Reply {
                         None,
                     )
                     .0
+                    .about_owner()
                 };
                 is_due.then(|| (request.clone(), send()))
             });

@@ -243,6 +243,65 @@ fn f2_owners_with_one_name_share_their_reads() {
     assert!(world.count(Method::Get, "/api/v1/namespaces/tenant/pods/same") < 2 * 200);
 }
 
+/// Each of the tenant's reads takes 400 ms, which does not count as slow. If namespaces only took turns, each of the
+/// other namespace's deletions would wait for one of these reads, for half a minute in all.
+#[test]
+fn f2_slow_attempts_leave_workers_for_others() {
+    let dependents = (0..300).map(|n| format!("\ncm/dependent-{n} @others owners=[cm/owner]"));
+    let objects = "cm/first @tenant\ncm/owner @others".to_owned() + &dependents.collect::<String>();
+    let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
+        let reference = |n: usize| json!({ "apiVersion": "v1", "kind": "Pod", "name": n.to_string(), "uid": n.to_string() });
+        create_in_tenant(server, "bait", (0..900).map(reference));
+        let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(400)));
+        server.faults.push(for_daemon(slow));
+    });
+    world.until("the tenant's owners are read", |world| {
+        10 < world.requests().iter().filter(|it| path_of(it).contains("/tenant/pods/")).count()
+    });
+    world.delete("cm/owner @others", "Background");
+    others_are_collected(&world);
+}
+
+/// Each response for an owner with over 1,000 owners of its own can take megabytes. So such owners in one namespace must
+/// be read one at a time.
+#[test]
+fn f3_large_orphaning_owners_are_read_one_by_one() {
+    const FIRST_READ_TAKES: Duration = Duration::from_millis(1_800);
+    let others: Vec<String> = (0..1_001).map(|n| format!("cm/other-{n}")).collect();
+    let owners = (0..3).map(|n| format!("secret/large-{n} @ns owners=[{}]\n", others.join(",")));
+    let world = World::new(&others.iter().map(|it| format!("{it} @ns\n")).chain(owners).collect::<String>());
+    let slow = FaultRule::new("*/secrets/*", Effect::Delay(FIRST_READ_TAKES));
+    world.fault(for_daemon(slow).for_method(Method::Get).times(1));
+    let first_ends_at = Timestamp::now() + FIRST_READ_TAKES;
+    (0..3).for_each(|n| world.delete(&format!("secret/large-{n} @ns"), "Orphan"));
+    world.until("the owners are gone", |world| world.server(|server| server.objects("secrets").is_empty()));
+    let reads =
+        world.requests().into_iter().filter(|it| it.method == Method::Get && path_of(it).contains("/large-"));
+    assert!(reads.filter(|it| it.time < first_ends_at).count() <= 1);
+}
+
+/// The tenant's owners occupy all four workers. Each has a dependent that is slow to read, and whose patches
+/// always conflict.
+#[test]
+fn f2_conflicts_do_not_hold_orphan_workers() {
+    let objects =
+        (0..8).map(|n| format!("cm/owner-{n} @tenant\nsecret/dependent-{n} @tenant owners=[cm/owner-{n}]\n"));
+    let world = World::with(
+        &(objects.collect::<String>() + "cm/owner @others"),
+        &["--concurrent-gc-syncs=2"],
+        |_| {},
+    );
+    world.fault(FaultRule::new("*/tenant/secrets/*", Effect::ChangeBefore).for_method(Method::Patch));
+    let slow = FaultRule::new("*/tenant/secrets/*", Effect::Delay(Duration::from_millis(700)));
+    world.fault(slow.for_method(Method::Get));
+    (0..8).for_each(|n| world.delete(&format!("cm/owner-{n} @tenant"), "Orphan"));
+    world.until("dependents are patched", |world| {
+        4 < world.requests().iter().filter(|it| it.method == Method::Patch).count()
+    });
+    world.delete("cm/owner @others", "Orphan");
+    others_are_collected(&world);
+}
+
 /// Creates a ConfigMap in the namespace `tenant`.
 fn create_in_tenant(server: &mut ApiServer, name: &str, references: impl Iterator<Item = Value>) {
     let metadata = json!({ "name": name, "ownerReferences": references.collect::<Value>() });
