@@ -280,26 +280,24 @@ fn f3_large_orphaning_owners_are_read_one_by_one() {
     assert!(reads.filter(|it| it.time < first_ends_at).count() <= 1);
 }
 
-/// The tenant's owners occupy all four workers. Each has a dependent that is slow to read, and whose patches
-/// always conflict.
+/// Four owners occupy all workers. Each has a dependent that is slow to read, and whose patches always conflict. A fifth
+/// owner must get a worker before one of them has used up its ten tries.
 #[test]
 fn f2_conflicts_do_not_hold_orphan_workers() {
-    let objects =
-        (0..8).map(|n| format!("cm/owner-{n} @tenant\nsecret/dependent-{n} @tenant owners=[cm/owner-{n}]\n"));
-    let world = World::with(
-        &(objects.collect::<String>() + "cm/owner @others"),
-        &["--concurrent-gc-syncs=2"],
-        |_| {},
+    // With two kinds, no worker has to wait for the circuit breaker.
+    let dependent = |n: usize| format!("{}/dependent-{n} @ns", ["secret", "po"][n % 2]);
+    let objects = (0..5).map(|n| format!("cm/owner-{n} @ns\n{} owners=[cm/owner-{n}]\n", dependent(n)));
+    let world = World::with(&objects.collect::<String>(), &["--concurrent-gc-syncs=2"], |_| {});
+    let conflict =
+        Effect::Status { code: 409, reason: "Conflict".into(), message: String::new(), retry_after_s: None };
+    world.fault(FaultRule::new("*/dependent-*", conflict).for_method(Method::Patch));
+    world.fault(
+        FaultRule::new("*/dependent-*", Effect::Delay(Duration::from_millis(300))).for_method(Method::Get),
     );
-    world.fault(FaultRule::new("*/tenant/secrets/*", Effect::ChangeBefore).for_method(Method::Patch));
-    let slow = FaultRule::new("*/tenant/secrets/*", Effect::Delay(Duration::from_millis(700)));
-    world.fault(slow.for_method(Method::Get));
-    (0..8).for_each(|n| world.delete(&format!("cm/owner-{n} @tenant"), "Orphan"));
-    world.until("dependents are patched", |world| {
-        4 < world.requests().iter().filter(|it| it.method == Method::Patch).count()
-    });
-    world.delete("cm/owner @others", "Orphan");
-    others_are_collected(&world);
+    (0..5).for_each(|n| world.delete(&format!("cm/owner-{n} @ns"), "Orphan"));
+    let patches = |world: &World, n: usize| world.count(Method::Patch, &path(&dependent(n)));
+    world.until("each owner has had a worker", |world| (0..5).all(|n| 0 < patches(world, n)));
+    assert!((0..5).all(|n| patches(&world, n) < 10));
 }
 
 /// Creates a ConfigMap in the namespace `tenant`.
