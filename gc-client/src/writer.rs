@@ -84,7 +84,7 @@ impl Writer {
         require_success(self.send(request)?)
     }
 
-    /// Patches an object, and returns its updated metadata.
+    /// Patches an object, and returns these `parts` of its updated metadata.
     ///
     /// # Errors
     ///
@@ -96,11 +96,12 @@ impl Writer {
         name: &str,
         patch_type: PatchType,
         body: &[u8],
+        parts: Parts<'_>,
     ) -> Result<ObjectMeta, Error> {
         let path = object_path(&Method::PATCH, resource, namespace, name)?;
         let content_type = patch_type.content_type();
         let request = Request { content_type, ..self.request(Method::PATCH, &path, body) };
-        Ok(decode(&request, &self.send_ok(&request)?, namespace, name, Parts::Metadata)?.0)
+        Ok(decode(&request, &self.send_ok(&request)?, namespace, name, parts)?.0)
     }
 
     /// Replaces a subresource of an object, such as `status`, and returns the object after the change. The UID and the

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use crate::support::{Reply, Server, config_maps, json, server_version};
 use expect_test::expect;
+use gc_client::wire::Parts;
 use gc_client::{
     Client, Config, DeleteOptions, Error, Method, Options, PatchType, Propagation, Request, Writer,
 };
@@ -127,7 +128,7 @@ fn r3_permission_is_checked_before_each_write() {
 #[test]
 fn d12_patches_have_their_type() {
     let server = Server::plain(|_| json(200, "", OBJECT));
-    writer(&server).patch(&config_maps(), "ns", "a", PatchType::Json, b"[]").unwrap();
+    writer(&server).patch(&config_maps(), "ns", "a", PatchType::Json, b"[]", Parts::Metadata).unwrap();
     expect![[r#"
         PATCH /api/v1/namespaces/ns/configmaps/a
         content-type: application/json-patch+json
@@ -224,7 +225,7 @@ fn d11_s7_writes_are_sent_once() {
     for name in ["busy", "starting", "unknown", "away", "cut"] {
         let maps = config_maps();
         let deleted = writer.delete(&maps, "ns", name, &options("u1", "7")).unwrap_err();
-        let patched = writer.patch(&maps, "ns", name, PatchType::Json, b"[]").unwrap_err();
+        let patched = writer.patch(&maps, "ns", name, PatchType::Json, b"[]", Parts::Metadata).unwrap_err();
         assert_eq!(retry_after(&deleted), retry_after(&patched));
         results += &format!("{name}: {deleted}, {:?}\n", retry_after(&deleted));
     }

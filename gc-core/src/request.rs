@@ -166,8 +166,8 @@ impl Reply {
         }
     }
 
-    /// Keeps only what a [`DeleteAttempt`](crate::DeleteAttempt) needs from the read of an owner. The owner's own
-    /// references and finalizers can take megabytes (F3).
+    /// Drops the object's owner references and the finalizers of other controllers, which can take megabytes (F3). A
+    /// [`DeleteAttempt`](crate::DeleteAttempt) does not need them from the read of an owner.
     ///
     /// ```
     /// use gc_core::{ObjectMeta, Reply};
@@ -177,10 +177,10 @@ impl Reply {
     ///     Reply::Object(ObjectMeta { finalizers, owner_references, ..ObjectMeta::default() })
     /// };
     /// let read = owner(&["example.com/hold", "orphan"], vec![Default::default()]);
-    /// assert_eq!(read.about_owner(), owner(&["orphan"], Vec::new()));
+    /// assert_eq!(read.trimmed(), owner(&["orphan"], Vec::new()));
     /// ```
     #[must_use]
-    pub fn about_owner(mut self) -> Reply {
+    pub fn trimmed(mut self) -> Reply {
         if let Reply::Object(owner) | Reply::Malformed(owner) = &mut self {
             owner.owner_references = Vec::new();
             owner.finalizers.retain(|it| [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&it.as_str()));

@@ -177,29 +177,29 @@ impl Drop for LongAttempt<'_> {
 /// Divides threads equally among namespaces, and the part of each namespace among its attempts. So a tenant gets no
 /// more threads by running more attempts (F2).
 #[derive(Debug, Default)]
-pub struct Shares {
+pub struct ThreadShares {
     /// The flow (namespace) of each running attempt.
     flows: Mutex<Vec<u64>>,
 }
 
-/// A guard for an attempt that uses threads of [`Shares`].
+/// A guard for an attempt that uses threads of [`ThreadShares`].
 #[derive(Debug)]
-pub struct Share<'s> {
-    shares: &'s Shares,
+pub struct ThreadShare<'s> {
+    shares: &'s ThreadShares,
     flow: u64,
 }
 
-impl Shares {
+impl ThreadShares {
     /// Registers an attempt of `flow`, which identifies a namespace.
-    pub fn begin(&self, flow: u64) -> Share<'_> {
+    pub fn begin(&self, flow: u64) -> ThreadShare<'_> {
         lock(&self.flows).push(flow);
-        Share { shares: self, flow }
+        ThreadShare { shares: self, flow }
     }
 }
 
-impl Share<'_> {
+impl ThreadShare<'_> {
     /// How many of `threads` this attempt may use now. It is at least one.
-    pub fn of(&self, threads: usize) -> usize {
+    pub fn thread_limit(&self, threads: usize) -> usize {
         let flows = lock(&self.shares.flows);
         let namespaces = HashSet::<&u64>::from_iter(flows.iter()).len();
         let attempts = flows.iter().filter(|flow| **flow == self.flow).count();
@@ -207,7 +207,7 @@ impl Share<'_> {
     }
 }
 
-impl Drop for Share<'_> {
+impl Drop for ThreadShare<'_> {
     fn drop(&mut self) {
         let mut flows = lock(&self.shares.flows);
         if let Some(place) = flows.iter().position(|flow| *flow == self.flow) {
@@ -338,11 +338,11 @@ mod tests {
 
     #[test]
     fn f2_namespaces_get_equal_shares_of_threads() {
-        let shares = Shares::default();
+        let shares = ThreadShares::default();
         let many: Vec<_> = (0..10).map(|_| shares.begin(1)).collect();
         let other = shares.begin(2);
-        assert_eq!((many[0].of(16), other.of(16)), (1, 8));
+        assert_eq!((many[0].thread_limit(16), other.thread_limit(16)), (1, 8));
         drop(many);
-        assert_eq!(other.of(16), 16);
+        assert_eq!(other.thread_limit(16), 16);
     }
 }

@@ -10,7 +10,7 @@ use gc_core::{Reply, Request, RequestEnd};
 use crate::controller::Context;
 
 /// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
-/// recorded in the journal with their `reason`, and deletions are logged. A read returns `parts` of its object.
+/// recorded in the journal with their `reason`, and deletions are logged. A reply has only `parts` of its object.
 /// If `timeout` is `None`, the client's own timeout applies.
 pub fn send(
     context: &Context,
@@ -48,7 +48,7 @@ pub fn send(
                 metrics.measure("DELETE", send)
             }
             (Request::Patch { kind, body, .. }, Some(writer)) => metrics.measure("PATCH", || {
-                writer.patch(resource, namespace, name, *kind, body.as_bytes()).map(Reply::from)
+                writer.patch(resource, namespace, name, *kind, body.as_bytes(), parts).map(Reply::from)
             }),
         };
         metrics.count_write(request, status_code(&answer));

@@ -23,13 +23,13 @@ use log::{debug, info, trace, warn};
 
 use crate::controller::Context;
 use crate::metrics::Sources;
-use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead, Shares};
+use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead, ThreadShares};
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
 use crate::threads::{STACK_BYTES, lock};
 
-/// The maximum number of dependents that are orphaned concurrently, divided among the namespaces in progress.
+/// The number of dependents that are orphaned concurrently. Namespaces divide it among them at the start of each batch.
 /// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
@@ -98,7 +98,7 @@ pub struct Shared {
     /// Limits how many owners may keep a worker for longer than [`ORPHAN_TURN`].
     long_orphanings: LongAttempts,
     /// Divides [`RELEASES_IN_PARALLEL`] among the owners whose dependents are being orphaned.
-    releasing_owners: Shares,
+    releasing_owners: ThreadShares,
 }
 
 impl Shared {
@@ -117,7 +117,7 @@ impl Shared {
             paused: Mutex::new(false),
             resumed: Condvar::new(),
             hasher: RandomState::new(),
-            releasing_owners: Shares::default(),
+            releasing_owners: ThreadShares::default(),
         }
     }
 
@@ -199,7 +199,7 @@ impl Shared {
         self.sources.to_delete.add_after(owner, delay);
     }
 
-    /// The flow ID of each object. Every namespace is a flow, and the queues serve flows round-robin (F2).
+    /// The flow ID of each object. Every namespace is a flow, and flows share the workers equally (F2).
     fn flows<'u>(&self, uids: impl Iterator<Item = Option<&'u Uid>>) -> Vec<u64> {
         let state = lock(&self.sources.state);
         let namespace = |uid| {
@@ -531,7 +531,7 @@ fn read_all(shared: &Shared, owners: Vec<Target>) -> HashMap<Target, (Duration, 
     let owners = Vec::from_iter(HashSet::<Target>::from_iter(owners));
     let read = |owner: &Target| {
         let sent_at = shared.now();
-        (owner.clone(), (sent_at, shared.read(owner, Parts::WithoutOwners).about_owner()))
+        (owner.clone(), (sent_at, shared.read(owner, Parts::WithoutOwners).trimmed()))
     };
     in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().collect()
 }
@@ -563,11 +563,6 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(
 }
 
 fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
-    // Take the slot first, so that an owner that gets none keeps the result of its search.
-    let large_slot = match shared.is_large(uid).then(|| shared.begin_long(&shared.large_attempts, uid)) {
-        Some(Err(delay)) => return Some(wait_for_slot(delay)),
-        slot => slot,
-    };
     let id = || AttemptId::Orphan(uid.clone());
     let (mut attempt, mut recorded) = match shared.searches.take(uid) {
         Owner::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
@@ -594,9 +589,10 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         match step {
             OrphanStep::Done(outcome) => return Some(outcome),
             _ if shared.context.is_stopping() => return None,
-            OrphanStep::Call(request) => {
-                reply = Some(shared.send(&request, Reason::DependentsDone, Parts::Metadata));
-            }
+            OrphanStep::Call(request) => match send_for_owner(shared, uid, &request) {
+                Ok(answer) => reply = Some(answer),
+                Err(delay) => return Some(wait_for_slot(delay)),
+            },
             OrphanStep::Search(search) => {
                 return Some(if shared.searches.wait(search, attempt) {
                     wait_for_search()
@@ -605,7 +601,7 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
                 });
             }
             OrphanStep::Release(releases) => {
-                let outcomes = release_all(shared, uid, &releases, large_slot.is_some(), must_yield);
+                let outcomes = release_all(shared, uid, &releases, must_yield);
                 if outcomes.len() < releases.len() {
                     return Some(after_yield(outcomes));
                 }
@@ -615,6 +611,18 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             }
         }
     }
+}
+
+/// Reads an orphaning owner, or removes its finalizer. Returns the retry delay if a large owner gets no slot (F3).
+fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Reply, Duration> {
+    let Request::Read(target) = request else {
+        // The patch takes no slot, because waiting for one would discard the result of the search.
+        return Ok(shared.send(request, Reason::DependentsDone, Parts::WithoutOwners));
+    };
+    let _slot =
+        shared.is_large(owner).then(|| shared.begin_long(&shared.large_attempts, owner)).transpose()?;
+    // The owner references are decoded, because a malformed one forbids the patch (S9).
+    Ok(shared.read(target, Parts::Metadata))
 }
 
 /// Requeues an owner that has given up its worker: at once, unless a dependent failed and needs a back-off.
@@ -638,7 +646,6 @@ fn release_all(
     shared: &Shared,
     owner: &Uid,
     releases: &[ReleaseAttempt],
-    has_large_slot: bool,
     must_yield: impl Fn() -> bool + Sync,
 ) -> Vec<(Uid, Outcome)> {
     let release = |it: &&ReleaseAttempt| {
@@ -646,11 +653,10 @@ fn release_all(
     };
     let (large, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_large(it.uid()));
     let share = shared.releasing_owners.begin(shared.flow(owner));
-    let mut outcomes = in_parallel(&small, share.of(RELEASES_IN_PARALLEL), "orphan", release);
+    let mut outcomes = in_parallel(&small, share.thread_limit(RELEASES_IN_PARALLEL), "orphan", release);
     drop(share);
     // Large dependents share one slot and are released one after the other, to limit memory (F3).
-    let needs_slot = large.first().filter(|_| !has_large_slot);
-    match needs_slot.map(|first| shared.begin_long(&shared.large_attempts, first.uid())) {
+    match large.first().map(|first| shared.begin_long(&shared.large_attempts, first.uid())) {
         Some(Err(delay)) => {
             outcomes.extend(large.iter().map(|it| Some((it.uid().clone(), wait_for_slot(delay)))));
         }
@@ -663,9 +669,12 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt, must_yield: impl Fn
     let owner = release.owner().clone();
     let id = AttemptId::Release(owner.clone(), release.uid().clone());
     let parts = Cell::new(Parts::Metadata);
+    let mut conflicts = 0;
     let step = |reply: Option<Reply>| {
         // After a conflict, the release starts again and may read other owners, which can take seconds each time (F2).
-        if matches!(reply, Some(Reply::Conflict | Reply::Invalid(_))) && must_yield() {
+        let is_conflict = matches!(reply, Some(Reply::Conflict | Reply::Invalid(_)));
+        conflicts += usize::from(is_conflict);
+        if is_conflict && LONG_CONFLICTS_MAX < conflicts && must_yield() {
             return Step::Done(Outcome::Retry("it keeps changing while other owners wait".into()));
         }
         let recorded = AttemptStep { is_new: reply.is_none(), ..AttemptStep::next(id.clone()) };

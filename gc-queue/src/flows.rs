@@ -1,5 +1,5 @@
 //! Fair queuing of ready items. A flow is a FIFO sub-queue, for example for one tenant. The flow that occupies
-//! the fewest workers is served first, and equal flows are served round-robin.
+//! the fewest workers is served first, and flows with the same number take turns.
 
 use std::collections::VecDeque;
 
@@ -133,7 +133,7 @@ impl Flows {
         self.len -= 1;
     }
 
-    /// The next item to process: the turn of its flow, for [`Flows::start`], and its slot.
+    /// The next item to process: its flow's index in `turns`, for [`Flows::start`], and its slot.
     ///
     /// Plain round-robin order would be unfair, because a flow with slow items would soon occupy all workers.
     pub(crate) fn next(&self) -> Option<(usize, u32)> {

@@ -90,8 +90,8 @@
 //! assert_eq!(order, ["a1", "b1", "a2", "a3"]);
 //! ```
 //!
-//! The flow with the fewest items in progress goes first, so a tenant with slow items gets no more workers than the
-//! others.
+//! The flow with the fewest items in progress goes first. So a tenant with slow items gets no further worker while a
+//! tenant with fewer workers is waiting.
 //!
 //! Each flow has its own copy of the rate limiter, so the failures of one tenant do not delay the retries of others. A
 //! token bucket therefore limits the retries of each flow, not of all flows together.

@@ -220,7 +220,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flows::DEFAULT).is_some_and(|slot| self.reschedule_slot(slot, delay))
     }
 
-    /// Returns the item that has been ready for longest in the flow whose turn it is. It is not handed out again before
+    /// Returns the item that has been ready for longest in the next [flow](crate#flows). It is not handed out again before
     /// [`done`](Self::done). Returns `None` if no item is ready. If [`is_shutting_down`](Self::is_shutting_down) is
     /// also true, later calls can return only items that were re-added while being processed.
     pub fn get(&mut self, now: Duration) -> Option<T> {

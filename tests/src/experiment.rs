@@ -22,6 +22,7 @@ use std::io::{self, Write};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gc_client::wire::Parts;
 use gc_client::{
     ApiResource, Client, DeleteOptions, Error, Method, ObjectMeta, PatchType, Propagation, Request, Writer,
 };
@@ -197,7 +198,14 @@ impl World<'_> {
 
     fn release(&self, name: &str) -> Result<(), ExperimentError> {
         let body = br#"[{"op":"remove","path":"/metadata/finalizers"}]"#;
-        let patched = self.writer.patch(&self.config_maps, self.namespace, name, PatchType::Json, body);
+        let patched = self.writer.patch(
+            &self.config_maps,
+            self.namespace,
+            name,
+            PatchType::Json,
+            body,
+            Parts::Metadata,
+        );
         patched.map(|_| ()).map_err(|error| failed(&format!("release {name}"), &error))
     }
 

@@ -12,7 +12,7 @@ use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target
 
 /// The maximum number of requests that are created from one list. The remaining objects are deleted after a later list.
 const DELETIONS_MAX: usize = 10_000;
-/// No more requests are created from a list once its patches have this size, because one patch can have a megabyte (F3).
+/// No more patches are created from a list once they have this size in all, because one patch can have a megabyte (F3).
 const PATCH_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of distinct finalizers that are counted, since users can create any number of them.
 const FINALIZERS_MAX: usize = 50;
@@ -52,7 +52,7 @@ impl Listing {
         let has = |finalizer: &str| object.finalizers.contains(&finalizer);
         let finalizer = [ORPHAN_FINALIZER, FOREGROUND_FINALIZER].into_iter().find(|it| has(it));
         let is_held = object.being_deleted && (finalizer.is_none() || object.malformed.is_some());
-        if is_held || DELETIONS_MAX <= self.deletions.len() || PATCH_BYTES_MAX <= self.patch_bytes {
+        if is_held || DELETIONS_MAX <= self.deletions.len() {
             return;
         }
         if object.uid.is_empty() || object.resource_version.is_empty() {
@@ -69,6 +69,7 @@ impl Listing {
             name: object.name.to_owned(),
         };
         let request = match finalizer {
+            Some(_) if object.being_deleted && PATCH_BYTES_MAX <= self.patch_bytes => return,
             // Remove the finalizer here, because the garbage collector may be disabled or ignore this resource. The
             // object's dependents are deleted with the namespace anyway.
             Some(finalizer) if object.being_deleted => {
@@ -111,5 +112,7 @@ mod tests {
         (0..1_000).for_each(|_| listing.add(&object));
         assert_eq!(listing.count, 1_000);
         assert!((10..100).contains(&listing.deletions.len()), "{}", listing.deletions.len());
+        listing.add(&MetaRef { being_deleted: false, ..object });
+        assert!(matches!(listing.deletions.last(), Some(Request::Delete { .. })));
     }
 }

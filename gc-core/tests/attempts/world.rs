@@ -895,5 +895,5 @@ fn show_reply(reply: &Reply) -> String {
 
 /// Removes the owner references from a reply if the attempt does not need them, as the daemon does.
 fn only_needed(reply: Reply, needs_owner_references: bool) -> Reply {
-    if needs_owner_references { reply } else { reply.about_owner() }
+    if needs_owner_references { reply } else { reply.trimmed() }
 }

@@ -90,11 +90,11 @@ fn send(controller: &NamespaceController, name: &str, step: &Step) -> Reply {
                         &controller.context,
                         request,
                         Reason::NamespaceDeleted,
-                        Parts::Metadata,
+                        Parts::WithoutOwners,
                         None,
                     )
                     .0
-                    .about_owner()
+                    .trimmed()
                 };
                 is_due.then(|| (request.clone(), send()))
             });
