@@ -137,6 +137,9 @@ impl Flows {
     ///
     /// Plain round-robin order would be unfair, because a flow with slow items would soon occupy all workers.
     pub(crate) fn next(&self) -> Option<(usize, u32)> {
+        if self.turns.len() == 1 {
+            return Some((0, *self.flows[self.turns[0] as usize].ready.front()?));
+        }
         let mut best: Option<(usize, &Flow)> = None;
         for (turn, flow) in self.turns.iter().take(FLOWS_COMPARED_MAX).enumerate() {
             let flow = &self.flows[*flow as usize];
@@ -158,16 +161,19 @@ impl Flows {
     /// Removes the item that [`Flows::next`] returned, and counts it as being processed. Its flow moves to the back of
     /// the round-robin order.
     pub(crate) fn start(&mut self, turn: usize) {
-        // `pop_front` is faster than `remove`, and a queue with one flow needs nothing else.
-        let Some(flow) = (if turn == 0 { self.turns.pop_front() } else { self.turns.remove(turn) }) else {
-            return;
-        };
+        let flow = self.turns[turn];
         let Flow { ready, popped, processing, .. } = &mut self.flows[flow as usize];
         ready.pop_front();
         *popped = popped.wrapping_add(1);
         *processing += 1;
-        if !ready.is_empty() {
-            self.turns.push_back(flow);
+        // `VecDeque::remove` is slow compared with the rest, and a queue with one flow does not need it.
+        match (self.turns.len(), ready.is_empty()) {
+            (1, true) => self.turns.clear(),
+            (1, false) => {}
+            (_, is_empty) => {
+                self.turns.remove(turn);
+                self.turns.extend((!is_empty).then_some(flow));
+            }
         }
         self.len -= 1;
     }
