@@ -336,7 +336,7 @@ pub fn eventually_while_running<T>(
     })
 }
 
-fn sum_of_samples(metrics: &str, name: &str, label: &str) -> f64 {
+pub fn sum_of_samples(metrics: &str, name: &str, label: &str) -> f64 {
     let samples = metrics.lines().filter_map(|line| line.strip_prefix(name));
     let labelled = samples.filter(|rest| rest.starts_with(['{', ' ']) && rest.contains(label));
     labelled.filter_map(|rest| rest.rsplit(' ').next()?.parse::<f64>().ok()).sum()

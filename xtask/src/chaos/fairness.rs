@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::api::{Api, Policy};
 use crate::chaos::proxy::{Mode, Proxy};
 use crate::chaos::scenario_run::{Figures, Setup, proxied_kubeconfig};
-use crate::collector::{Collector, Launcher, Program};
+use crate::collector::{Collector, Launcher, Program, sum_of_samples};
 use crate::failure::{Doing, Failure};
 use crate::interrupt::sleep;
 use crate::kinds;
@@ -117,6 +117,7 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 /// each of which causes a read.
 pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const UIDS: usize = 900;
+    const BUSY_WORKERS_MAX: f64 = 3.0;
     let mut attack = Attack::start(setup, "fair-slow", false)?;
     let gadgets = kinds::namespaced("fair-slow.example", "v1", "gadgets", "Gadget");
     attack.api.define(&gadgets, &kinds::simple_definition(&gadgets))?;
@@ -132,9 +133,14 @@ pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let reads = attack.reads()?;
     attack.create("dependent", &owners)?;
     attack.wait_for_metric("gc_requests_total", "verb=\"GET\"", reads + 1.0)?;
-    let start = Instant::now();
+    let (start, mut busy_workers) = (Instant::now(), Vec::new());
     while start.elapsed() < Duration::from_secs(15) {
         attack.measure()?;
+        busy_workers.push(attack.busy_workers()?);
+    }
+    // Parallel reads would hardly delay others on this idle server, but they multiply the tenant's load on it.
+    if busy_workers.iter().filter(|busy| BUSY_WORKERS_MAX < **busy).count() > busy_workers.len() / 2 {
+        return Err(Failure::new(format!("many workers read the slow object: {busy_workers:.0?}")));
     }
     let figures = attack.finish()?;
     setup.api.undefine(&gadgets)?;
@@ -309,6 +315,14 @@ impl<'p> Attack<'p> {
     /// The number of GET requests that gc-daemon has sent.
     fn reads(&self) -> Result<f64, Failure> {
         self.collector.metric("gc_requests_total", "verb=\"GET\"")
+    }
+
+    /// Estimates how many delete workers are busy: their total time in progress, divided by the longest such time.
+    fn busy_workers(&self) -> Result<f64, Failure> {
+        let metrics = self.collector.page("/metrics")?;
+        let seconds = |name| sum_of_samples(&metrics, name, "attempt_to_delete");
+        let longest = seconds("workqueue_longest_running_processor_seconds");
+        Ok(seconds("workqueue_unfinished_work_seconds") / longest.max(f64::EPSILON))
     }
 
     fn wait_for_metric(&self, name: &str, label: &str, least: f64) -> Result<(), Failure> {
