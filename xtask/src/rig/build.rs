@@ -136,7 +136,9 @@ impl Binaries {
         let source = module.write_source()?;
         let (name, path) = (program.file_name(), self.path(program));
         let unfinished = path.with_extension("unfinished");
-        let flags = format!("-s -w {}", version_stamp(&self.version)?);
+        // The stamp must match the program's own sources, because it decides which feature gates exist.
+        let release = if module.path == KUBERNETES { module.version } else { DEFAULT_RELEASE };
+        let flags = format!("-s -w {}", version_stamp(release)?);
         let verb: &[&str] = if program == Program::E2eTest {
             write_package(&source, "e2e/main_test.go", E2E_GO)?;
             &["test", "-c", "-vet=off"]
