@@ -47,6 +47,8 @@ const CIRCUITS_MAX: usize = 10_000;
 const NAMESPACES_MAX: usize = 10_000;
 /// The maximum number of names in [`SlowObjects`]. A full set is cleared.
 const SLOW_OBJECTS_MAX: usize = 1_000;
+/// How long a namespace keeps its place in [`Circuit::waiting`] without asking again.
+const WAITS_FOR: Duration = Duration::from_millis(200);
 /// A namespace counts as slow if its average response time exceeds this.
 const SLOW_AFTER: Duration = Duration::from_millis(750);
 
@@ -63,6 +65,9 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 /// A resource may seem broken although only the objects of one tenant fail. Therefore, every other namespace may still
 /// have one request in flight, for as long as its requests are answered (F2). If the tenant's requests fail quickly,
 /// the other namespaces share half of the free workers instead.
+///
+/// If a resource has the maximum number of requests in flight, the next free place goes to the waiting namespace with
+/// the fewest of them (F2).
 ///
 /// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces
 /// together may use half of the workers (F2). The limit is shared and not per namespace, because all namespaces are
@@ -98,8 +103,8 @@ pub struct CircuitBreaker {
 pub enum Admission {
     /// Send the request, and report its result with [`CircuitBreaker::finish`] or [`CircuitBreaker::finish_read`].
     Send,
-    /// The resource answers, but has the maximum number of requests in flight. Ask again when one of them has ended, or
-    /// after [`LATE_AFTER`].
+    /// The resource answers, but has the maximum number of requests in flight. Ask again when one of them has ended, and
+    /// at least every 100 ms.
     Wait,
     /// Return the item to the queue. The resource does not answer, or too many workers are already waiting for slow
     /// namespaces or for other resources.
@@ -129,6 +134,9 @@ pub enum RequestEnd {
 struct Circuit {
     /// The send time and namespace of each request in flight, oldest first.
     in_flight: Vec<(Duration, String)>,
+    /// The namespaces that wait for a place in `in_flight`, oldest first, each with the time when it last asked.
+    /// Entries expire after [`WAITS_FOR`].
+    waiting: Vec<(Duration, String)>,
     answered_at: Option<Duration>,
     /// The number of consecutive failures, not counting late requests.
     failures: u32,
@@ -248,7 +256,7 @@ impl CircuitBreaker {
                 return Admission::Postpone { delay, should_warn };
             }
             let has_place = match circuit.is_trusted(now) {
-                true => in_flight < workers,
+                true => in_flight + circuit.waiting_before(namespace, now) < workers,
                 false => circuit.competing_requests(namespace) < (free / 2).max(1),
             };
             if !has_place && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
@@ -276,6 +284,16 @@ impl CircuitBreaker {
         }
         circuit.add_unanswered(namespace, now, false);
         circuit.send_if(true, namespace, now)
+    }
+
+    /// Whether several namespaces send requests to `resource`, or wait to do so. If so, all waiting threads should ask
+    /// again when a request begins or ends, because only those of one namespace may get the next place.
+    pub fn is_contended(&self, resource: &ApiResource) -> bool {
+        self.circuits.get(resource).is_some_and(|circuit| {
+            let mut namespaces =
+                circuit.in_flight.iter().chain(&circuit.waiting).map(|(_, namespace)| namespace);
+            namespaces.next().is_some_and(|first| namespaces.any(|other| other != first))
+        })
     }
 
     /// The timeout of a request that is sent now.
@@ -427,6 +445,16 @@ impl Circuit {
         if namespaces.contains(namespace) { self.in_flight.len() } else { namespaces.len() }
     }
 
+    /// The number of waiting namespaces that have priority over `namespace`: they have fewer requests in flight, or as
+    /// many and have waited longer.
+    fn waiting_before(&self, namespace: &str, now: Duration) -> usize {
+        let in_flight = |namespace: &str| self.in_flight.iter().filter(|(_, it)| it == namespace).count();
+        let own_place = self.waiting.iter().position(|(_, it)| it == namespace).unwrap_or(usize::MAX);
+        let waiting = self.waiting.iter().enumerate().filter(|(_, (at, _))| now < *at + WAITS_FOR);
+        let own = (in_flight(namespace), own_place);
+        waiting.filter(|(place, (_, it))| (in_flight(it), *place) < own).count()
+    }
+
     fn has_answered_lately(&self, now: Duration) -> bool {
         self.answered_at.is_some_and(|at| now.saturating_sub(at) <= TRUSTED_FOR)
     }
@@ -464,7 +492,12 @@ impl Circuit {
     }
 
     fn send_if(&mut self, may_send: bool, namespace: &str, now: Duration) -> Admission {
+        self.waiting.retain(|(at, it)| now < *at + WAITS_FOR && !(may_send && it == namespace));
         if !may_send {
+            match self.waiting.iter_mut().find(|(_, it)| it == namespace) {
+                Some((at, _)) => *at = now,
+                None => self.waiting.push((now, namespace.to_owned())),
+            }
             return Admission::Wait;
         }
         self.in_flight.push((now, namespace.to_owned()));

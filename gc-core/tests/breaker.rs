@@ -358,3 +358,22 @@ fn f2_late_requests_leave_places_for_other_namespaces() {
     answer(&mut breaker, &other, ms(600), ms(601));
     assert_eq!(breaker.admit(&other, ms(2_000)), Admission::Send, "the resource is not trusted any more");
 }
+
+#[test]
+fn f2_free_place_goes_to_the_waiting_namespace() {
+    let (mut breaker, tenant) = (CircuitBreaker::new(WORKERS), resource("pods"));
+    let [first, second] = ["first", "second"].map(|it| Target { namespace: it.into(), ..tenant.clone() });
+    send_all(&mut breaker, &tenant, ms(0));
+    answer(&mut breaker, &tenant, ms(0), ms(1));
+    send_all(&mut breaker, &tenant, ms(1));
+    assert!(!breaker.is_contended(&tenant.resource));
+    assert_eq!([&first, &second].map(|it| breaker.admit(it, ms(2))), [Admission::Wait; 2]);
+    assert!(breaker.is_contended(&tenant.resource));
+    answer(&mut breaker, &tenant, ms(0), ms(3));
+    let admissions = [&tenant, &second, &first].map(|it| breaker.admit(it, ms(3)));
+    assert_eq!(admissions, [Admission::Wait, Admission::Wait, Admission::Send]);
+    // `second` does not ask again, and loses its place.
+    answer(&mut breaker, &tenant, ms(0), ms(4));
+    assert_eq!(breaker.admit(&tenant, ms(202)), Admission::Wait);
+    assert_eq!(breaker.admit(&tenant, ms(203)), Admission::Send);
+}

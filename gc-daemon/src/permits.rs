@@ -1,6 +1,6 @@
 //! Limits the concurrent requests for each resource, so that an unresponsive resource cannot occupy all workers (F1).
 
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_core::{Admission, ApiResource, CircuitBreaker, LATE_AFTER, Reply, Request, RequestEnd, Target};
@@ -61,9 +61,8 @@ impl Permits {
             match admission {
                 Admission::Send => {
                     let response_timeout = breaker.response_timeout(resource, sent_at);
-                    drop(breaker);
-                    // Wake the next waiting worker, because another permit may be free.
-                    self.request_ended.notify_one();
+                    // Another permit may be free.
+                    self.wake(breaker, resource);
                     let (target, end) = (target.clone(), RequestEnd::Failed);
                     return Ok(Permit { permits: self, target, is_read, sent_at, end, response_timeout });
                 }
@@ -82,6 +81,13 @@ impl Permits {
                 }
             }
         }
+    }
+
+    /// Unlocks the breaker, and wakes the waiting threads that may get a permit for `resource` now.
+    fn wake(&self, breaker: MutexGuard<'_, CircuitBreaker>, resource: &ApiResource) {
+        let is_contended = breaker.is_contended(resource);
+        drop(breaker);
+        if is_contended { self.request_ended.notify_all() } else { self.request_ended.notify_one() }
     }
 
     /// Returns a reply that postpones an item, because another worker's read of the item's owner is taking too long.
@@ -122,8 +128,9 @@ impl Drop for Permit<'_> {
     fn drop(&mut self) {
         let now = self.permits.start.elapsed();
         let finish = if self.is_read { CircuitBreaker::finish_read } else { CircuitBreaker::finish };
-        finish(&mut lock(&self.permits.breaker), &self.target, self.sent_at, now, self.end);
-        self.permits.request_ended.notify_one();
+        let mut breaker = lock(&self.permits.breaker);
+        finish(&mut breaker, &self.target, self.sent_at, now, self.end);
+        self.permits.wake(breaker, &self.target.resource);
     }
 }
 

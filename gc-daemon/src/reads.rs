@@ -134,6 +134,11 @@ impl LongAttempts {
         LongAttempts { running: Mutex::default(), max: (workers / 4).max(1) }
     }
 
+    /// Whether `flow` has a slot.
+    pub fn is_running(&self, flow: u64) -> bool {
+        lock(&self.running).flows.contains(&flow)
+    }
+
     /// Begins a long attempt for `flow`, which identifies a namespace. `now` is the time since any fixed moment.
     ///
     /// # Errors

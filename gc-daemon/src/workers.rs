@@ -51,6 +51,8 @@ const OWNER_READS_MAX: usize = 16;
 /// valid for a few seconds, which is too short to read thousands of owners sequentially.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
+/// How long an attempt in `Shared::brief_attempts` may begin reads. This is enough for hundreds of ordinary owners.
+const BRIEF_TIME_MAX: Duration = Duration::from_secs(1);
 /// After more conflicts than this, a long attempt ends and frees its slot, because each new decision may read all
 /// owners again (F2). One retry is allowed, because it can use the proofs of absence that the first decision has just
 /// cached.
@@ -93,6 +95,8 @@ pub struct Shared {
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
     long_attempts: LongAttempts,
+    /// Slots with a time limit, for when all of `long_attempts` are in use. Those can be in use for minutes.
+    brief_attempts: LongAttempts,
     /// Separate slots for large objects, so that other long attempts do not wait for them.
     large_attempts: LongAttempts,
     /// Limits how many owners may keep a worker for longer than [`ORPHAN_TURN`].
@@ -107,6 +111,7 @@ impl Shared {
         Shared {
             searches: Searches::new(context.clone(), &sources),
             long_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs),
+            brief_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs),
             large_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs / 2),
             long_orphanings: LongAttempts::new(context.flags.concurrent_gc_syncs),
             sources,
@@ -445,11 +450,10 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         {
             if budget.slot.is_some() {
                 if !read_ahead.contains_key(owner) {
-                    if shared.state().graph().get(uid).is_none() {
-                        return Some(Outcome::Forget(Why::LeftGraph));
+                    match prefetch(shared, &attempt, &mut budget) {
+                        Ok(replies) => read_ahead = replies,
+                        Err(outcome) => return Some(outcome),
                     }
-                    let owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
-                    read_ahead = read_all(shared, owners);
                 }
                 // Keep the reply in the map: another reference may have the same name with a different UID.
                 if let Some((sent_at, answer)) = read_ahead.get(owner).cloned() {
@@ -498,6 +502,8 @@ fn parts_to_read(needs_owner_references: bool) -> Parts<'static> {
 struct ReadBudget<'s> {
     owner_reads: usize,
     slot: Option<LongAttempt<'s>>,
+    /// When the slot must be given up, if it is one of `Shared::brief_attempts`.
+    deadline: Option<Duration>,
     is_large: bool,
 }
 
@@ -507,7 +513,8 @@ impl<'s> ReadBudget<'s> {
     fn add_read(&mut self, shared: &'s Shared, attempt: &DeleteAttempt) -> Result<(), Duration> {
         let (uid, owners_len) = (attempt.uid(), attempt.owners_len());
         if !self.is_large && owners_len.map_or_else(|| shared.is_large(uid), |len| REFERENCES_MAX < len) {
-            (self.slot, self.is_large) = (Some(shared.begin_long(&shared.large_attempts, uid)?), true);
+            let slot = Some(shared.begin_long(&shared.large_attempts, uid)?);
+            (self.slot, self.deadline, self.is_large) = (slot, None, true);
         }
         if self.slot.is_some() || !attempt.reads_owner() {
             return Ok(());
@@ -520,20 +527,58 @@ impl<'s> ReadBudget<'s> {
             reads => reads,
         };
         if OWNER_READS_MAX < reads {
-            self.slot = Some(shared.begin_long(&shared.long_attempts, uid)?);
+            self.take_slot(shared, shared.flow(uid))?;
         }
         Ok(())
     }
+
+    fn take_slot(&mut self, shared: &'s Shared, flow: u64) -> Result<(), Duration> {
+        let now = shared.now();
+        self.slot = Some(match shared.long_attempts.begin(flow, now) {
+            Err(delay) if !shared.long_attempts.is_running(flow) => {
+                self.deadline = Some(now + BRIEF_TIME_MAX);
+                shared.brief_attempts.begin(flow, now).map_err(|brief| brief.min(delay))?
+            }
+            slot => slot?,
+        });
+        Ok(())
+    }
+
+    /// Exchanges a brief slot whose time is up for a long one. If there is none, returns the retry delay as the error.
+    fn extend_if_overdue(&mut self, shared: &'s Shared, uid: &Uid) -> Result<(), Duration> {
+        if self.is_overdue(shared) {
+            (self.slot, self.deadline) = (Some(shared.begin_long(&shared.long_attempts, uid)?), None);
+        }
+        Ok(())
+    }
+
+    fn is_overdue(&self, shared: &Shared) -> bool {
+        self.deadline.is_some_and(|deadline| deadline <= shared.now())
+    }
 }
 
-/// Reads these owners in parallel, each name once. Each reply comes with the time at which its request was sent.
-fn read_all(shared: &Shared, owners: Vec<Target>) -> HashMap<Target, (Duration, Reply)> {
-    let owners = Vec::from_iter(HashSet::<Target>::from_iter(owners));
+/// Reads the attempt's next owners in parallel, each name once. Each reply comes with the time at which its request was
+/// sent. Skips the remaining owners when the budget's deadline has passed. An error ends the attempt.
+#[expect(clippy::result_large_err, reason = "a network request is slower than any copy")]
+fn prefetch<'s>(
+    shared: &'s Shared,
+    attempt: &DeleteAttempt,
+    budget: &mut ReadBudget<'s>,
+) -> Result<HashMap<Target, (Duration, Reply)>, Outcome> {
+    if shared.state().graph().get(attempt.uid()).is_none() {
+        return Err(Outcome::Forget(Why::LeftGraph));
+    }
+    budget.extend_if_overdue(shared, attempt.uid()).map_err(wait_for_slot)?;
+    let mut owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
+    // Keep the order, so that the replies that are needed first are not skipped.
+    let mut seen = HashSet::new();
+    owners.retain(|owner| seen.insert(owner.clone()));
     let read = |owner: &Target| {
         let sent_at = shared.now();
-        (owner.clone(), (sent_at, shared.read(owner, Parts::WithoutOwners).trimmed()))
+        let read = || (owner.clone(), (sent_at, shared.read(owner, Parts::WithoutOwners).trimmed()));
+        (!budget.is_overdue(shared)).then(read)
     };
-    in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().collect()
+    Ok(in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().flatten().collect())
 }
 
 /// Maps `work` over the items on at most `threads` threads, including the caller's. The results are unordered.

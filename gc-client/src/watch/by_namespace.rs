@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 
-use super::Reflector;
 use super::list_watch::Sink;
+use super::{LIST_WITHIN, Reflector};
 use crate::list::is_cache_behind;
 use crate::{ApiResource, Error, WatchEvent};
 
@@ -22,23 +22,52 @@ const LIST_INTERVAL: Duration = Duration::from_millis(10);
 /// without its slow lists, whichever is longer. The normal back-off is too long, because owners in foreground deletion
 /// wait for the next round.
 const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
+/// After a slow failure, namespaces are listed for this many times its duration before the request is sent again. A list of the
+/// whole cluster can take a minute to fail, and no namespace is listed meanwhile.
+const RETRY_FACTOR: u32 = 10;
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
 const TRUSTED_NAMESPACE: &str = "kube-system";
 
+/// The result of listing each namespace once.
+struct Round {
+    /// The longest pause before the next round.
+    pause: Duration,
+    /// Whether all namespaces were listed, so that a list of the whole cluster may succeed.
+    is_complete: bool,
+}
+
 impl Reflector {
     /// Lists each namespace separately, if requests keep failing with an error that one unreadable object can cause.
+    /// `lasted` is the duration of the request that has failed.
     pub(super) fn list_by_namespace(
         &mut self,
         error: &Error,
+        lasted: Duration,
         stop: &Receiver<()>,
         sink: Sink<'_>,
     ) -> ControlFlow<()> {
-        let may_help =
-            self.resource.namespaced && self.list_watch.keeps_failing() && may_be_unreadable_object(error);
-        let Some(Ok(namespaces)) = may_help.then(|| self.namespaces()) else {
+        if !(self.resource.namespaced && self.list_watch.keeps_failing() && may_be_unreadable_object(error)) {
             return ControlFlow::Continue(());
-        };
+        }
+        let retry_at = Instant::now() + lasted.min(LIST_WITHIN) * RETRY_FACTOR;
+        while let Some(Round { pause, is_complete }) = self.list_round(stop, sink)? {
+            if is_complete || lasted < PAUSE_LIMIT_MIN || retry_at <= Instant::now() + pause {
+                if !matches!(error, Error::Status(status) if status.retry_after.is_some()) {
+                    self.list_watch.shorten_wait(pause);
+                }
+                break;
+            }
+            if self.wait(pause, stop).is_err() || self.client.is_shut_down() {
+                return ControlFlow::Break(());
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Lists each namespace once. Returns `None` if the resource cannot be listed even in `TRUSTED_NAMESPACE`.
+    fn list_round(&mut self, stop: &Receiver<()>, sink: Sink<'_>) -> ControlFlow<(), Option<Round>> {
+        let Ok(namespaces) = self.namespaces() else { return ControlFlow::Continue(None) };
         // Schedule a relist, because resuming the watch would replay events that are older than the lists below.
         self.list_watch.start_list();
         sink(WatchEvent::ListStarted)?;
@@ -59,17 +88,16 @@ impl Reflector {
                 Err(error) if self.list_trusted_namespace().is_ok() => {
                     log::warn!("{} in the namespace {namespace} cannot be listed: {error}", self.resource);
                 }
-                Err(error) => return sink(WatchEvent::Failed(error)),
+                Err(error) => return sink(WatchEvent::Failed(error)).map_continue(|()| None),
             }
             if stop.recv_timeout(LIST_INTERVAL) != Err(RecvTimeoutError::Timeout) {
                 return ControlFlow::Break(());
             }
         }
+        let pause = began.elapsed().saturating_sub(slow_time).max(PAUSE_LIMIT_MIN);
+        let round = Round { pause, is_complete: namespaces.is_subset(&listed) };
         self.previous_namespaces = namespaces;
-        if !matches!(error, Error::Status(status) if status.retry_after.is_some()) {
-            self.list_watch.shorten_wait(began.elapsed().saturating_sub(slow_time).max(PAUSE_LIMIT_MIN));
-        }
-        sink(WatchEvent::NamespacesListed(listed))
+        sink(WatchEvent::NamespacesListed(listed)).map_continue(|()| Some(round))
     }
 
     /// Lists one namespace, and returns how long that took without the time in `sink`. The list fails if the server is

@@ -174,7 +174,7 @@ impl Reflector {
                     log::debug!("{error}");
                     permit = None;
                     if self.list_watch.failed(&error, began.elapsed(), sink).is_break()
-                        || self.list_by_namespace(&error, stop, sink).is_break()
+                        || self.list_by_namespace(&error, began.elapsed(), stop, sink).is_break()
                     {
                         return;
                     }

@@ -90,6 +90,8 @@ pub enum Reply {
     Close(Vec<u8>),
     /// Write, then stall until the client closes the connection.
     Hang(Vec<u8>),
+    /// Like `Keep`, after this delay.
+    Late(std::time::Duration, Vec<u8>),
 }
 
 /// A complete response with a JSON body.
@@ -214,6 +216,10 @@ fn talk<S: Read + Write>(
             Reply::Keep(bytes) => (bytes, false, false),
             Reply::Close(bytes) => (bytes, true, false),
             Reply::Hang(bytes) => (bytes, false, true),
+            Reply::Late(delay, bytes) => {
+                std::thread::sleep(delay);
+                (bytes, false, false)
+            }
         };
         stream.get_mut().write_all(&bytes)?;
         stream.get_mut().flush()?;

@@ -178,18 +178,28 @@ fn f2_named_owners_take_no_retries_from_others() {
 /// an object with twenty owners in another namespace needs.
 #[test]
 fn f2_large_object_leaves_slots_for_long_attempts() {
+    twenty_owners_are_read_beside(1_200);
+}
+
+/// With fewer than 1,000 owners, the tenant's object does occupy the only slot for long attempts.
+#[test]
+fn f2_long_attempt_does_not_block_brief_ones() {
+    twenty_owners_are_read_beside(999);
+}
+
+fn twenty_owners_are_read_beside(slow_owners: usize) {
     let owners = (0..20).map(|n| format!("secret/owner-{n} @others finalizers=[example.com/hold]\n"));
     let objects = owners.collect::<String>() + "cm/first @tenant";
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
         // `a-unserved` refers to the owners first, by an unserved kind. So only the attempt for `large` reads them.
         for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
             let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": n.to_string(), "uid": n.to_string() });
-            create_in_tenant(server, name, (0..1_200).map(reference));
+            create_in_tenant(server, name, (0..slow_owners).map(reference));
         }
         let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(200)));
         server.faults.push(for_daemon(slow));
     });
-    let start = "/api/v1/namespaces/tenant/configmaps/large";
+    let start = "/api/v1/namespaces/tenant/pods/0";
     world.until("the long attempt has begun", |world| 0 < world.count(Method::Get, start));
     world.server(|server| {
         let owners: Vec<String> = (0..20).map(|n| format!("secret/owner-{n} @others")).collect();
