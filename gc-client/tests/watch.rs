@@ -632,12 +632,13 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
     "#]].assert_eq(&reflect(script));
 }
 
-/// The third list of the whole cluster takes 2 s to fail. It is not sent again until all namespaces can be listed.
+/// The third list of the whole cluster has a slow first page and then fails. It is not sent again until all namespaces
+/// can be listed.
 #[test]
 fn s11_slow_failure_is_not_repeated_each_round() {
     let (empty, failure) = (|| list(&[], "1", ""), || status(500, "InternalError"));
-    let Reply::Keep(slow) = failure() else { unreachable!() };
-    let mut script = vec![failure(), failure(), Reply::Late(Duration::from_secs(2), slow)];
+    let Reply::Keep(slow) = list(&[], "1", "next") else { unreachable!() };
+    let mut script = vec![failure(), failure(), Reply::Late(Duration::from_secs(3), slow), failure()];
     script.extend([empty(), list(&["tenant"], "1", ""), failure(), empty()]);
     script.extend([empty(), list(&["tenant"], "1", ""), empty()]);
     script.push(list(&["a"], "2", ""));
@@ -648,6 +649,7 @@ fn s11_slow_failure_is_not_repeated_each_round() {
         >?limit=2
         failed: the server answered 500 InternalError: m; list started
         >?limit=2
+        >?limit=2&continue=next
         failed: the server answered 500 InternalError: m
         GET /api/v1/namespaces/kube-system/pods?limit=5000
         GET /api/v1/namespaces?limit=5000; list started
@@ -657,7 +659,8 @@ fn s11_slow_failure_is_not_repeated_each_round() {
         GET /api/v1/namespaces?limit=5000; list started
         GET /api/v1/namespaces/tenant/pods?limit=5000; listed {"tenant"}; list started
         >?limit=2; listed a; list done at 2
-    "#]].assert_eq(&reflect(script));
+    "#]]
+    .assert_eq(&reflect(script));
 }
 
 #[test]

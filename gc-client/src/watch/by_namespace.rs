@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 
-use super::list_watch::Sink;
+use super::list_watch::{RETRY_AFTER_MAX, Sink};
 use super::{LIST_WITHIN, Reflector};
 use crate::list::is_cache_behind;
 use crate::{ApiResource, Error, WatchEvent};
@@ -22,9 +22,9 @@ const LIST_INTERVAL: Duration = Duration::from_millis(10);
 /// without its slow lists, whichever is longer. The normal back-off is too long, because owners in foreground deletion
 /// wait for the next round.
 const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
-/// After a slow failure, namespaces are listed for this many times its duration before the request is sent again. A list of the
-/// whole cluster can take a minute to fail, and no namespace is listed meanwhile.
-const RETRY_FACTOR: u32 = 10;
+/// A list of the whole cluster can take a minute to fail, and no namespace is listed meanwhile. So its retry waits for a
+/// multiple of its duration. The factor begins at 2, and doubles with each slow failure up to this limit.
+const RETRY_FACTOR_MAX: u32 = 10;
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
 const TRUSTED_NAMESPACE: &str = "kube-system";
@@ -39,21 +39,27 @@ struct Round {
 
 impl Reflector {
     /// Lists each namespace separately, if requests keep failing with an error that one unreadable object can cause.
-    /// `lasted` is the duration of the request that has failed.
     pub(super) fn list_by_namespace(
         &mut self,
         error: &Error,
-        lasted: Duration,
         stop: &Receiver<()>,
         sink: Sink<'_>,
     ) -> ControlFlow<()> {
+        let list_time = std::mem::take(&mut self.list_time);
         if !(self.resource.namespaced && self.list_watch.keeps_failing() && may_be_unreadable_object(error)) {
             return ControlFlow::Continue(());
         }
-        let retry_at = Instant::now() + lasted.min(LIST_WITHIN) * RETRY_FACTOR;
+        let mut retry_at = Instant::now();
+        if PAUSE_LIMIT_MIN <= list_time {
+            self.slow_failures = self.slow_failures.saturating_add(1);
+            let factor = 2_u32.saturating_pow(self.slow_failures).min(RETRY_FACTOR_MAX);
+            retry_at += list_time.min(LIST_WITHIN) * factor;
+        }
+        let retry_after = if let Error::Status(status) = error { status.retry_after } else { None };
         while let Some(Round { pause, is_complete }) = self.list_round(stop, sink)? {
-            if is_complete || lasted < PAUSE_LIMIT_MIN || retry_at <= Instant::now() + pause {
-                if !matches!(error, Error::Status(status) if status.retry_after.is_some()) {
+            let pause = pause.max(retry_after.unwrap_or_default().min(RETRY_AFTER_MAX));
+            if is_complete || retry_at <= Instant::now() + pause {
+                if retry_after.is_none() {
                     self.list_watch.shorten_wait(pause);
                 }
                 break;

@@ -20,7 +20,7 @@ use crate::{ApiResource, Error, MetaRef, WatchEvent};
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
 
 /// A longer `Retry-After` from the server is capped at this value, before jitter adds up to a quarter.
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
+pub(super) const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 
 /// When an outage has ended, each reflector retries after a random delay below this value, so that they do not all
 /// retry at once.

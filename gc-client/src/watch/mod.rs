@@ -121,6 +121,10 @@ pub struct Reflector {
     /// The namespaces that existed when the resource was last listed namespace by namespace (S11).
     previous_namespaces: BTreeSet<String>,
     slow_namespaces: SlowNamespaces,
+    /// The time spent on the pages of a list since the last failure or watch.
+    list_time: Duration,
+    /// The number of slow failures that led to lists by namespace since the last watch that worked.
+    slow_failures: u32,
 }
 
 impl Reflector {
@@ -135,6 +139,8 @@ impl Reflector {
             ended_outages: 0,
             previous_namespaces: BTreeSet::new(),
             slow_namespaces: SlowNamespaces::default(),
+            list_time: Duration::ZERO,
+            slow_failures: 0,
         }
     }
 
@@ -166,6 +172,14 @@ impl Reflector {
                     self.watch(path, accept, *timeout, permit.take(), stop, sink)
                 }
             };
+            match call {
+                Call::List { .. } => self.list_time += began.elapsed(),
+                Call::Watch { .. } if result.is_ok() => {
+                    (self.list_time, self.slow_failures) = (Duration::ZERO, 0)
+                }
+                Call::Watch { .. } => self.list_time = Duration::ZERO,
+                Call::Wait(_) => {}
+            }
             match result {
                 Ok(()) => {}
                 Err(Error::ShutDown) => return,
@@ -174,7 +188,7 @@ impl Reflector {
                     log::debug!("{error}");
                     permit = None;
                     if self.list_watch.failed(&error, began.elapsed(), sink).is_break()
-                        || self.list_by_namespace(&error, began.elapsed(), stop, sink).is_break()
+                        || self.list_by_namespace(&error, stop, sink).is_break()
                     {
                         return;
                     }
