@@ -175,7 +175,7 @@ impl Reflector {
             match call {
                 Call::List { .. } => self.list_time += began.elapsed(),
                 Call::Watch { .. } if result.is_ok() => {
-                    (self.list_time, self.slow_failures) = (Duration::ZERO, 0)
+                    (self.list_time, self.slow_failures) = (Duration::ZERO, 0);
                 }
                 Call::Watch { .. } => self.list_time = Duration::ZERO,
                 Call::Wait(_) => {}
