@@ -19,6 +19,10 @@ use crate::failure::{Doing, Failure};
 /// How often an idle connection checks whether it may forward the watch events that it has held back.
 const TICK: Duration = Duration::from_millis(20);
 
+/// A WINDOW_UPDATE frame that lets etcd send a gigabyte more on the connection. The client cannot acknowledge watch
+/// events that are held back. Without this frame, they would use up the window, and block all other responses too.
+const LARGE_WINDOW: [u8; 13] = [0, 0, 4, 8, 0, 0, 0, 0, 0, 0x40, 0, 0, 0];
+
 /// A running proxy. After it is dropped, it accepts no more connections.
 pub struct EtcdProxy {
     address: SocketAddr,
@@ -102,7 +106,8 @@ fn close_after(_: io::Result<()>, client: &TcpStream, server: &TcpStream) {
 
 /// Forwards the client's bytes to etcd, and records which streams the client ends.
 fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) -> io::Result<()> {
-    let mut frames = Frames::after(PREFACE.len());
+    to.write_all(PREFACE)?;
+    let (mut frames, mut large_window) = (Frames::after(PREFACE.len()), Some(LARGE_WINDOW));
     let mut piece = [0; 16 << 10];
     loop {
         let count = from.read(&mut piece)?;
@@ -114,9 +119,13 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
             if matches!(frame.kind, DATA | HEADERS) && frame.flags & END_STREAM != 0 {
                 sent.lock().unwrap_or_else(PoisonError::into_inner).insert(frame.stream);
             }
+            // Forward only after recording the stream's end, so that its response is never mistaken for a watch.
+            to.write_all(&frame.bytes)?;
+            // The first frame of a connection must be the client's SETTINGS.
+            if let Some(frame) = large_window.take() {
+                to.write_all(&frame)?;
+            }
         }
-        // Forward only after recording the stream's end, so that its response is never mistaken for a watch.
-        to.write_all(&piece[..count])?;
     }
 }
 

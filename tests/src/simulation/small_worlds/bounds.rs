@@ -69,11 +69,11 @@ pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
 pub const LARGE_BOUNDS: [(Bound, Counts); 9] = [
     (held(bound(2, 2, 2)), counts(113, 13_216_024, 44_162_662, 10_096)),
     (reading(held(bound(2, 2, 2))), counts(113, 13_228_203, 44_426_828, 8_579)),
-    (reading(held(bound(3, 2, 1))), counts(212, 1_339_852, 4_152_065, 3_960)),
-    (reading(custom(held(bound(3, 2, 1)))), counts(212, 7_492_016, 23_453_297, 4_219)),
+    (reading(held(bound(3, 2, 1))), counts(212, 1_432_689, 4_449_055, 3_920)),
+    (reading(custom(held(bound(3, 2, 1)))), counts(212, 10_537_466, 33_281_771, 4_183)),
     (reading(bound(3, 2, 2)), counts(58, 7_539_312, 25_745_000, 5_430)),
-    (reading(bound(3, 3, 1)), counts(374, 6_316_426, 20_151_057, 6_467)),
-    (reading(relisted(held(bound(2, 2, 1)))), counts(113, 398_852, 1_349_842, 3_065)),
-    (reading(relisted(bound(2, 2, 2))), counts(40, 2_165_550, 7_770_070, 5_530)),
-    (reading(relisted(bound(3, 2, 1))), counts(58, 256_825, 969_791, 1_578)),
+    (reading(bound(3, 3, 1)), counts(374, 6_872_295, 22_081_950, 6_341)),
+    (reading(relisted(held(bound(2, 2, 1)))), counts(113, 406_766, 1_368_073, 2_951)),
+    (reading(relisted(bound(2, 2, 2))), counts(40, 2_991_864, 10_686_398, 5_454)),
+    (reading(relisted(bound(3, 2, 1))), counts(58, 280_248, 1_068_207, 1_546)),
 ];
