@@ -117,7 +117,7 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 /// each of which causes a read.
 pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const UIDS: usize = 900;
-    const BUSY_WORKERS_MAX: f64 = 3.0;
+    const READS_IN_FLIGHT_MAX: f64 = 6.0;
     let mut attack = Attack::start(setup, "fair-slow", false)?;
     let gadgets = kinds::namespaced("fair-slow.example", "v1", "gadgets", "Gadget");
     attack.api.define(&gadgets, &kinds::simple_definition(&gadgets))?;
@@ -133,15 +133,18 @@ pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let reads = attack.reads()?;
     attack.create("dependent", &owners)?;
     attack.wait_for_metric("gc_requests_total", "verb=\"GET\"", reads + 1.0)?;
-    let (start, mut busy_workers) = (Instant::now(), Vec::new());
+    let (start, mut reads_in_flight) = (Instant::now(), Vec::new());
     while start.elapsed() < Duration::from_secs(15) {
         attack.measure()?;
-        busy_workers.push(attack.busy_workers()?);
+        reads_in_flight.push(attack.reads_in_flight()?);
     }
     // Parallel reads would hardly delay others on this idle server, but they multiply the tenant's load on it.
-    if busy_workers.iter().filter(|busy| BUSY_WORKERS_MAX < **busy).count() > busy_workers.len() / 2 {
-        return Err(Failure::new(format!("many workers read the slow object: {busy_workers:.0?}")));
+    if reads_in_flight.iter().filter(|reads| READS_IN_FLIGHT_MAX < **reads).count()
+        > reads_in_flight.len() / 2
+    {
+        return Err(Failure::new(format!("the slow object is read in parallel: {reads_in_flight:.0?}")));
     }
+    attack.note(format!("at most {} reads in flight", reads_in_flight.into_iter().fold(0.0, f64::max)));
     let figures = attack.finish()?;
     setup.api.undefine(&gadgets)?;
     Ok(figures)
@@ -317,12 +320,9 @@ impl<'p> Attack<'p> {
         self.collector.metric("gc_requests_total", "verb=\"GET\"")
     }
 
-    /// Estimates how many delete workers are busy: their total time in progress, divided by the longest such time.
-    fn busy_workers(&self) -> Result<f64, Failure> {
-        let metrics = self.collector.page("/metrics")?;
-        let seconds = |name| sum_of_samples(&metrics, name, "attempt_to_delete");
-        let longest = seconds("workqueue_longest_running_processor_seconds");
-        Ok(seconds("workqueue_unfinished_work_seconds") / longest.max(f64::EPSILON))
+    /// The highest number of concurrent reads that the API server has served within the last second.
+    fn reads_in_flight(&self) -> Result<f64, Failure> {
+        Ok(sum_of_samples(&self.api.text("/metrics")?, "apiserver_current_inflight_requests", "readOnly"))
     }
 
     fn wait_for_metric(&self, name: &str, label: &str, least: f64) -> Result<(), Failure> {
