@@ -532,6 +532,7 @@ impl<'s> ReadBudget<'s> {
         Ok(())
     }
 
+    /// Takes a long slot, or a brief one if other namespaces have all long slots.
     fn take_slot(&mut self, shared: &'s Shared, flow: u64) -> Result<(), Duration> {
         let now = shared.now();
         self.slot = Some(match shared.long_attempts.begin(flow, now) {
@@ -697,6 +698,7 @@ fn release_all(
         (!must_yield()).then(|| (it.uid().clone(), run_release(shared, (*it).clone(), &must_yield)))
     };
     let (large, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_large(it.uid()));
+    // Namespaces share the threads, so that one tenant cannot occupy all connections for a resource (F2).
     let share = shared.releasing_owners.begin(shared.flow(owner));
     let mut outcomes = in_parallel(&small, share.thread_limit(RELEASES_IN_PARALLEL), "orphan", release);
     drop(share);
@@ -705,7 +707,8 @@ fn release_all(
         Some(Err(delay)) => {
             outcomes.extend(large.iter().map(|it| Some((it.uid().clone(), wait_for_slot(delay)))));
         }
-        _slot => outcomes.extend(large.iter().map(release)),
+        Some(Ok(_slot)) => outcomes.extend(large.iter().map(release)),
+        None => {}
     }
     outcomes.into_iter().flatten().collect()
 }

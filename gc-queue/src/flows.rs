@@ -1,5 +1,5 @@
-//! Fair queuing of ready items. A flow is a FIFO sub-queue, for example for one tenant. The flow that occupies
-//! the fewest workers is served first, and flows with the same number take turns.
+//! Fair queuing of ready items. A flow is a FIFO sub-queue, for example for one tenant. The flow that occupies the
+//! fewest workers is served first. If several flows occupy equally few, they take turns.
 
 use std::collections::VecDeque;
 

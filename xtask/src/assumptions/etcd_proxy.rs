@@ -13,15 +13,15 @@ use std::time::Duration;
 
 use hashbrown::HashSet;
 
-use crate::assumptions::http2::{DATA, END_STREAM, Frames, HEADERS, PREFACE};
+use crate::assumptions::http2::{DATA, END_STREAM, Frames, HEADERS, PREFACE, WINDOW_UPDATE, encode};
 use crate::failure::{Doing, Failure};
 
 /// How often an idle connection checks whether it may forward the watch events that it has held back.
 const TICK: Duration = Duration::from_millis(20);
 
-/// A WINDOW_UPDATE frame that lets etcd send a gigabyte more on the connection. The client cannot acknowledge watch
-/// events that are held back. Without this frame, they would use up the window, and block all other responses too.
-const LARGE_WINDOW: [u8; 13] = [0, 0, 4, 8, 0, 0, 0, 0, 0, 0x40, 0, 0, 0];
+/// How much the proxy adds to the flow-control window of each connection. The client cannot acknowledge watch events
+/// that are held back, so they would otherwise use up the window, and block all other responses too.
+const EXTRA_WINDOW_BYTES: u32 = 1 << 30;
 
 /// A running proxy. After it is dropped, it accepts no more connections.
 pub struct EtcdProxy {
@@ -107,7 +107,8 @@ fn close_after(_: io::Result<()>, client: &TcpStream, server: &TcpStream) {
 /// Forwards the client's bytes to etcd, and records which streams the client ends.
 fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) -> io::Result<()> {
     to.write_all(PREFACE)?;
-    let (mut frames, mut large_window) = (Frames::after(PREFACE.len()), Some(LARGE_WINDOW));
+    let mut frames = Frames::after(PREFACE.len());
+    let mut window_update = Some(encode(WINDOW_UPDATE, 0, 0, &EXTRA_WINDOW_BYTES.to_be_bytes()));
     let mut piece = [0; 16 << 10];
     loop {
         let count = from.read(&mut piece)?;
@@ -122,7 +123,7 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
             // Forward only after recording the stream's end, so that its response is never mistaken for a watch.
             to.write_all(&frame.bytes)?;
             // The first frame of a connection must be the client's SETTINGS.
-            if let Some(frame) = large_window.take() {
+            if let Some(frame) = window_update.take() {
                 to.write_all(&frame)?;
             }
         }

@@ -10,6 +10,8 @@ pub const DATA: u8 = 0;
 pub const HEADERS: u8 = 1;
 /// The frame type that carries connection settings. Each peer sends it first.
 pub const SETTINGS: u8 = 4;
+/// The frame type that allows the peer to send more data.
+pub const WINDOW_UPDATE: u8 = 8;
 /// The flag of the last frame that a side sends on a stream.
 pub const END_STREAM: u8 = 1;
 /// Marks a [`HEADERS`] frame as complete: no `CONTINUATION` frame follows.

@@ -117,6 +117,7 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 /// each of which causes a read.
 pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const UIDS: usize = 900;
+    // One read is for the slow object. The others are those of the cascades and of the API server itself.
     const READS_IN_FLIGHT_MAX: f64 = 6.0;
     let mut attack = Attack::start(setup, "fair-slow", false)?;
     let gadgets = kinds::namespaced("fair-slow.example", "v1", "gadgets", "Gadget");
