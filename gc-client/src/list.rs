@@ -59,6 +59,13 @@ pub(crate) fn is_cache_behind(error: &Error) -> bool {
     matches!(error, Error::Status(status) if status.code == 504 && status.message.starts_with(message))
 }
 
+/// Whether a request was refused because the server's watch cache has not loaded the resource. This is normal for a few
+/// seconds after the server has started.
+pub(crate) fn is_cache_initializing(error: &Error) -> bool {
+    let message = "storage is (re)initializing";
+    matches!(error, Error::Status(status) if status.code == 429 && status.message.starts_with(message))
+}
+
 impl Client {
     /// Lists the metadata of all objects of a resource, in `namespace`, or in all namespaces if `namespace` is empty.
     /// The list is a consistent read: it reflects every write that was confirmed before it began. If the list has to

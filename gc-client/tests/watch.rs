@@ -606,6 +606,7 @@ fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
 fn s11_slow_or_deleted_namespace_blocks_no_other() {
     let mut script = unreadable_object(3, &["deleted", "slow", "victim"]);
     script.extend([list(&["a"], "1", ""), status(504, "Timeout"), list(&[], "1", ""), list(&["b"], "1", "")]);
+    script.push(list(&[], "1", ""));
     script.extend(unreadable_object(1, &["victim"]));
     script.extend([list(&[], "2", ""), list(&[], "2", ""), list(&["b"], "2", "")]);
     expect![[r#"
@@ -621,7 +622,8 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
         GET /api/v1/namespaces/deleted/pods?limit=5000; listed a
         GET /api/v1/namespaces/slow/pods?limit=5000
         GET /api/v1/namespaces/kube-system/pods?limit=5000
-        GET /api/v1/namespaces/victim/pods?limit=5000; listed b; listed {"deleted", "victim"}; list started
+        GET /api/v1/namespaces/victim/pods?limit=5000; listed b; listed {"deleted", "victim"}
+        GET /api/v1/namespaces/kube-system/pods?resourceVersion=0; list started
         >?limit=2
         failed: the server answered 500: cannot decode rpc error: x
         GET /api/v1/namespaces/kube-system/pods?limit=5000
@@ -661,6 +663,44 @@ fn s11_slow_failure_is_not_repeated_each_round() {
         >?limit=2; listed a; list done at 2
     "#]]
     .assert_eq(&reflect(script));
+}
+
+/// The first list fails slowly. The next one is sent only when the server's watch cache has loaded the resource.
+#[test]
+fn s11_broken_watch_cache_prevents_cluster_wide_lists() {
+    let (empty, failure) = (|| list(&[], "1", ""), || status(500, "InternalError"));
+    let message = "storage is (re)initializing: failed to list";
+    let refusal = || {
+        let body = format!(r#"{{"kind":"Status","apiVersion":"v1","code":429,"message":"{message}"}}"#);
+        json(429, "Retry-After: 30\r\n", &body)
+    };
+    let round = || [empty(), list(&["tenant"], "1", ""), failure(), empty()];
+    let Reply::Keep(slow) = failure() else { unreachable!() };
+    let mut script = vec![Reply::Late(Duration::from_secs(2), slow), refusal()];
+    script.extend(round().into_iter().chain(round()).chain([refusal()]));
+    script.extend(round().into_iter().chain([empty(), list(&["a"], "2", "")]));
+    expect![[r#"
+        list started
+        >?limit=2
+        failed: the server answered 500 InternalError: m
+        GET /api/v1/namespaces/kube-system/pods?resourceVersion=0
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/tenant/pods?limit=5000
+        GET /api/v1/namespaces/kube-system/pods?limit=5000; listed {}
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/tenant/pods?limit=5000
+        GET /api/v1/namespaces/kube-system/pods?limit=5000; listed {}
+        GET /api/v1/namespaces/kube-system/pods?resourceVersion=0
+        failed: the server answered 429: storage is (re)initializing: failed to list
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/tenant/pods?limit=5000
+        GET /api/v1/namespaces/kube-system/pods?limit=5000; listed {}
+        GET /api/v1/namespaces/kube-system/pods?resourceVersion=0; list started
+        >?limit=2; listed a; list done at 2
+    "#]].assert_eq(&reflect(script));
 }
 
 #[test]

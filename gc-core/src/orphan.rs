@@ -398,6 +398,9 @@ impl OrphanAttempt {
     /// The last check before the finalizer is removed. Returns an outcome if the finalizer must stay. The
     /// resourceVersion precondition of the patch cannot detect new dependents.
     fn keeps_finalizer(&self, state: &mut State) -> Option<Outcome> {
+        if state.graph().get(&self.uid).is_none() {
+            return Some(Outcome::Forget(Why::LeftGraph));
+        }
         if !self.ignores_new_dependents() && self.unreleased_dependents(state).next().is_some() {
             return Some(Outcome::Retry("a new dependent appeared".into()));
         }

@@ -139,6 +139,12 @@ impl LongAttempts {
         lock(&self.running).flows.contains(&flow)
     }
 
+    /// Whether more namespaces wait for a slot than there are free slots.
+    pub fn is_contended(&self, now: Duration) -> bool {
+        let Running { flows, waiting, .. } = &*lock(&self.running);
+        self.max < flows.len() + waiting.iter().filter(|(_, at)| now < *at + RETRY_LATE_MAX).count()
+    }
+
     /// Begins a long attempt for `flow`, which identifies a namespace. `now` is the time since any fixed moment.
     ///
     /// # Errors

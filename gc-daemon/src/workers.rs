@@ -51,7 +51,8 @@ const OWNER_READS_MAX: usize = 16;
 /// valid for a few seconds, which is too short to read thousands of owners sequentially.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
-/// How long an attempt in `Shared::brief_attempts` may begin reads. This is enough for hundreds of ordinary owners.
+/// How long an attempt keeps its slot in `Shared::brief_attempts` if other namespaces wait for one. This is enough to
+/// read hundreds of ordinary owners.
 const BRIEF_TIME_MAX: Duration = Duration::from_secs(1);
 /// After more conflicts than this, a long attempt ends and frees its slot, because each new decision may read all
 /// owners again (F2). One retry is allowed, because it can use the proofs of absence that the first decision has just
@@ -545,10 +546,15 @@ impl<'s> ReadBudget<'s> {
         Ok(())
     }
 
-    /// Exchanges a brief slot whose time is up for a long one. If there is none, returns the retry delay as the error.
+    /// Exchanges a brief slot whose time is up for a long one. If there is none, and another namespace needs the brief
+    /// slot, returns the retry delay as the error.
     fn extend_if_overdue(&mut self, shared: &'s Shared, uid: &Uid) -> Result<(), Duration> {
         if self.is_overdue(shared) {
-            (self.slot, self.deadline) = (Some(shared.begin_long(&shared.long_attempts, uid)?), None);
+            match shared.begin_long(&shared.long_attempts, uid) {
+                Ok(slot) => (self.slot, self.deadline) = (Some(slot), None),
+                Err(delay) if self.must_yield(shared) => return Err(delay),
+                Err(_) => {}
+            }
         }
         Ok(())
     }
@@ -556,10 +562,14 @@ impl<'s> ReadBudget<'s> {
     fn is_overdue(&self, shared: &Shared) -> bool {
         self.deadline.is_some_and(|deadline| deadline <= shared.now())
     }
+
+    fn must_yield(&self, shared: &Shared) -> bool {
+        self.is_overdue(shared) && shared.brief_attempts.is_contended(shared.now())
+    }
 }
 
 /// Reads the attempt's next owners in parallel, each name once. Each reply comes with the time at which its request was
-/// sent. Skips the remaining owners when the budget's deadline has passed. An error ends the attempt.
+/// sent. Skips the remaining owners if the attempt must give up its slot. An error ends the attempt.
 #[expect(clippy::result_large_err, reason = "a network request is slower than any copy")]
 fn prefetch<'s>(
     shared: &'s Shared,
@@ -577,7 +587,7 @@ fn prefetch<'s>(
     let read = |owner: &Target| {
         let sent_at = shared.now();
         let read = || (owner.clone(), (sent_at, shared.read(owner, Parts::WithoutOwners).trimmed()));
-        (!budget.is_overdue(shared)).then(read)
+        (!budget.must_yield(shared)).then(read)
     };
     Ok(in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().flatten().collect())
 }

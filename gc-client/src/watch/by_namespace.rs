@@ -12,7 +12,8 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 
 use super::list_watch::{RETRY_AFTER_MAX, Sink};
 use super::{LIST_WITHIN, Reflector};
-use crate::list::is_cache_behind;
+use crate::api::ACCEPT_METADATA_LIST;
+use crate::list::{is_cache_behind, is_cache_initializing};
 use crate::{ApiResource, Error, WatchEvent};
 
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
@@ -46,19 +47,29 @@ impl Reflector {
         sink: Sink<'_>,
     ) -> ControlFlow<()> {
         let list_time = std::mem::take(&mut self.list_time);
-        if !(self.resource.namespaced && self.list_watch.keeps_failing() && may_be_unreadable_object(error)) {
+        let is_slow = PAUSE_LIMIT_MIN <= list_time;
+        if !self.resource.namespaced || !may_be_unreadable_object(error) {
+            return ControlFlow::Continue(());
+        }
+        // A slow failure is not repeated if the server's own list has failed too.
+        let is_confirmed = || self.watch_cache_error().is_some_and(|it| may_be_unreadable_object(&it));
+        if !(self.list_watch.keeps_failing() || is_slow && is_confirmed()) {
             return ControlFlow::Continue(());
         }
         let mut retry_at = Instant::now();
-        if PAUSE_LIMIT_MIN <= list_time {
+        if is_slow {
             self.slow_failures = self.slow_failures.saturating_add(1);
             let factor = 2_u32.saturating_pow(self.slow_failures).min(RETRY_FACTOR_MAX);
             retry_at += list_time.min(LIST_WITHIN) * factor;
         }
-        let retry_after = if let Error::Status(status) = error { status.retry_after } else { None };
+        // The `Retry-After` of a watch cache does not apply to paged lists, which the server reads from etcd.
+        let retry_after = match error {
+            Error::Status(status) if !is_cache_initializing(error) => status.retry_after,
+            _ => None,
+        };
         while let Some(Round { pause, is_complete }) = self.list_round(stop, sink)? {
             let pause = pause.max(retry_after.unwrap_or_default().min(RETRY_AFTER_MAX));
-            if is_complete || retry_at <= Instant::now() + pause {
+            if is_complete || retry_at <= Instant::now() + pause && self.may_list_cluster(sink)? {
                 if retry_after.is_none() {
                     self.list_watch.shorten_wait(pause);
                 }
@@ -69,6 +80,22 @@ impl Reflector {
             }
         }
         ControlFlow::Continue(())
+    }
+
+    /// Whether to try a list of the whole cluster, although a namespace has just failed. If the server's watch cache
+    /// cannot load the resource, that list would fail too, and the cache's error goes to `sink` instead.
+    fn may_list_cluster(&self, sink: Sink<'_>) -> ControlFlow<(), bool> {
+        match self.watch_cache_error() {
+            Some(error) => sink(WatchEvent::Failed(error)).map_continue(|()| false),
+            None => ControlFlow::Continue(true),
+        }
+    }
+
+    /// The server's error if its watch cache has not loaded the resource. The server answers at once, because only the
+    /// cache serves a list that has no limit.
+    fn watch_cache_error(&self) -> Option<Error> {
+        let path = format!("{}?resourceVersion=0", self.resource.path(TRUSTED_NAMESPACE, ""));
+        self.client.open(&path, ACCEPT_METADATA_LIST, PAUSE_LIMIT_MIN).err().filter(is_cache_initializing)
     }
 
     /// Lists each namespace once. Returns `None` if the resource cannot be listed even in `TRUSTED_NAMESPACE`.

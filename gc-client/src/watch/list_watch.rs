@@ -11,7 +11,7 @@ use gc_core::api::escape_into;
 use super::ReflectorOptions;
 use super::random::Random;
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA, ACCEPT_METADATA_LIST};
-use crate::list::{PAGES_MAX, can_continue, is_cache_behind, page_path};
+use crate::list::{PAGES_MAX, can_continue, is_cache_behind, is_cache_initializing, page_path};
 use crate::wire::{ListEnd, WireEvent};
 use crate::{ApiResource, Error, MetaRef, WatchEvent};
 
@@ -52,6 +52,10 @@ const UNOPENED_WATCHES_MAX: u32 = 3;
 /// kube-apiserver ends a watch without an error if it cannot encode an event, and resuming from the same
 /// resourceVersion would hit that event again.
 const SHORT_WATCHES_MAX: u32 = 3;
+
+/// The server-side timeout for each page of a relist, if the server's watch cache has just refused the watch. The cause
+/// can be a tenant's slow objects, and the fallback to lists by namespace must not wait a minute for them (S11).
+const UNCACHED_PAGE_TIMEOUT: &str = "&timeout=10s";
 
 /// Receives the events. `Break` ends the reflector.
 pub type Sink<'s> = &'s mut dyn FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()>;
@@ -161,6 +165,8 @@ pub struct ListWatch {
     wait: Option<Duration>,
     /// Whether the last request got no answer at all.
     is_unanswered: bool,
+    /// Whether the server's watch cache has refused the last request that failed, and no watch has opened since.
+    is_cache_initializing: bool,
 }
 
 impl ListWatch {
@@ -184,6 +190,7 @@ impl ListWatch {
             short_watches: 0,
             wait: None,
             is_unanswered: false,
+            is_cache_initializing: false,
         }
     }
 
@@ -205,7 +212,8 @@ impl ListWatch {
                     sink(WatchEvent::ListStarted)?;
                 }
                 let limit = if list.is_unpaged { 0 } else { self.options.page_size };
-                page_path(&self.root, limit, &list.continue_token)
+                let timeout = if self.is_cache_initializing { UNCACHED_PAGE_TIMEOUT } else { "" };
+                page_path(&self.root, limit, &list.continue_token) + timeout
             }
             Phase::ProbeList(_) => page_path(&self.root, 1, ""),
             Phase::Probe => {
@@ -307,6 +315,7 @@ impl ListWatch {
     pub fn opened(&mut self, sink: Sink<'_>) -> ControlFlow<()> {
         self.watch = Some(OpenWatch::default());
         self.unopened_watches = 0;
+        self.is_cache_initializing = false;
         sink(WatchEvent::Watching)
     }
 
@@ -400,6 +409,7 @@ impl ListWatch {
         if self.phase == Phase::Watch && self.watch.is_none() && !is_overloaded {
             self.unopened_watches = self.unopened_watches.saturating_add(1);
         }
+        self.is_cache_initializing = is_cache_initializing(error);
         let is_unanswered = matches!(error, Error::Transport { .. });
         if std::mem::replace(&mut self.is_unanswered, is_unanswered) && !is_unanswered {
             // The server is reachable again. Reset the back-off, because a starting server rejects requests only for a

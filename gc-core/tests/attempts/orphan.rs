@@ -503,3 +503,13 @@ fn o1_release_stops_after_a_change_of_policy() {
         > = will be tried again: a dependent was not orphaned: its owner is no longer being orphaned
     "#]]);
 }
+
+#[test]
+fn o2_owner_that_left_the_graph_gets_no_patch() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        after #1 gone cm/o @ns uid=o
+        orphan o
+        > read ns/o -> o v1; = has left the graph
+    "#]]);
+}

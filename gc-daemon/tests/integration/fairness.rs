@@ -178,16 +178,24 @@ fn f2_named_owners_take_no_retries_from_others() {
 /// an object with twenty owners in another namespace needs.
 #[test]
 fn f2_large_object_leaves_slots_for_long_attempts() {
-    twenty_owners_are_read_beside(1_200);
+    twenty_owners_are_read_beside(1_200, Duration::ZERO);
 }
 
 /// With fewer than 1,000 owners, the tenant's object does occupy the only slot for long attempts.
 #[test]
 fn f2_long_attempt_does_not_block_brief_ones() {
-    twenty_owners_are_read_beside(999);
+    twenty_owners_are_read_beside(999, Duration::ZERO);
 }
 
-fn twenty_owners_are_read_beside(slow_owners: usize) {
+/// The other namespace's reads take longer than a second in total, but nobody else needs its slot.
+#[test]
+fn f2_brief_attempt_continues_while_nobody_waits() {
+    twenty_owners_are_read_beside(999, Duration::from_millis(350));
+}
+
+/// An object with twenty owners, each of which takes `delay` to read, must be collected while the tenant's object
+/// with `slow_owners` is processed.
+fn twenty_owners_are_read_beside(slow_owners: usize, delay: Duration) {
     let owners = (0..20).map(|n| format!("secret/owner-{n} @others finalizers=[example.com/hold]\n"));
     let objects = owners.collect::<String>() + "cm/first @tenant";
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
@@ -208,6 +216,8 @@ fn twenty_owners_are_read_beside(slow_owners: usize) {
         let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
         owners.iter().for_each(|owner| delete(server, owner, "Foreground"));
         write(server, &Request::post("/api/v1/namespaces/others/configmaps", &object));
+        let slow = FaultRule::new("*/others/secrets/*", Effect::Delay(delay));
+        server.faults.push(for_daemon(slow).for_method(Method::Get));
     });
     others_are_collected(&world);
 }

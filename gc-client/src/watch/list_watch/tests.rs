@@ -17,6 +17,9 @@ fn error(words: &[&str]) -> Error {
     match words {
         ["transport"] => Error::Transport { request: String::new(), cause: String::new() },
         ["decode"] => Error::Decode { request: String::new(), cause: String::new() },
+        ["initializing"] => {
+            Status { code: 429, message: "storage is (re)initializing".into(), ..Status::default() }.into()
+        }
         [reason @ ("Expired" | "Gone")] => status(0, reason, ""),
         [code, retry_after_s @ ..] => status(code.parse().unwrap(), "", &retry_after_s.concat()),
         [] => panic!("no error"),
@@ -77,7 +80,8 @@ fn next(list_watch: &mut ListWatch, text: &mut String) {
         }
         ControlFlow::Continue(Call::List { path, .. }) if path.ends_with("limit=1") => "probe".to_owned(),
         ControlFlow::Continue(Call::List { path, .. }) => {
-            format!("list {:?}", parameter(&path, "continue").unwrap_or_default())
+            let timeout = parameter(&path, "timeout").map(|it| format!(" within {it}")).unwrap_or_default();
+            format!("list {:?}{timeout}", parameter(&path, "continue").unwrap_or_default())
         }
         ControlFlow::Continue(Call::Watch { path, timeout, .. }) => {
             assert!((120..=200).contains(&timeout.as_secs()));
@@ -514,4 +518,26 @@ fn s5_damaged_token_leads_to_a_list_without_pages() {
         let ControlFlow::Continue(Call::List { path, .. }) = call else { panic!("{call:?}") };
         assert_eq!(path.ends_with("?limit=0"), is_unpaged, "{path}");
     }
+}
+
+/// Only the first relist has the short timeout, so a list that needs more time can still succeed.
+#[test]
+fn s11_relist_without_watch_cache_times_out_early() {
+    check(&expect![[r#"
+        start: list ""
+        page 5: watch 5
+        unopened initializing: wait 282 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened initializing: wait 659 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened initializing: wait 1177 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened initializing: wait 2670 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened initializing: wait 7214 ms, probing, probe
+        probed 5: resumed, watch 5
+        unopened initializing: wait 10973 ms, probing, probe
+        probed 5: resumed, list "" within 10s
+        failed 504: wait 16393 ms, list ""
+    "#]]);
 }

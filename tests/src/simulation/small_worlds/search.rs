@@ -463,10 +463,6 @@ impl Search<'_> {
     /// it must wait for. Dependents with undelivered events are exempt, because the collector's view of them is stale.
     fn judge_finalizer(&self, node: &Node, job: &Job) -> Result<(), Violation> {
         let Some(finalizer) = self.machine.takes_finalizer(job.attempt) else { return Ok(()) };
-        if !self.is_there(node, job.item.into()) {
-            // A user has deleted the owner with another policy, so the request cannot change anything.
-            return Ok(());
-        }
         let owner = 1_u8.checked_shl(job.item.into()).unwrap_or_default();
         for (object, content) in self.machine.server.present(node.contents) {
             let is_shown = node.events.get(object).is_some_and(|events| events.len == 0);

@@ -1,10 +1,11 @@
 //! Valid objects that a tenant could use to block the collection of other objects.
 
-use gc_client::Method;
+use gc_client::{ApiResource, Method};
 use gc_tests::encode::{EncodeMeta, full_object, nested};
 use serde_json::json;
 
 use crate::api::Policy;
+use crate::collector::sum_of_samples;
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::ttl;
 use crate::e2e::world::World;
@@ -122,8 +123,13 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let grandchild = world.config_map("grandchild").owner(&child).create()?;
     world.delete(&owner, Policy::Background)?;
     world.all_gone(&[&child])?;
+    let lists = cluster_wide_lists(world, &gadgets)?;
     world.all_gone(&[&grandchild])?;
     world.all_stay(&[&kept])?;
+    // With slow objects in front of the undecodable one, each of these lists would block the kind for a minute.
+    if lists == 0.0 || lists != cluster_wide_lists(world, &gadgets)? {
+        return Err(Failure::new(format!("the whole cluster is listed again after {lists} failures")));
+    }
 
     // After a restart, the undecodable object prevents the collector from listing all Gadgets. Owners in foreground
     // deletion must still wait for the Gadgets that block them.
@@ -144,4 +150,14 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
         world.all_gone(&[&blocker, &owner])?;
     }
     Ok(())
+}
+
+/// How often the API server was asked to list `resource` in all namespaces.
+fn cluster_wide_lists(
+    world: &World<'_>,
+    ApiResource { group, resource, .. }: &ApiResource,
+) -> Result<f64, Failure> {
+    let labels =
+        format!(r#"group="{group}",resource="{resource}",scope="cluster",subresource="",verb="LIST""#);
+    Ok(sum_of_samples(&world.api().text("/metrics")?, "apiserver_request_total", &labels))
 }
