@@ -24,7 +24,7 @@ pub(crate) struct Args {
     pub(crate) command: Command,
 }
 
-/// The flags of kubectl that choose a cluster and a namespace.
+/// The flags that select the cluster and the namespaces.
 #[derive(Clone, Debug, ClapArgs)]
 pub(crate) struct Connection {
     /// The kubeconfig file. Without it, $KUBECONFIG or ~/.kube/config is used, as with kubectl.
@@ -40,7 +40,7 @@ pub(crate) struct Connection {
     #[arg(short, long, global = true, value_name = "NAME")]
     pub(crate) namespace: Option<String>,
 
-    /// Search all namespaces. The commands that search do so anyway.
+    /// Search all namespaces. This is already the default for stuck, orphans, lint and jobs.
     #[arg(short = 'A', long, global = true, conflicts_with = "namespace")]
     pub(crate) all_namespaces: bool,
 
@@ -77,7 +77,7 @@ pub(crate) struct Ui {
 pub(crate) enum Format {
     /// Text for people. It may change at any time.
     Text,
-    /// Text with the names of all objects, where the normal output has only the first ones.
+    /// Text that names all objects, instead of only the first few.
     Wide,
     /// JSON for scripts. docs/kubectl-gc.md describes its fields.
     Json,
@@ -85,9 +85,9 @@ pub(crate) enum Format {
     Yaml,
     /// Only the names of the objects that were found.
     Name,
-    /// A graph for Graphviz, only of `tree`.
+    /// A Graphviz graph; only for `tree`.
     Dot,
-    /// A graph for Markdown, only of `tree`.
+    /// A Mermaid graph, for Markdown; only for `tree`.
     Mermaid,
 }
 
@@ -98,7 +98,7 @@ pub(crate) enum Command {
         /// The object, as TYPE/NAME or TYPE NAME.
         #[arg(required = true, num_args = 1..=2, value_name = "TYPE/NAME")]
         object: Vec<String>,
-        /// The address of gc-daemon, which answers faster than lists; for example http://127.0.0.1:10262.
+        /// The address of gc-daemon, for example http://127.0.0.1:10262. Asking it is faster than listing objects.
         #[arg(long, value_name = "URL")]
         daemon: Option<String>,
     },
@@ -122,7 +122,7 @@ pub(crate) enum Command {
         /// YAML or JSON files; - is the standard input. Without files, the cluster is checked.
         #[arg(value_name = "FILE")]
         files: Vec<PathBuf>,
-        /// The same, as with kubectl apply.
+        /// Another way to name a file, as in `kubectl apply -f`.
         #[arg(short, long, value_name = "FILE", hide = true)]
         filename: Vec<PathBuf>,
     },

@@ -20,7 +20,7 @@ use crate::section::{Label, write_rows};
 use crate::text::{digest, name, printable};
 use crate::why::finalizer_rows;
 
-/// What is changed in the metadata of one object.
+/// A change to the metadata of one object.
 pub(crate) enum Edit<'a> {
     AddOwner { owner: &'a str, is_controller: bool },
     RemoveOwner(&'a str),
@@ -35,9 +35,8 @@ struct Plan {
     metadata: Value,
 }
 
-/// Prints the plan, validates it with a dry run on the server, asks for confirmation, and applies the change. `--yes`
-/// skips the question, and `--dry-run` stops before the question. `input` is the terminal; without a terminal or text
-/// output, the change needs `--yes`.
+/// Prints the plan, validates it with a server-side dry run, asks for confirmation, and applies the change. The prompt
+/// needs both `input` (the terminal) and text output; otherwise the user must pass `--yes`.
 pub(crate) fn change(
     cluster: &mut Cluster,
     (object, edit, confirmation): (&[String], &Edit<'_>, &Confirmation),
@@ -171,7 +170,7 @@ fn remove_finalizer(
             present if present.is_empty() => "it has none".to_owned(),
             present => format!("it has {present}"),
         };
-        return Err(Failure::Usage(format!("{target} has no finalizer {finalizer:?}; {present}")));
+        return Err(Failure::Other(format!("{target} has no finalizer {finalizer:?}; {present}")));
     }
     let health = read_evidence(cluster, [finalizer]).health(finalizer, history);
     let others: Value = meta.finalizers.iter().filter(|it| *it != finalizer).map(String::as_str).collect();
@@ -199,7 +198,7 @@ fn remove_owner(
     let [removed] = meant[..] else {
         let owners = meta.owner_references.iter().map(|it| format!("{} ({})", shown(it), it.uid));
         let owners = owners.collect::<Vec<_>>().join(", ");
-        return Err(Failure::Usage(format!(
+        return Err(Failure::Other(format!(
             "{owner:?} is not exactly one owner of {target}; name one of these, or its UID: [{owners}]"
         )));
     };

@@ -21,8 +21,8 @@ use crate::failure::Failure;
 use crate::progress::{Progress, Scan};
 use crate::text;
 
-/// The reason recorded for a list that returns 404, perhaps because the API server has just started. The namespace
-/// controller of kube-controller-manager ignores such a resource, so it does not block the deletion of a namespace.
+/// The reason in `Cluster::broken` for a list that returned 404. Such a resource does not block the deletion of a
+/// namespace, because the namespace controller of kube-controller-manager skips it.
 pub(crate) const NOT_FOUND: &str = "their list was not found (404)";
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
@@ -44,9 +44,8 @@ pub(crate) struct Cluster {
     pub(crate) has_color: bool,
     /// A client for the gc-daemon at the URL in `--daemon`.
     pub(crate) daemon: Option<Daemon>,
-    /// gc-daemon's report on what blocks the terminating object. Resources that the report covers need no list.
+    /// gc-daemon's report on what blocks the terminating object. `list` skips the resources that the report covers.
     pub(crate) remaining: Remaining,
-    /// The progress indicator for lists.
     pub(crate) progress: Option<Progress>,
     /// When the command started. The progress indicator's delay is measured from this time.
     started: Instant,
@@ -54,13 +53,13 @@ pub(crate) struct Cluster {
     pub(crate) listed: BTreeSet<Scope>,
     /// Resources for which a list or a read failed with 401 or 403.
     pub(crate) forbidden: BTreeSet<String>,
-    /// The error message for each resource whose list or read failed for a reason other than permissions, and for each
-    /// API version that discovery reported as unavailable.
+    /// The error message for each unavailable API version, and for each resource whose list or read failed for a reason
+    /// other than permissions.
     pub(crate) broken: BTreeMap<String, String>,
-    /// Namespaces with more than `OWNER_READS_MAX` missing owners. The owners beyond the limit were not read.
+    /// The namespaces in which missing owners were left unread, because there are more than `OWNER_READS_MAX`.
     pub(crate) unread: BTreeSet<String>,
-    /// Clock skew: how many seconds the API server's clock is ahead of the local clock.
-    clock_difference_s: i64,
+    /// How far the API server's clock is ahead of the local clock.
+    clock_skew_s: i64,
 }
 
 /// An object that the user has named.
@@ -89,11 +88,11 @@ impl fmt::Display for Target {
 impl Cluster {
     pub(crate) fn connect(connection: &Connection) -> Result<Cluster, Failure> {
         let started = Instant::now();
-        let usage = |error: gc_client::ConfigError| Failure::Usage(error.to_string());
+        let other = |error: gc_client::ConfigError| Failure::Other(error.to_string());
         let config =
-            Config::load(connection.kubeconfig.as_deref(), connection.context.as_deref()).map_err(usage)?;
+            Config::load(connection.kubeconfig.as_deref(), connection.context.as_deref()).map_err(other)?;
         let user_agent = concat!("kubectl-gc/", env!("CARGO_PKG_VERSION")).into();
-        let client = Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(usage)?;
+        let client = Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(other)?;
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
         let discovery = discover(&client)?;
         // Measure the clock skew with the `Date` header of a cheap request.
@@ -116,7 +115,7 @@ impl Cluster {
             forbidden: BTreeSet::new(),
             broken: BTreeMap::new(),
             unread: BTreeSet::new(),
-            clock_difference_s: server_time_ms.map_or(0, |time_ms| time_ms / 1_000 - local_time_s()),
+            clock_skew_s: server_time_ms.map_or(0, |time_ms| time_ms / 1_000 - local_time_s()),
         })
     }
 
@@ -128,7 +127,7 @@ impl Cluster {
         let mut targets = self.targets(words)?;
         match (targets.pop(), targets.is_empty()) {
             (Some(target), true) => Ok(target),
-            _ => Err(Failure::Usage("name one object, as TYPE/NAME or TYPE NAME".into())),
+            _ => Err(Failure::Other("name one object, as TYPE/NAME or TYPE NAME".into())),
         }
     }
 
@@ -171,7 +170,7 @@ impl Cluster {
         let is_name = |(_, name): &(&str, &str)| !name.is_empty() && !name.contains('/');
         let Some(pairs) = pairs.filter(|pairs| !pairs.is_empty() && pairs.iter().all(is_name)) else {
             let given = words.join(" ");
-            return Err(Failure::Usage(format!("{given:?} names no object; write TYPE/NAME or TYPE NAME")));
+            return Err(Failure::Other(format!("{given:?} names no object; write TYPE/NAME or TYPE NAME")));
         };
         pairs.into_iter().map(|(kind, name)| self.target_of(kind, name)).collect()
     }
@@ -187,7 +186,7 @@ impl Cluster {
             };
             let similar = similar_resource(kind, &self.discovery);
             let similar = similar.map(|it| format!("; did you mean {it}?")).unwrap_or_default();
-            Failure::Usage(format!("the server doesn't have a resource type {kind:?}{similar}{failed}"))
+            Failure::Other(format!("the server doesn't have a resource type {kind:?}{similar}{failed}"))
         };
         let resource = self.resource(kind).ok_or_else(unknown)?;
         // OpenShift also serves each Namespace as a Project, so resolve a Project to its Namespace.
@@ -243,7 +242,7 @@ impl Cluster {
 
     /// The API server's time in seconds since the Unix epoch.
     pub(crate) fn now_s(&self) -> i64 {
-        local_time_s() + self.clock_difference_s
+        local_time_s() + self.clock_skew_s
     }
 
     /// Formats the names of `objects` as "a, b, c and 5 more". With `-o wide`, no name is omitted.
@@ -276,8 +275,8 @@ impl Cluster {
         Ok((meta, object))
     }
 
-    /// Lists all objects that can block the target's deletion. A blocker can itself be blocked (namespace, CRD, custom
-    /// resource, dependent), so the search follows such chains for up to five rounds.
+    /// Lists all objects that can block the target's deletion. A blocker can have blockers of its own that need further
+    /// lists, so this repeats up to five times.
     pub(crate) fn list_holders(&mut self, target: &Uid) {
         for _ in 0..5 {
             let scopes = self.inventory.scopes(target);
@@ -321,7 +320,7 @@ impl Cluster {
         if !resources.clone().all(|it| self.forbidden.contains(&it) || self.broken.contains_key(&it)) {
             return Ok(());
         }
-        Err(Failure::Usage(
+        Err(Failure::Other(
             match (resources.find_map(|it| self.broken.get(&it)), self.searched_namespace()) {
                 (Some(reason), _) => format!("the API server cannot list these objects: {reason}"),
                 (None, "") => "you may not list these objects in all namespaces; add -n NAMESPACE".into(),
@@ -397,7 +396,7 @@ impl Cluster {
         self.listed.extend(scopes);
     }
 
-    /// Sends a GET for each owner that no list returned, and records in the inventory whether the owner exists.
+    /// Reads each owner that no list returned, up to `OWNER_READS_MAX` per namespace, and records whether it exists.
     pub(crate) fn read_missing_owners(&mut self) {
         self.broken.extend(self.discovery.failed.iter().cloned());
         let mut owners: BTreeMap<&str, BTreeSet<Coordinate>> = BTreeMap::new();
@@ -471,7 +470,7 @@ impl Cluster {
         }
     }
 
-    /// Warnings about resources and owners that were not read, because the result may be incomplete without them.
+    /// Returns warnings that name the resources and owners that were not read, and so are missing from the result.
     pub(crate) fn footer(&self) -> Vec<String> {
         let forbidden = self.forbidden.iter().map(String::as_str).collect();
         let broken = self.broken.keys().map(String::as_str).collect();
@@ -527,7 +526,7 @@ fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    // Poisoning can be ignored: no panic leaves the data half updated.
+    // Poisoning can be ignored: `in_parallel` propagates the panic, so the command prints no result.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

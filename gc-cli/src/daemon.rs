@@ -25,12 +25,12 @@ pub(crate) struct Daemon {
 impl Daemon {
     pub(crate) fn new(url: &str) -> Result<Daemon, Failure> {
         let client = Client::new(&Config::plain(url), &Options::default());
-        let client = client.map_err(|error| Failure::Usage(format!("--daemon {url}: {error}")))?;
+        let client = client.map_err(|error| Failure::Other(format!("--daemon {url}: {error}")))?;
         Ok(Daemon { url: url.to_owned(), client })
     }
 
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        let failed = |why: String| Failure::Usage(format!("--daemon {}: {why}", self.url));
+        let failed = |why: String| Failure::Other(format!("--daemon {}: {why}", self.url));
         let answer = self.client.send_ok(&Request::get(path, "application/json"));
         let answer = answer.map_err(|error| failed(error.to_string()))?;
         serde_json::from_slice(&answer.body)
@@ -98,7 +98,7 @@ impl PortForward {
 
 impl Drop for PortForward {
     fn drop(&mut self) {
-        // Errors can be ignored: `kill` and `wait` fail only if kubectl has already exited.
+        // Ignore errors, because `drop` cannot return them.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -102,7 +102,7 @@ fn list_pods(cluster: &mut Cluster) -> Option<Vec<String>> {
     }
 }
 
-/// Whether the kubelet on a pod's node responds, according to the condition `Ready` of the node.
+/// The health of the kubelet that runs `pod`, according to the node's `Ready` condition.
 pub(crate) fn kubelet(cluster: &Cluster, pod: &Value) -> Health {
     let Some(name) = pod.pointer("/spec/nodeName").and_then(Value::as_str) else {
         return Health::Unknown("the pod has no node".into());

@@ -6,17 +6,15 @@ use gc_client::Error;
 
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// Any error that has only a message, such as an invalid argument or configuration, a timeout, or a failed request
-    /// to gc-daemon.
-    Usage(String),
+    /// For example an invalid argument or configuration, a timeout, or a failed request to gc-daemon.
+    Other(String),
     /// No object has this UID.
     UnknownUid(String),
-    /// A request failed.
+    /// A request to the API server failed.
     Request(Error),
     /// The command refused to continue: a change is unsafe or was not confirmed, or the plan is no longer the one that
     /// the user saw. The exit status is 3.
     Refused(String),
-    /// The output cannot be written.
     Output(io::Error),
 }
 
@@ -35,7 +33,7 @@ impl From<Error> for Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Failure::Usage(message) | Failure::Refused(message) => write!(f, "error: {message}"),
+            Failure::Other(message) | Failure::Refused(message) => write!(f, "error: {message}"),
             Failure::UnknownUid(uid) => write!(f, "error: no object has the UID {uid}"),
             Failure::Request(Error::Status(status)) if !status.reason.is_empty() => {
                 write!(f, "Error from server ({}): {}", status.reason, status.message)

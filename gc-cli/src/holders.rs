@@ -15,8 +15,8 @@ use crate::users::find_users;
 /// deletion is making progress.
 const SAMPLE_MAX: usize = 10;
 
-/// Adds the objects that block the deletion of `target` to the inventory. For blockers that are not terminating yet,
-/// gc-daemon reports only some examples and a total; see [`count`]. Set `needs_all` to get all of these objects.
+/// Adds the objects that block the deletion of `target` to the inventory. gc-daemon names only a few of the blockers
+/// that are not terminating yet, and counts the rest. If `needs_all` is set, this function lists such blockers instead.
 pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
     let mut from_daemon = BTreeSet::from([target.clone()]);
     if let Some(daemon) = &cluster.daemon
@@ -34,9 +34,9 @@ pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Resu
         cluster.remaining = remaining;
     }
     list(cluster, target);
-    // The inventory can contain terminating objects that gc-daemon did not report, such as objects of unwatched
-    // resources, or pods that use a claim. gc-daemon's report does not say what blocks such an object, so list all
-    // resources instead of relying on the report.
+    // gc-daemon's report omits some terminating objects, such as those of unwatched resources, or pods that use a
+    // claim. If such an object can have blockers of its own, stop relying on the report and list the watched resources
+    // too.
     let is_unsearched = |node: Node<'_>| {
         node.is_being_deleted()
             && !from_daemon.contains(&node.uid())
@@ -81,8 +81,7 @@ pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Opt
         })
     };
     if cluster.listed.is_empty() {
-        // No other objects had to be searched, so the deletion waits only for the finalizers of the terminating object
-        // itself. There is no progress to measure.
+        // Nothing was listed, so the object waits only for its own finalizers. There is no progress to measure.
         return None;
     }
     let sample = causes.iter().flat_map(|found| &found.objects).take(SAMPLE_MAX);

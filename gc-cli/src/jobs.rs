@@ -18,8 +18,7 @@ use crate::text::{name, write_table};
 /// A job is overdue if it still exists this long after its TTL expired.
 const OVERDUE_S: i64 = 60;
 
-/// A finished job.
-struct Job {
+struct FinishedJob {
     object: Value,
     name: String,
     /// The terminal condition or phase, such as `Complete`.
@@ -38,7 +37,7 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
         let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
         let namespace = cluster.searched_namespace();
         let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {
-            jobs.extend(Job::new(&profile, &resource, &meta, namespace));
+            jobs.extend(FinishedJob::new(&profile, &resource, &meta, namespace));
             ControlFlow::Continue(())
         });
         if let Err(error) = listed {
@@ -53,7 +52,7 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
     let now_s = cluster.now_s();
     let is_overdue = jobs.iter().any(|job| job.due_s.as_ref().is_ok_and(|due_s| due_s + OVERDUE_S < now_s));
     if format != Format::Text {
-        let jobs: Value = jobs.into_iter().map(Job::into_json).collect();
+        let jobs: Value = jobs.into_iter().map(FinishedJob::into_json).collect();
         json::write(cluster, format, json!({"jobs": jobs}), out)?;
         return Ok(is_overdue);
     }
@@ -77,9 +76,9 @@ pub(crate) fn stays_until(resource: &ApiResource, object: &Value) -> String {
     }
 }
 
-impl Job {
+impl FinishedJob {
     /// Returns `None` if the job has not finished.
-    fn new(profile: &Profile, resource: &ApiResource, meta: &MetaRef<'_>, namespace: &str) -> Option<Job> {
+    fn new(profile: &Profile, resource: &ApiResource, meta: &MetaRef<'_>, namespace: &str) -> Option<Self> {
         let finished = profile.finished(meta).ok()??;
         let due_s = match profile.verdict(meta) {
             Verdict::DueAt { due_ms, .. } => Ok(due_ms / 1_000),
@@ -96,7 +95,7 @@ impl Job {
             Verdict::NotFinished => return None,
         };
         let api_version = resource.api_version();
-        Some(Job {
+        Some(FinishedJob {
             object: json!({
                 "apiVersion": api_version, "kind": resource.kind,
                 "namespace": meta.namespace, "name": meta.name, "uid": meta.uid,

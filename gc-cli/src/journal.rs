@@ -46,7 +46,7 @@ pub(crate) fn why_it_was_deleted(
         Some(daemon) => daemon.get(&path)?,
         None => {
             let forward = PortForward::start(cluster, connection, 0).map_err(|reason| {
-                Failure::Usage(format!(
+                Failure::Other(format!(
                     "{absent}; to find out why it was deleted, add --daemon with the address of gc-daemon ({reason})"
                 ))
             })?;
@@ -54,7 +54,7 @@ pub(crate) fn why_it_was_deleted(
         }
     };
     let Some(newest) = records.iter().find(|record| is_deletion(record)) else {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::Other(format!(
             "{absent}, and gc-daemon does not know its deletion: without --journal-file, it keeps only the \
              newest ones since its start"
         )));

@@ -37,7 +37,7 @@ pub(crate) fn objects(inventory: &Inventory, uids: &[Uid]) -> Value {
     nodes.into_iter().map(object).collect()
 }
 
-/// Writes a command's result, and adds the resources that could not be listed as `notIncluded`.
+/// Writes a command's result, and adds the field `notIncluded`, which names what could not be listed or read.
 pub(crate) fn write(
     cluster: &Cluster,
     format: Format,

@@ -76,7 +76,7 @@ pub fn run(
         }
     };
     match execute(&program, &args, terminal, out, err) {
-        Ok(is_found) => 2 * u8::from(is_found),
+        Ok(needs_attention) => 2 * u8::from(needs_attention),
         // Not a failure: the reader of the pipe has exited, as in `kubectl gc stuck | head`.
         Err(Failure::Output(error)) if error.kind() == ErrorKind::BrokenPipe => 0,
         Err(failure) => {
@@ -93,7 +93,7 @@ fn plugin_name(path: &Path) -> Option<String> {
     Some(format!("kubectl {}", name.replace('-', " ").replace('_', "-")))
 }
 
-/// Runs the command. Returns true if it found something that needs attention.
+/// Returns whether the command found something that needs attention.
 fn execute(
     program: &str,
     args: &Args,
@@ -104,7 +104,7 @@ fn execute(
     let command = &args.command;
     let format = if args.output == Format::Wide { Format::Text } else { args.output };
     if matches!(format, Format::Dot | Format::Mermaid) && !matches!(command, Command::Tree { .. }) {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::Other(format!(
             "only {program} tree can draw a graph; use -o text, json, yaml or name"
         )));
     }
@@ -115,7 +115,7 @@ fn execute(
     cluster.is_wide = args.output == Format::Wide;
     cluster.progress = terminal.progress;
     cluster.has_color = terminal.has_color;
-    let is_found = match command {
+    let needs_attention = match command {
         Command::Why { object, daemon } => {
             cluster.daemon = daemon.as_deref().map(Daemon::new).transpose()?;
             why::why(&mut cluster, object, format, out).or_else(|failure| {
@@ -155,5 +155,5 @@ fn execute(
     if !matches!(format, Format::Json | Format::Yaml) {
         cluster.footer().iter().try_for_each(|line| writeln!(err, "\n{}", text::printable(line)))?;
     }
-    Ok(is_found)
+    Ok(needs_attention)
 }

@@ -86,10 +86,10 @@ fn objects_in(file: &Path) -> Result<Vec<Value>, Failure> {
     };
     read.map_err(|error| {
         let cause = file_error(file, &error, "check the path");
-        Failure::Usage(format!("{}: {cause}", file.display()))
+        Failure::Other(format!("{}: {cause}", file.display()))
     })?;
     let documents: Vec<Value> = serde_saphyr::from_multiple(&text)
-        .map_err(|error| Failure::Usage(format!("{} is not valid YAML: {error}", file.display())))?;
+        .map_err(|error| Failure::Other(format!("{} is not valid YAML: {error}", file.display())))?;
     let items = documents.into_iter().flat_map(|document| match document.get("items") {
         Some(Value::Array(items)) => items.clone(),
         _ => vec![document],
@@ -136,7 +136,6 @@ fn observe(cluster: &mut Cluster, object: &Value, number: usize) -> Option<Uid> 
     Some(Uid::new(&meta.uid))
 }
 
-/// The problems of an object's owner references.
 fn problems(cluster: &Cluster, node: Node<'_>) -> Vec<(OwnerReference, Problem)> {
     let mut problems: Vec<(OwnerReference, Problem)> = Vec::new();
     for (reference, owner) in node.owner_states() {

@@ -130,15 +130,15 @@ pub(crate) fn state_of(
         Ok(owner) if owner.being_deleted => (Some(Class::Solid), "being deleted, but still there".into()),
         Ok(_) => (Some(Class::Solid), "exists".into()),
         Err(Error::Status(status)) if status.proves_absent(resource, &reference.name) => {
-            (Some(Class::Dangling), state_in_other_namespace(cluster, resource, reference))
+            (Some(Class::Dangling), describe_missing_owner(cluster, resource, reference))
         }
         Err(error) => (None, format!("unknown: {error}")),
     }
 }
 
-/// Describes an owner that a GET did not find: it is either gone or in another namespace. The garbage collector treats
-/// both cases as a deleted owner.
-fn state_in_other_namespace(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
+/// A GET did not find the owner, so it is either gone or in another namespace. The garbage collector treats both cases
+/// as a deleted owner.
+fn describe_missing_owner(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
     let mut state = "gone".to_owned();
     // Ignore errors, such as a forbidden cluster-wide list. The owner is then reported as gone, which is how the
     // garbage collector treats it.

@@ -24,7 +24,7 @@ use crate::why::words_for_health;
 /// Kinds whose deletion can destroy more than the object itself, such as a volume's data. The preview prints them
 /// first, in this order.
 const DANGEROUS: [&str; 3] = ["PersistentVolumeClaim", "Namespace", "CustomResourceDefinition"];
-/// Finalizers that Kubernetes itself removes. The preview omits them from its table of finalizers.
+/// Routine finalizers that Kubernetes itself removes. The preview omits them from its table of finalizers.
 const USUAL: [&str; 5] =
     [FOREGROUND_FINALIZER, ORPHAN_FINALIZER, DEFINITION_FINALIZER, CLAIM_FINALIZER, VOLUME_FINALIZER];
 
@@ -108,7 +108,7 @@ pub(crate) fn preview(
 }
 
 /// The digest for `--expect`: a hash of the sorted UIDs of the objects that would be deleted, would lose an owner, or
-/// have an unknown outcome. UIDs are random, so collisions are very unlikely.
+/// have an unknown outcome.
 fn digest(preview: &Preview) -> String {
     let sorted = |uids: &[Uid]| uids.iter().map(Uid::to_string).collect::<BTreeSet<_>>();
     let [deleted, released, unknown] =
@@ -202,7 +202,7 @@ struct Held {
     is_stuck: bool,
 }
 
-/// Groups the deleted objects by finalizer, and checks the health of each finalizer's controller.
+/// Groups the objects that would be deleted by finalizer, and checks the health of each finalizer's controller.
 fn held(cluster: &mut Cluster, preview: &Preview) -> Vec<Held> {
     let mut held: BTreeMap<String, Vec<Uid>> = BTreeMap::new();
     for uid in &preview.deleted {

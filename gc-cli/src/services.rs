@@ -1,4 +1,4 @@
-//! Finds the controller of a finalizer through the Service behind a related CRD, APIService or admission webhook (X1).
+//! Infers whether a finalizer's controller is running from the Service of a related CRD, APIService or webhook (X1).
 
 use gc_core::explain::Health;
 use gc_graph::group_of;
@@ -6,9 +6,8 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Infers the health of a finalizer's controller from the endpoints of a related Service, or returns `None` if no such
-/// Service can be read. Without a ready endpoint, the result is `Missing` rather than `Stopped`: the Service may belong
-/// to a webhook that runs separately, so the controller may still be running.
+/// Returns `None` if no related Service is found, or its endpoints cannot be read. Without a ready endpoint, the result
+/// is `Missing` rather than `Stopped`: the Service may belong to a separate webhook while the controller is running.
 pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Option<Health> {
     let (source, service) = find(cluster, finalizer.split('/').next()?, object)?;
     let (namespace, name) = (service["namespace"].as_str()?, service["name"].as_str()?);
@@ -25,8 +24,8 @@ pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Opti
     })
 }
 
-/// Finds a CRD, APIService or webhook in `domain` that refers to a Service. Returns its description and the Service
-/// reference.
+/// Finds a CRD, APIService or webhook that matches the finalizer's `domain` and refers to a Service. Returns a
+/// description of the match, and the Service reference.
 fn find(cluster: &Cluster, domain: &str, object: &Value) -> Option<(String, Value)> {
     // Skip generic domains. Unrelated controllers share them, so a match would prove nothing.
     if !domain.contains('.') || ["kubernetes.io", "k8s.io", "x-k8s.io"].contains(&domain) {

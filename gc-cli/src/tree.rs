@@ -40,8 +40,7 @@ pub(crate) fn tree(
     let is_top = |it: &Node<'_>| it.owners().all(|owner| owner == *it);
     let mut tops: Vec<Node<'_>> =
         above.iter().filter_map(|uid| inventory.graph().get(uid)).filter(is_top).collect();
-    // If every ancestor has another owner, the ancestors form a cycle. There is no root, so start the tree at the
-    // target.
+    // If the ancestors form a cycle, there may be no root. In that case, start the tree at the target.
     if tops.is_empty() {
         tops.push(node);
     }
@@ -206,7 +205,7 @@ impl<'a> Printer<'a> {
         let mut nodes: Vec<Node<'a>> = line.node.dependents().filter(is_shown).collect();
         nodes.sort_by_cached_key(|it| node_name(*it, self.namespace));
         let siblings_max = if self.is_wide { usize::MAX } else { SIBLINGS_MAX };
-        let groups = group_equal(&nodes, siblings_max);
+        let groups = group_similar(&nodes, siblings_max);
         let last = groups.len().saturating_sub(1);
         let to_line = |(index, (node, others))| {
             let (branch, space) = if index == last { ("└─ ", "   ") } else { ("├─ ", "│  ") };
@@ -218,17 +217,15 @@ impl<'a> Printer<'a> {
 }
 
 /// Collapses each run of more than `siblings_max` similar nodes into its first node and the number of omitted nodes.
-/// Nodes are similar if they have the same type, have no dependents, and are either all terminating or all not
-/// terminating.
-fn group_equal<'g>(nodes: &[Node<'g>], siblings_max: usize) -> Vec<(Node<'g>, usize)> {
-    let is_equal = |a: &Node<'_>, b: &Node<'_>| {
+fn group_similar<'g>(nodes: &[Node<'g>], siblings_max: usize) -> Vec<(Node<'g>, usize)> {
+    let is_similar = |a: &Node<'_>, b: &Node<'_>| {
         a.kind() == b.kind()
             && a.api_version() == b.api_version()
             && a.is_being_deleted() == b.is_being_deleted()
             && !a.has_dependents()
             && !b.has_dependents()
     };
-    let groups = nodes.chunk_by(is_equal).flat_map(|group| match group {
+    let groups = nodes.chunk_by(is_similar).flat_map(|group| match group {
         [first, .., _] if siblings_max < group.len() => vec![(*first, group.len() - 1)],
         _ => group.iter().map(|node| (*node, 0)).collect(),
     });

@@ -1,5 +1,5 @@
-//! `kubectl gc ui`: opens gc-daemon's web UI. If the cluster has no gc-daemon, runs one in-process in dry-run mode
-//! (X8).
+//! `kubectl gc ui`: opens gc-daemon's web UI. If no port can be forwarded to a gc-daemon in the cluster, the command
+//! runs its own gc-daemon in-process, in dry-run mode (X8).
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -25,7 +25,7 @@ pub(crate) fn ui(
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
     if connection.namespace.is_some() {
-        return Err(Failure::Usage(
+        return Err(Failure::Other(
             "the page shows all namespaces; leave out -n, or use stuck -n NAMESPACE".into(),
         ));
     }
@@ -34,7 +34,7 @@ pub(crate) fn ui(
             writeln!(out, "Forwarding to {}.", printable(&forward.pod))?;
             open(&forward.url, args, out)?;
             forward.wait();
-            Err(Failure::Usage(format!("lost the connection to {}; run the command again", forward.pod)))
+            Err(Failure::Other(format!("lost the connection to {}; run the command again", forward.pod)))
         }
         Err(reason) => {
             writeln!(out, "Watching the cluster from this machine: {}.", printable(&reason))?;
@@ -46,20 +46,20 @@ pub(crate) fn ui(
 fn serve(connection: &Connection, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).and_then(|it| it.local_addr());
     let address =
-        address.map_err(|error| Failure::Usage(format!("--port {}: {error}; use a free port", args.port)))?;
+        address.map_err(|error| Failure::Other(format!("--port {}: {error}; use a free port", args.port)))?;
     let bind = format!("--metrics-bind-address={address}");
     let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
     let mut flags = flags.map(OsString::from).to_vec();
     flags.extend(connection.kubeconfig.iter().flat_map(|file| ["--kubeconfig".into(), file.into()]));
     flags.extend(connection.context.iter().flat_map(|name| ["--context".into(), name.into()]));
-    let flags = Flags::from_args(flags).map_err(|exit| Failure::Usage(exit.text))?;
+    let flags = Flags::from_args(flags).map_err(|exit| Failure::Other(exit.text))?;
     #[cfg(unix)]
     gc_daemon::open_files::raise_limit();
     // The in-process gc-daemon stops when this function returns and drops `_stop`.
     let (_stop, stopped) = crossbeam_channel::bounded(0);
     let run = move || gc_daemon::daemon::daemon(&flags, &stopped);
     let dry_run = thread::Builder::new().name("event-loop".into()).spawn(run);
-    let dry_run = dry_run.map_err(|error| Failure::Usage(format!("cannot start a thread: {error}")))?;
+    let dry_run = dry_run.map_err(|error| Failure::Other(format!("cannot start a thread: {error}")))?;
     while !dry_run.is_finished() {
         if TcpStream::connect(address).is_ok() {
             open(&format!("http://{address}"), args, out)?;
@@ -67,7 +67,7 @@ fn serve(connection: &Connection, args: &Ui, out: &mut dyn Write) -> Result<(), 
         }
         thread::sleep(Duration::from_millis(10));
     }
-    dry_run.join().unwrap_or_else(|_| Err("the dry run has panicked".into())).map_err(Failure::Usage)
+    dry_run.join().unwrap_or_else(|_| Err("the dry run has panicked".into())).map_err(Failure::Other)
 }
 
 fn open(url: &str, args: &Ui, out: &mut dyn Write) -> Result<(), Failure> {

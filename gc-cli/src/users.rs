@@ -11,9 +11,8 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Finds the claims and volumes among `targets` and their blockers that wait for a protection finalizer. Records in the
-/// inventory which pods use each claim, and which claim uses each volume. Returns whether any such pod or claim was
-/// found.
+/// Records in the inventory who uses each claim or volume that waits for its protection finalizer. Only `targets` and
+/// their blockers are checked. Returns whether any pod uses such a claim, or any claim uses such a volume.
 pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     let mut claims: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
     let mut volumes = Vec::new();

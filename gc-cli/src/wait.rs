@@ -21,7 +21,7 @@ use crate::why::title;
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// If the object's state does not change for this long, `wait` prints a hint to run `kubectl gc why`.
-const SILENCE: Duration = Duration::from_secs(120);
+const HINT_AFTER: Duration = Duration::from_secs(120);
 
 /// Polls until the object is gone, and prints what blocks its deletion whenever that changes.
 pub(crate) fn wait(
@@ -68,7 +68,7 @@ pub(crate) fn wait(
         if text != last {
             write(&text, state.is_none())?;
             (last, written) = (text, Instant::now());
-        } else if SILENCE <= written.elapsed() {
+        } else if HINT_AFTER <= written.elapsed() {
             write(&format!("nothing has changed; see {program} why {shown}"), false)?;
             written = Instant::now();
         }
@@ -76,7 +76,7 @@ pub(crate) fn wait(
             return Ok(());
         }
         if timeout.is_some_and(|timeout| timeout <= start.elapsed()) {
-            return Err(Failure::Usage(format!("timed out; {shown} still exists")));
+            return Err(Failure::Other(format!("timed out; {shown} still exists")));
         }
         thread::sleep(pause);
         pause = (2 * pause).min(PAUSE_MAX);

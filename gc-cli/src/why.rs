@@ -1,4 +1,4 @@
-//! `kubectl gc why`: what blocks a terminating object, or why an object is not being deleted.
+//! `kubectl gc why` and `kubectl gc stuck`: what blocks terminating objects, or why an object is not being deleted.
 
 use std::io::Write;
 
@@ -22,8 +22,8 @@ use crate::{holders, json, owners, services};
 const NEEDS_NEW_OBJECT: &str = "clean up by hand, then remove the finalizer: the controller has to create an object, \
                                 which is not possible in a namespace that is being deleted";
 
-/// Prints why the object still exists. Returns true if the object is terminating, or if the garbage collector should
-/// delete it.
+/// Prints why the object still exists. Returns true if the object or its namespace is terminating, or if the garbage
+/// collector should delete the object.
 pub(crate) fn why(
     cluster: &mut Cluster,
     words: &[String],
@@ -41,7 +41,7 @@ pub(crate) fn why(
     holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
-    // An unavailable API already explains why the target waits, so drop the causes that concern only the target.
+    // If an unavailable API already explains why the target waits, drop the causes that concern only the target.
     let is_explained = |found: &FoundCause| !sections.is_empty() && found.objects == [target.clone()];
     let found: Vec<FoundCause> = found.into_iter().filter(|found| !is_explained(found)).collect();
     sections.extend(explain(cluster, &found, shown_namespace));
@@ -66,7 +66,7 @@ pub(crate) fn why(
     Ok(true)
 }
 
-/// Prints what blocks all terminating objects, the oldest cause first. Returns whether any object is terminating.
+/// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.
 pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
     cluster.list_all()?;
     let nodes = cluster.inventory.graph().nodes();
@@ -288,9 +288,8 @@ fn finalizer_of(cause: &Cause) -> Option<&str> {
     }
 }
 
-/// Returns a section for each resource whose updates are rejected by an admission webhook or by validation, so that
-/// controllers cannot remove their finalizers. Webhooks are configured per resource, so this sends a dry-run update for
-/// only one object of each resource.
+/// Returns a section for each resource whose updates a webhook or validation rejects, so that no controller can remove
+/// its finalizer. Webhooks are configured per resource, so this dry-runs an update of only one object per resource.
 fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) -> Vec<Section> {
     /// The maximum number of dry runs. Each can take ten seconds or more if a webhook does not respond.
     const CHECKS_MAX: usize = 5;

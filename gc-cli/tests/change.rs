@@ -185,10 +185,10 @@ fn x6_nothing_changes_without_confirmation() {
     assert_eq!(child(&front), "owners [], finalizers null\n");
 }
 
-/// Terminal input that deletes the owner before it confirms the prompt.
-struct Slow<'a>(&'a Front);
+/// Terminal input that simulates a race: the owner is deleted while the prompt is open.
+struct RacingInput<'a>(&'a Front);
 
-impl Read for Slow<'_> {
+impl Read for RacingInput<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let path = "/api/v1/namespaces/shop/configmaps/owner";
         self.0.with(|server| server.handle(Timestamp::now(), &Request::new(Method::Delete, path)));
@@ -200,7 +200,7 @@ impl Read for Slow<'_> {
 fn x6_owner_deleted_before_the_confirmation_is_refused() {
     let (front, _) = start("cm/owner @shop finalizers=[example.com/hold]\ncm/child @shop");
     let args = "adopt cm/child --owner cm/owner";
-    let output = run_with(&front, args, Some(&mut BufReader::new(Slow(&front)))).0;
+    let output = run_with(&front, args, Some(&mut BufReader::new(RacingInput(&front)))).0;
     assert!(output.contains("configmap/owner is being deleted"), "{output}");
     assert_eq!(child(&front), "owners [], finalizers null\n");
 }

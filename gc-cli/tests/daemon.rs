@@ -1,4 +1,4 @@
-//! Tests of `kubectl gc ui` and `kubectl gc why --daemon`. They use the dry-run gc-daemon that `ui` starts in-process.
+//! `kubectl gc ui`, `kubectl gc why --daemon` and the plugin's name. `why` queries the gc-daemon that `ui` runs.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
@@ -33,7 +33,7 @@ impl Plugin {
         command
     }
 
-    /// Starts `ui`, and returns its address once its initial lists are complete.
+    /// Starts `ui`, waits until its in-process gc-daemon is ready, and returns the URL of that gc-daemon.
     fn start_ui(&mut self) -> String {
         let ui = self.ui.insert(self.command("ui").stdout(Stdio::piped()).spawn().unwrap());
         let line = BufReader::new(ui.stdout.as_mut().unwrap()).lines().nth(1).unwrap().unwrap();

@@ -1,4 +1,4 @@
-//! `-o yaml`, `-o name`, `-o dot` and `-o mermaid`.
+//! `-o yaml`, `-o name`, `-o wide`, `-o dot` and `-o mermaid`.
 
 use expect_test::expect;
 

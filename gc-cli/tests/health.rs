@@ -1,4 +1,4 @@
-//! Tests of the controller health checks that need no cluster.
+//! Tests of `gc_core::explain` that need no API server, mostly of how it judges a controller's health.
 
 use expect_test::expect;
 use gc_core::api::{ApiResource, MetaRef};

@@ -11,18 +11,18 @@ use serde_json::Value;
 
 use crate::world::run;
 
-/// The default number of random clusters. `$PREVIEWS` overrides it (`cargo xtask simulate --previews` uses 10,000), and
-/// `$PREVIEWS_FROM` sets the first seed.
-const FEW: u64 = 20;
-/// The number of request orderings to simulate for each deletion. Races can change which objects are deleted, so the
-/// preview has to match the result of only one ordering.
+/// `$PREVIEWS` overrides this number (`cargo xtask simulate --previews` uses 10,000). `$PREVIEWS_FROM` sets the first
+/// seed.
+const DEFAULT_CLUSTER_COUNT: u64 = 20;
+/// The maximum number of request orderings to simulate for each deletion. Races can change which objects are deleted,
+/// so the preview is correct if it matches the result of any ordering.
 const ORDERS: u64 = 30;
 
 #[test]
 fn x2_preview_matches_the_actual_deletion() {
     let number = |name, default| env::var(name).map_or(default, |number| number.parse().unwrap());
     let next = AtomicU64::new(number("PREVIEWS_FROM", 0));
-    let end = next.load(Ordering::Relaxed) + number("PREVIEWS", FEW);
+    let end = next.load(Ordering::Relaxed) + number("PREVIEWS", DEFAULT_CLUSTER_COUNT);
     let work = || {
         let taken = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         taken.take_while(|seed| *seed < end).filter_map(difference).collect::<String>()

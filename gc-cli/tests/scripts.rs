@@ -1,4 +1,4 @@
-//! `-o json`, and completion.
+//! `-o json`, `--expect` and shell completion.
 
 use expect_test::expect;
 

@@ -12,16 +12,16 @@
 //! owns cm/b cm/a @shop                               the second object gets the first one as its owner
 //! volume pv/disk-1 rook-ceph/data Retain             a volume that is bound to a claim; `Delete` is the default
 //! status node/a {"conditions": []}                   the status of an object
-//! condition pod/a @shop Ready MESSAGE                a condition, which has changed since the object was deleted
-//! warning pod/a @shop Failed MESSAGE                 an event about an object, half an hour ago
+//! condition pod/a @shop Ready MESSAGE                a condition of this type, with the status `False`
+//! warning pod/a @shop Failed MESSAGE                 a Warning event about an object, half an hour ago
 //! daemon NAME node-1                                 a running pod of gc-daemon
 //! answer */pods/a {"kind": "Pod"}                    the response to GET requests for a path
 //! vanishes */pods/a                                  an object is in lists, but gone when it is read
 //! stopped namespace-controller                       nobody deletes the contents of namespaces
 //! down metrics.k8s.io/v1beta1                        an aggregated API does not respond
 //! broken challenges.acme.cert-manager.io             the conversion webhook of a resource fails
-//! refused challenges                                 the webhook that admits changes of a resource is gone
-//! invalid pods MESSAGE                               a webhook makes every change of a resource invalid
+//! refused challenges                                 patches of a resource fail: its admission webhook is gone
+//! invalid pods MESSAGE                               the server rejects all patches of a resource as invalid
 //! forbidden secrets                                  the user may not list a resource
 //! ```
 //!
@@ -89,8 +89,8 @@ fn folded(value: &Value, indent: &str) -> String {
     format!("{}\n{}\n{indent}{}", brackets[0], parts.join(",\n"), brackets[1])
 }
 
-/// Runs `kubectl gc` with `args`, and checks that it changes nothing. Returns its output and its exit status, with the
-/// cluster's creation time replaced by `THEN`.
+/// Runs `kubectl gc` with `args`, and checks that the command changes nothing. Returns the output and the exit status.
+/// In the output, `THEN` replaces the cluster's creation time.
 pub fn run_reading((front, then): &(Front, Timestamp), args: &str) -> String {
     let then_s = Timestamp::from_second(then.as_second()).unwrap().to_string();
     let output = run(front, args).0.replace(&then_s, "THEN");
@@ -212,8 +212,8 @@ pub fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
             );
         }
         ("status" | "condition" | "warning", _) => say(server, then, verb, (&words, rest)),
-        ("invalid", [what, message @ ..]) => refuse(server, what, 422, &message.join(" ")),
-        ("stopped" | "down" | "broken" | "refused" | "forbidden", [what]) => break_part(server, verb, what),
+        ("invalid", [what, message @ ..]) => reject_patches(server, what, 422, &message.join(" ")),
+        ("stopped" | "down" | "broken" | "refused" | "forbidden", [what]) => inject_fault(server, verb, what),
         _ => apply_other(server, then, line),
     }
 }
@@ -273,8 +273,7 @@ fn set_status(server: &mut ApiServer, then: Timestamp, path: &str, status: Value
     send(server, then, Method::Put, &format!("{path}/status"), &value);
 }
 
-/// Makes the server reject all patches of a resource.
-fn refuse(server: &mut ApiServer, what: &str, code: u16, message: &str) {
+fn reject_patches(server: &mut ApiServer, what: &str, code: u16, message: &str) {
     let reason = if code == 422 { "Invalid" } else { "InternalError" };
     let effect = Effect::Status { code, reason: reason.into(), message: message.into(), retry_after_s: None };
     server.faults.push(FaultRule::new(&format!("*/{what}/*"), effect).for_method(Method::Patch));
@@ -293,8 +292,7 @@ fn finish(server: &mut ApiServer, then: Timestamp, (job, namespace): (&str, &str
     send(server, then, Method::Put, &format!("{path}/status"), &value);
 }
 
-/// Injects the fault for `stopped`, `down`, `broken`, `refused` or `forbidden`.
-fn break_part(server: &mut ApiServer, verb: &str, what: &str) {
+fn inject_fault(server: &mut ApiServer, verb: &str, what: &str) {
     match verb {
         "stopped" => server.switches.namespace_controller = false,
         "down" => {
@@ -305,7 +303,7 @@ fn break_part(server: &mut ApiServer, verb: &str, what: &str) {
         }
         "refused" => {
             let message = "Internal error occurred: failed calling webhook \"webhook.example.com\": service \"webhook\" not found";
-            refuse(server, what, 500, message);
+            reject_patches(server, what, 500, message);
         }
         _ => {
             let message = format!("{what} is forbidden: User \"alice\" cannot list resource {what:?}");

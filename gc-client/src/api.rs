@@ -13,8 +13,7 @@ pub(crate) const ACCEPT_METADATA: &str = "application/vnd.kubernetes.protobuf;as
 pub(crate) const ACCEPT_METADATA_LIST: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,\
                            application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
-/// The `Accept` header for full objects. Used to read fields outside the metadata, and if a server rejects the
-/// metadata-only formats.
+/// The `Accept` header for plain JSON: discovery documents, and full objects instead of only their metadata.
 pub(crate) const ACCEPT_JSON: &str = "application/json";
 /// The `Content-Type` of a JSON merge patch (RFC 7386).
 pub const MERGE_PATCH: &str = "application/merge-patch+json";
@@ -98,7 +97,7 @@ pub(crate) fn object_path(
     Ok(resource.path(namespace, name))
 }
 
-/// Fails if `segment` is not a valid object or namespace name, according to apimachinery's `IsValidPathSegmentName`.
+/// Fails if `segment`, an object or namespace name, is empty or violates apimachinery's `IsValidPathSegmentName`.
 ///
 /// A path with an empty name addresses the whole collection, so a DELETE would delete all its objects. A name with a
 /// slash, even an escaped one, would address another object, because servers unescape a path before they split it.

@@ -14,15 +14,14 @@ use crate::config::{ConfigError, Location, PemText};
 use crate::gate::Gate;
 use crate::secret::Secret;
 
-/// The timeout for an exec plugin, which may have to call a cloud provider.
-const PLUGIN_WITHIN: Duration = Duration::from_secs(60);
+/// Long enough for a plugin that has to call a cloud provider.
+const PLUGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How often to check whether a plugin has exited.
 const PLUGIN_POLL: Duration = Duration::from_millis(20);
 
-/// How long to wait for the end of a plugin's output after the plugin has exited. The wait needs a limit, because a
-/// child process of the plugin may keep the pipe open.
-const OUTPUT_AFTER_END: Duration = Duration::from_secs(2);
+/// Reading a plugin's output needs a timeout, because a child process of the plugin may keep the pipe open.
+const OUTPUT_TIMEOUT_AFTER_EXIT: Duration = Duration::from_secs(2);
 
 /// The size limit for the output of a plugin. Tokens and certificates have a few kilobytes.
 const PLUGIN_OUTPUT_BYTES_MAX: u64 = 1 << 20;
@@ -217,7 +216,7 @@ impl ExecPlugin {
                 let _ = sender.send(result.map(|_| output));
             })
             .map_err(|error| self.error(format!("no thread to read its output: {error}")))?;
-        let deadline = Instant::now() + PLUGIN_WITHIN;
+        let deadline = Instant::now() + PLUGIN_TIMEOUT;
         let status = loop {
             match child.try_wait().map_err(|error| self.error(error.to_string()))? {
                 Some(status) => break status,
@@ -227,7 +226,7 @@ impl ExecPlugin {
                 None => gate.pause(PLUGIN_POLL)?,
             }
         };
-        match receiver.recv_timeout(OUTPUT_AFTER_END) {
+        match receiver.recv_timeout(OUTPUT_TIMEOUT_AFTER_EXIT) {
             Ok(Ok(output)) if output.len() as u64 > PLUGIN_OUTPUT_BYTES_MAX => {
                 Err(self.error("it printed more than 1 MiB; run it by hand to see what it prints"))
             }

@@ -185,7 +185,7 @@ impl Config {
         &self.namespace
     }
 
-    /// Creates a configuration from the parts of a kubeconfig.
+    /// Creates a configuration after validating the URL `server`. The proxy, if any, comes from `environment`.
     pub(crate) fn new(
         server: &str,
         location: &Location,
@@ -220,7 +220,7 @@ impl Config {
             )
         };
         let text = url.reveal_str();
-        // A proxy URL without a scheme means HTTP, as in ureq and curl. Add the scheme to check the port.
+        // A proxy URL without a scheme means HTTP, as in ureq and curl.
         let with_scheme = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
         let uri: Uri = with_scheme.parse().map_err(|_| error())?;
         if !has_valid_port(&uri) {
@@ -305,7 +305,7 @@ impl Config {
     }
 }
 
-/// The environment variables and the service account directory. Tests replace them.
+/// The environment variables and the service account directory, which tests can fake.
 pub(crate) struct Environment<'a> {
     pub(crate) get: &'a dyn Fn(&str) -> Option<String>,
     pub(crate) service_account: PathBuf,

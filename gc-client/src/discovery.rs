@@ -9,13 +9,12 @@ use crate::{ApiResource, Client, Discovery, Error, Request, Response};
 use hashbrown::HashMap;
 use serde::Deserialize;
 
-/// The `Accept` header. It requests aggregated discovery, with plain (unaggregated) discovery as the fallback for
-/// servers before Kubernetes 1.26.
+/// The `Accept` header. It requests aggregated discovery; older servers fall back to plain (unaggregated) discovery.
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,\
                       application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json";
 
 /// The timeout for `/api`, which is cheap to serve. After a timeout, the request is retried on a new connection.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of requests for plain discovery, which needs one for each version of each group. Versions beyond
 /// the limit are reported in [`Discovery::failed`].
@@ -31,8 +30,8 @@ const GROUP_VERSIONS_MAX: usize = 2_000;
 ///
 /// # Errors
 ///
-/// If `/api` or `/apis` cannot be read. An unreadable group version is not an error, and is reported in
-/// [`Discovery::failed`]. So is a 404 for `/api`, since the server may still be starting.
+/// If `/api` or `/apis` cannot be read. Two failures are only reported in [`Discovery::failed`]: an unreadable group
+/// version, and a 404 for `/api`, which can mean that the server is still starting.
 ///
 /// # Example
 ///
@@ -49,7 +48,7 @@ const GROUP_VERSIONS_MAX: usize = 2_000;
 pub fn discover(client: &Client) -> Result<Discovery, Error> {
     discover_with(&|path, accept| {
         let request = Request::get(path, accept);
-        if path == "/api" { client.probe(&request, ANSWERED_WITHIN) } else { client.send(&request) }
+        if path == "/api" { client.probe(&request, PROBE_TIMEOUT) } else { client.send(&request) }
     })
 }
 
@@ -160,8 +159,8 @@ fn add_group(discovery: &mut Discovery, get: Get<'_>, mut group: Group, requests
 
 /// Returns the resources of a version, or the reason why they are unknown. With plain discovery, this sends a request.
 ///
-/// The names of the group, the version and the resources must be valid URL path segments. Other names could redirect
-/// requests to another path.
+/// Fails unless the names of the group, the version and the resources are valid URL path segments. A name such as `..`
+/// could redirect requests to another path.
 fn take_resources(
     get: Get<'_>,
     group: &Group,
@@ -206,8 +205,8 @@ fn group_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
 
-/// A discovery document of any kind. `kind` determines which of the other fields is set. The lists are optional also
-/// because Go encodes an empty list as `null`.
+/// A discovery document of any kind. `kind` determines which of the lists is set. Even that list can be `None`, because
+/// Go encodes an empty list as `null`.
 #[derive(Deserialize)]
 struct Document {
     kind: Option<String>,
@@ -230,7 +229,7 @@ struct Group {
     name: String,
     versions: Option<Vec<Version>>,
     preferred_version: Option<Version>,
-    /// Whether the group was converted from an [`AggregatedGroup`], so that its versions contain their resources.
+    /// Whether the group was converted from an [`AggregatedGroup`]. If so, `versions` already contains the resources.
     #[serde(skip)]
     is_aggregated: bool,
 }

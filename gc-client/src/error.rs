@@ -50,8 +50,8 @@ pub fn parse_status(code: u16, retry_after: Option<Duration>, body: &[u8]) -> St
     })
 }
 
-/// Sanitizes a Status for logging: the message becomes one short line. Identifiers that are too long or have control
-/// characters are cleared, since a truncated identifier could match something else.
+/// Sanitizes a Status for logging: the message becomes one short line. An unsuitable name, reason, kind, group or UID
+/// is cleared instead of shortened, because a shortened identifier could match something else.
 pub(crate) fn fit_to_show(mut status: Status) -> Status {
     status.message = shorten(&status.message);
     // Keep control characters in `status.name`. It is only compared with the requested name (D16), which may come from
@@ -67,7 +67,7 @@ pub(crate) fn fit_to_show(mut status: Status) -> Status {
     status
 }
 
-/// The fields of `metav1.Status` that are used here. Absent and null fields are empty.
+/// The fields of `metav1.Status` that `parse_status` uses.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct StatusBody {

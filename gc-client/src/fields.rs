@@ -25,8 +25,8 @@ pub const FIELD_BYTES_MAX: usize = 64 << 10;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fields(Arc<[Vec<String>]>);
 
-/// Fields that are always decoded, and so cannot be requested for [`MetaRef::fields`](crate::MetaRef::fields).
-const READ_ALWAYS: &str = "apiVersion kind metadata metadata.name metadata.namespace metadata.uid metadata.resourceVersion \
+/// The paths that [`Fields::new`] rejects, because these fields are decoded for every object anyway.
+const ALWAYS_DECODED: &str = "apiVersion kind metadata metadata.name metadata.namespace metadata.uid metadata.resourceVersion \
     metadata.deletionTimestamp metadata.finalizers metadata.ownerReferences";
 
 impl Fields {
@@ -54,7 +54,7 @@ impl Fields {
                 return Err(format!("the path {path:?} {rule}"));
             }
             let top = path[..path.len().min(2)].join(".");
-            if READ_ALWAYS.split(' ').any(|read| read == top) {
+            if ALWAYS_DECODED.split(' ').any(|read| read == top) {
                 let path = path.join(".");
                 return Err(format!("{path} is read for every object and cannot be requested"));
             }

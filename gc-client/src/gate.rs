@@ -11,9 +11,9 @@ use crate::Error;
 /// with 429 and a growing `Retry-After`.
 const LISTS_MAX: usize = 16;
 
-/// How long the next list waits for a free slot before it starts anyway, so that slow lists cannot block other lists
-/// (S3). After a server restart, for example, a list can take seconds. This timeout admits 160 lists per second, fewer
-/// than a server can queue.
+/// How long a list waits for a free slot before it starts anyway. Lists can take seconds, for example after a server
+/// restart, and must not block other lists (S3). This timeout admits 160 lists per second, fewer than a server can
+/// queue.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
 
 /// Enforces a client's concurrency and rate limits. Closing the gate wakes all waiting threads.
@@ -45,7 +45,7 @@ impl Drop for Permit<'_> {
 }
 
 impl Gate {
-    /// A `qps` of zero means that the rate is not limited. `max_in_flight` and `burst` are at least one.
+    /// A `qps` of zero means that the rate is not limited. A `max_in_flight` or `burst` of zero is treated as one.
     pub(crate) fn new(max_in_flight: usize, qps: f32, burst: u32) -> Gate {
         let has_rate = qps > 0.0 && qps.is_finite();
         let (open, closed) = bounded(0);

@@ -16,8 +16,8 @@ use crate::session::{self, Agents, Session, Snapshot};
 use crate::wire::Format;
 use crate::{Error, Status, parse_status};
 
-/// The size limit for a body that is read as a whole. An object has a few megabytes at most, and the discovery document
-/// of a thousand custom resources about ten. Lists are read as streams.
+/// The size limit for a body that is not streamed. An object has a few megabytes at most, and the discovery document
+/// for a thousand custom resources has about 10 MB.
 const BODY_BYTES_MAX: u64 = 16 << 20;
 
 /// The default of [`Options::response_timeout`]. It is slightly longer than the API server's default request timeout of
@@ -26,7 +26,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(65);
 
 /// The timeout for reading a whole non-streamed body. Otherwise a server that sends a byte now and then could occupy a
 /// worker for days.
-const BODY_WITHIN: Duration = Duration::from_secs(60);
+const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How many times `send` retries a GET after a 429 or 503 with a `Retry-After`.
 const RETRIES_MAX: u32 = 5;
@@ -34,7 +34,7 @@ const RETRIES_MAX: u32 = 5;
 /// The maximum total wait across the retries of one request, so that a worker is not blocked for minutes.
 const RETRY_TOTAL_MAX: Duration = Duration::from_secs(30);
 
-/// The stack size of a thread that opens a stream, twenty times what a TLS handshake needs.
+/// The stack size of a thread that opens a stream. A TLS handshake needs less than a twentieth of it.
 const OPENER_STACK_BYTES: usize = 1 << 20;
 
 /// The header that carries [`Request::audit_id`].
@@ -43,8 +43,7 @@ const AUDIT_ID: http::HeaderName = http::HeaderName::from_static("audit-id");
 /// The options of a [`Client`]. The server and the credentials are in [`Config`].
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The maximum number of requests in flight; at least 1. Lists and watches do not count against this limit, since
-    /// there is only one for each resource.
+    /// The maximum number of requests in flight; at least 1. Lists and watches do not count against this limit.
     pub max_in_flight: usize,
     /// The maximum number of requests per second, like `--kube-api-qps` of kube-controller-manager; 0 for no limit.
     pub qps: f32,
@@ -178,7 +177,7 @@ impl Client {
     ///
     /// A GET is retried in these cases:
     ///
-    /// - after a 429 or 503 with a `Retry-After`, at most five times and within 30 s;
+    /// - after a 429 or 503 with a `Retry-After`, at most five times, and with at most 30 s of waiting in total;
     /// - once after a 401 or an untrusted certificate, if reloading yields new credentials or certificates;
     /// - once if the server has just closed the connection.
     ///
@@ -246,8 +245,8 @@ impl Client {
     /// Opens a stream for a list or another long response.
     ///
     /// `within` is the timeout for the response headers, and for each read. The body has no overall deadline. Streams
-    /// do not count against `max_in_flight` and `qps`, since there is one for each resource, with its own back-off. The
-    /// request is retried once after a 401, an untrusted certificate or a closed connection, as in [`Client::send`].
+    /// do not count against `max_in_flight` and `qps`. The request is retried once after a 401, an untrusted
+    /// certificate or a closed connection, as in [`Client::send`].
     ///
     /// # Errors
     ///
@@ -320,7 +319,7 @@ impl Client {
         }
         let current = self.inner.session.current(&self.inner.gate)?;
         let mut outcome = self.inner.exchange(&current, request, &current.agents.probe, within);
-        if let Err(Failure { kind: FailureKind::Slow, error: slow }) = outcome {
+        if let Err(Failure { kind: FailureKind::TimedOut, error: slow }) = outcome {
             let new = self.inner.session.unconnected()?;
             outcome = self.inner.exchange(&new, request, &new.agents.probe, within);
             match &outcome {
@@ -334,7 +333,7 @@ impl Client {
         }
         match outcome {
             Ok(response) if response.code < 300 => Ok(response),
-            // After any other outcome, repeat the request with `send`, which retries and renews credentials.
+            // The probe has failed without a timeout. Fall back to `send`, which retries and renews credentials.
             _ => self.send(request),
         }
     }
@@ -345,7 +344,7 @@ impl Client {
         self.inner.session.shut_down();
     }
 
-    /// Blocks until the concurrency limit allows another list.
+    /// Blocks until another list may start.
     pub(crate) fn list_permit(&self) -> Result<Permit<'_>, Error> {
         self.inner.gate.acquire_list()
     }
@@ -396,11 +395,10 @@ struct Failure {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum FailureKind {
     /// The connection was closed, perhaps while it was idle.
-    Stale,
+    Closed,
     /// The client or the server does not trust the other's certificate.
     Untrusted,
-    /// The request has timed out.
-    Slow,
+    TimedOut,
     Other,
 }
 
@@ -471,13 +469,13 @@ impl Inner {
     /// once after a certificate error if reloading yields new certificates or credentials.
     fn can_retry(&self, retry: &mut Retry, current: &Snapshot, failure: &Failure) -> Result<bool, Error> {
         match failure.kind {
-            FailureKind::Stale => Ok(!std::mem::replace(&mut retry.reconnected, true)),
+            FailureKind::Closed => Ok(!std::mem::replace(&mut retry.reconnected, true)),
             // If the renewal fails, report the original certificate error instead.
             FailureKind::Untrusted => match self.renew(retry, current) {
                 Err(Error::ShutDown) => Err(Error::ShutDown),
                 renewed => Ok(renewed.unwrap_or(false)),
             },
-            FailureKind::Slow | FailureKind::Other => Ok(false),
+            FailureKind::TimedOut | FailureKind::Other => Ok(false),
         }
     }
 
@@ -496,7 +494,7 @@ impl Inner {
         let retry_after = header(&response, http::header::RETRY_AFTER);
         let date = header(&response, http::header::DATE);
         let reader = response.into_body().into_with_config().limit(BODY_BYTES_MAX).reader();
-        let body = read_within(reader, BODY_WITHIN).map_err(|error| self.failure(request, &error))?;
+        let body = read_within(reader, BODY_TIMEOUT).map_err(|error| self.failure(request, &error))?;
         Ok(Response { code, content_type, retry_after: self::retry_after(&retry_after), date, body })
     }
 
@@ -506,9 +504,9 @@ impl Inner {
             |kind| matches!(kind, UnexpectedEof | ConnectionReset | BrokenPipe | ConnectionAborted);
         let kind = match error {
             _ if crate::tls::is_untrusted(error) => FailureKind::Untrusted,
-            ureq::Error::Timeout(_) => FailureKind::Slow,
-            ureq::Error::Io(error) if is_timeout(error) => FailureKind::Slow,
-            ureq::Error::Io(error) if is_closed(error.kind()) => FailureKind::Stale,
+            ureq::Error::Timeout(_) => FailureKind::TimedOut,
+            ureq::Error::Io(error) if is_timeout(error) => FailureKind::TimedOut,
+            ureq::Error::Io(error) if is_closed(error.kind()) => FailureKind::Closed,
             _ => FailureKind::Other,
         };
         let (label, cause) = (request.label(), crate::tls::explain(error));
@@ -620,7 +618,7 @@ pub(crate) fn format_of(content_type: &str, request: impl FnOnce() -> String) ->
 
 /// The streamed response body of a list or a watch.
 ///
-/// A read that waits longer than the `within` of [`Client::open`] fails with [`io::ErrorKind::TimedOut`]. No byte is
+/// A read fails with [`io::ErrorKind::TimedOut`] after the timeout that was passed to [`Client::open`]. No byte is
 /// lost, and the caller can continue to read. A truncated body fails with [`io::ErrorKind::UnexpectedEof`], and after
 /// [`Client::shut_down`] each read fails with [`io::ErrorKind::ConnectionAborted`].
 pub struct Stream {
@@ -671,7 +669,7 @@ fn run<B: ureq::AsSendBody>(
     agent.run(request.timeout_recv_response(Some(within)).timeout_per_read(Some(within)).build())
 }
 
-/// Whether this is a timeout. ureq wraps its own timeouts in an error of kind `Other`.
+/// Also recognizes ureq's own timeouts, which ureq wraps in an error of kind `Other`.
 fn is_timeout(error: &io::Error) -> bool {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<ureq::Error>());
     error.kind() == io::ErrorKind::TimedOut || matches!(inner, Some(ureq::Error::Timeout(_)))

@@ -25,7 +25,7 @@ struct Kubeconfig {
     users: Option<Vec<Named<User>>>,
 }
 
-/// An entry of `clusters`, `contexts` or `users`. Its value has the key `cluster`, `context` or `user`.
+/// An entry of `clusters`, `contexts` or `users`.
 #[derive(Deserialize)]
 struct Named<T> {
     name: String,
@@ -108,13 +108,13 @@ struct Entry<T> {
     name: String,
     value: T,
     file: PathBuf,
-    /// The entry's field path, such as `users[dev].user`.
-    place: String,
+    /// For example `users[dev].user`.
+    field_path: String,
 }
 
 impl<T> Entry<T> {
     fn location(&self, field: &str) -> Location {
-        Location::new(self.file.display().to_string(), format!("{}.{field}", self.place))
+        Location::new(self.file.display().to_string(), format!("{}.{field}", self.field_path))
     }
 
     fn error(&self, field: &str, cause: &str, fix: &str) -> ConfigError {
@@ -126,8 +126,7 @@ impl<T> Entry<T> {
         self.file.parent().unwrap_or(Path::new("")).join(path)
     }
 
-    /// Returns the certificate or key in the field `NAME-data`, or else in the file given by the field `NAME`, as
-    /// client-go does.
+    /// Returns a certificate or key. The inline field `NAME-data` takes precedence over the path in the field `NAME`.
     fn pem(
         &self,
         name: &str,
@@ -163,8 +162,8 @@ struct Merged {
     users: Vec<Entry<User>>,
 }
 
-/// Reads and merges `files` with `read`, and resolves `context`, or else the `current-context`. As with kubectl,
-/// missing files are skipped as long as at least one file exists.
+/// Reads `files` with `read`, merges them, and builds the configuration for `context` (by default, `current-context`).
+/// As with kubectl, missing files are skipped as long as at least one file exists.
 pub(crate) fn load(
     environment: &Environment<'_>,
     files: &[PathBuf],
@@ -239,7 +238,7 @@ const KEYS: &str = "apiVersion args as as-groups as-uid as-user-extra auth-provi
     tls-server-name token tokenFile user username users";
 
 /// Removes quoted text and the names of duplicate keys from the parser's `message`, because both may be secrets. `text`
-/// is the offending line; its key is appended if it is one of [`KEYS`].
+/// is the offending line; the result names its key only if the key is one of [`KEYS`].
 fn without_values(message: &str, text: &str) -> String {
     let key = text.trim_start_matches([' ', '-', '{']).split(':').next().unwrap_or_default();
     let key = if KEYS.split(' ').any(|known| known == key) { format!(" ({key})") } else { String::new() };
@@ -282,8 +281,8 @@ impl Merged {
 fn add_entries<T: Default>(entries: &mut Vec<Entry<T>>, new: Option<Vec<Named<T>>>, kind: &str, file: &Path) {
     for Named { name, value } in new.into_iter().flatten() {
         if entries.iter().all(|entry| entry.name != name) {
-            let place = format!("{kind}s[{name}].{kind}");
-            entries.push(Entry { name, value: value.unwrap_or_default(), file: file.to_owned(), place });
+            let field_path = format!("{kind}s[{name}].{kind}");
+            entries.push(Entry { name, value: value.unwrap_or_default(), file: file.to_owned(), field_path });
         }
     }
 }
@@ -433,8 +432,7 @@ fn identity(user: &Entry<User>) -> Result<Option<(Pem, Pem)>, ConfigError> {
     Err(user.error(missing, &cause, &format!("set {missing} or {missing}-data")))
 }
 
-/// Chooses how the user authenticates. As in client-go, the order of precedence is: token file, token, password, exec
-/// plugin.
+/// Chooses how the user authenticates. The order of precedence is: token file, token, password, exec plugin.
 fn auth_of(user: &Entry<User>, cluster: &Entry<Cluster>) -> Result<Auth, ConfigError> {
     let value = &user.value;
     let location = |field: &str| user.location(field);

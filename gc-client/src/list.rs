@@ -53,7 +53,7 @@ pub(crate) fn can_continue(token: &str) -> bool {
 }
 
 /// Whether a request failed because the server's watch cache is behind etcd. The server reads the first page of a list
-/// from etcd, but for later pages it waits for the cache and times out. A list without pagination avoids this error.
+/// from etcd, but later pages wait for the cache and can time out. A list without pagination avoids this error.
 pub(crate) fn is_cache_behind(error: &Error) -> bool {
     let message = "Timeout: Too large resource version";
     matches!(error, Error::Status(status) if status.code == 504 && status.message.starts_with(message))
@@ -104,7 +104,7 @@ impl Client {
         self.list_within(resource, namespace, fields, SILENCE_MAX, sink)
     }
 
-    /// Like [`Client::list_fields`], with another timeout for the response headers and for each read.
+    /// Like [`Client::list_fields`], but `silence_max` is the timeout for the response headers and for each read.
     pub(crate) fn list_within(
         &self,
         resource: &ApiResource,

@@ -1,4 +1,4 @@
-//! The client's current connections and credentials, which are renewed when they change.
+//! Holds the client's connection pools and credentials, and replaces them when tokens or certificates are rotated.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
@@ -15,22 +15,22 @@ use crate::{Error, auth};
 
 /// How often token and certificate files are read again. Kubernetes rotates a projected service account token at least
 /// two minutes before it expires, so the client picks up the new token in time.
-const FILES_EVERY: Duration = Duration::from_secs(60);
+const FILE_RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The minimum time between two renewals of rejected credentials, and before a failed exec plugin runs again. Without
-/// it, twenty workers that receive a 401 would run the plugin twenty times.
+/// The minimum time between two renewals of rejected credentials, and before a failed exec plugin runs again. Otherwise
+/// twenty workers that receive a 401 could run the plugin twenty times.
 const REFRESH_PAUSE: Duration = Duration::from_secs(5);
 
 // Each phase of a request has its own timeout. An overall deadline would end watches early.
 
 /// The timeout for opening a connection, unless `Options::response_timeout` is shorter.
-const CONNECT_WITHIN: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for sending the headers of a request, and separately for sending its body.
-const SEND_WITHIN: Duration = Duration::from_secs(30);
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long an idle connection is kept. It is below the API server's idle timeout of 90 s, so that a request does not
 /// race with the server closing the connection.
-const IDLE_AT_MOST: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The default sizes of a socket's input buffer and output buffer.
 const SOCKET_BYTES: (usize, usize) = (PLAINTEXT_BYTES, PLAINTEXT_BYTES);
@@ -41,21 +41,19 @@ const WATCH_SOCKET_BYTES: (usize, usize) = (4 << 10, 1 << 10);
 /// record, which is affordable because few lists are read at once.
 const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
 
-/// The maximum number of idle connections for lists and for watches. Few lists are read at once (see
-/// [`gate`](crate::gate)), and each connection uses 50 KB.
+/// The maximum number of idle connections in the pool for lists, and in the pool for watches. Few lists are read at
+/// once (see [`gate`](crate::gate)), and each connection uses 50 KB.
 const IDLE_STREAMS_MAX: usize = 4;
 
-/// The size limit for response headers. It must be smaller than a connection's input buffer, because ureq mistakes a
-/// full buffer for a closed connection.
+/// The size limit for response headers. It must be smaller than the buffer for unencrypted input, because ureq mistakes
+/// a full buffer for a closed connection.
 const RESPONSE_HEAD_BYTES_MAX: usize = PLAINTEXT_BYTES - 1;
 
 /// The connection pools.
 pub(crate) struct Agents {
     /// For short requests.
     pub(crate) api: ureq::Agent,
-    /// For lists.
     pub(crate) list: ureq::Agent,
-    /// For watches.
     pub(crate) watch: ureq::Agent,
     /// For [`probe`](crate::Client::probe), which needs a connection that no other request uses.
     pub(crate) probe: ureq::Agent,
@@ -76,8 +74,8 @@ pub(crate) struct Snapshot {
     pub(crate) agents: Arc<Agents>,
     /// The `Authorization` header and the impersonation headers.
     pub(crate) headers: Arc<[(HeaderName, HeaderValue)]>,
-    /// Incremented when credentials or certificates change. After a 401, it shows whether they have already been
-    /// renewed since the request was sent.
+    /// Incremented when credentials or certificates change. After a 401, `refresh` uses it to tell whether another
+    /// thread has already renewed the credentials.
     pub(crate) generation: u64,
 }
 
@@ -140,7 +138,7 @@ impl Session {
         {
             self.run_plugin(&mut state, plugin, gate, now)?;
         }
-        if now.saturating_duration_since(state.files_read_at) >= FILES_EVERY {
+        if now.saturating_duration_since(state.files_read_at) >= FILE_RELOAD_INTERVAL {
             self.reread_files(&mut state, now);
         }
         if gate.is_closed() { Err(Error::ShutDown) } else { Ok(state.current.clone()) }
@@ -182,8 +180,7 @@ impl Session {
     /// Switches to the connection pools of `new`, and closes all older connections.
     pub(crate) fn reconnect(&self, new: &Snapshot) {
         let mut state = self.lock();
-        // If the credentials or certificates have changed since `new` was created, `new` is stale, so keep the current
-        // pools.
+        // Keep the current pools if the credentials or certificates have changed since `new` was created.
         if state.current.generation == new.generation {
             let old = std::mem::replace(&mut state.current.agents, new.agents.clone());
             state.retired.push(Arc::downgrade(&old));
@@ -300,11 +297,11 @@ fn build_agents(
             .proxy(proxy.clone())
             .user_agent(&options.user_agent)
             .no_delay(true)
-            .timeout_connect(Some(CONNECT_WITHIN.min(options.response_timeout)))
-            .timeout_send_request(Some(SEND_WITHIN))
-            .timeout_send_body(Some(SEND_WITHIN))
-            .timeout_per_write(Some(SEND_WITHIN))
-            .max_idle_age(IDLE_AT_MOST)
+            .timeout_connect(Some(CONNECT_TIMEOUT.min(options.response_timeout)))
+            .timeout_send_request(Some(SEND_TIMEOUT))
+            .timeout_send_body(Some(SEND_TIMEOUT))
+            .timeout_per_write(Some(SEND_TIMEOUT))
+            .max_idle_age(IDLE_TIMEOUT)
             .max_response_header_size(RESPONSE_HEAD_BYTES_MAX)
             .input_buffer_size(input_bytes)
             .output_buffer_size(output_bytes)
@@ -312,7 +309,7 @@ fn build_agents(
             .max_idle_connections_per_host(idle_max);
         tls::agent(config.build(), connector.clone(), resolver.clone())
     };
-    // Only direct TLS connections can use the socket buffer sizes for lists and watches. Without TLS or with a proxy,
+    // The small socket buffers for lists and watches work only on direct TLS connections. Without TLS or with a proxy,
     // the socket buffers must be large enough for the HTTP headers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // The next list or watch soon reuses an idle connection, so a small pool is enough.
@@ -364,12 +361,12 @@ mod tests {
         let session = Session::new(&config, &Options::default()).unwrap();
         std::fs::write(&path, "new").unwrap();
         assert_eq!(header_after(&session, Duration::from_secs(1)), "Bearer old");
-        assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
+        assert_eq!(header_after(&session, FILE_RELOAD_INTERVAL), "Bearer new");
         // While the file is empty or missing, as after a failed rotation, the last token stays in use.
         std::fs::write(&path, "").unwrap();
-        assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
+        assert_eq!(header_after(&session, FILE_RELOAD_INTERVAL), "Bearer new");
         std::fs::remove_file(&path).unwrap();
-        assert_eq!(header_after(&session, FILES_EVERY), "Bearer new");
+        assert_eq!(header_after(&session, FILE_RELOAD_INTERVAL), "Bearer new");
     }
 
     #[test]

@@ -8,8 +8,8 @@ use crate::{ApiResource, Discovery};
 /// typo.
 const TYPOS_MAX: usize = 2;
 
-/// Returns the served resource whose name is closest to `wanted`. Tolerates a wrong group, a singular or short name,
-/// and typos.
+/// Returns the name of the served resource that is most similar to `wanted`, or `None` if none is similar enough.
+/// Tolerates a wrong group, a singular or short name, and typos.
 pub fn similar_resource(wanted: &str, discovery: &Discovery) -> Option<String> {
     let (name, wanted_group) = wanted.split_once('.').unwrap_or((wanted, ""));
     let distance = |index: usize, candidate: &ApiResource| {

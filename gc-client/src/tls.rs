@@ -191,9 +191,8 @@ pub(crate) fn agent(
     ureq::Agent::with_parts(config, chain, resolver)
 }
 
-/// The TTL of the DNS cache: long enough to avoid a lookup per request, and short enough to notice a new address of the
-/// API server soon.
-const ADDRESSES_FOR: Duration = Duration::from_secs(10);
+/// Long enough to avoid a lookup per request, and short enough to notice a new address of the API server soon.
+const DNS_CACHE_TTL: Duration = Duration::from_secs(10);
 
 /// Caches the server's addresses, since ureq resolves the host for every request, even on an open connection. Stale
 /// addresses are refreshed in the background, so that requests continue during a DNS outage. A clone shares the cache.
@@ -227,7 +226,7 @@ impl Resolver for CachingResolver {
             return self.renew(key, uri, config, timeout);
         };
         let addresses = cached.addresses.clone();
-        if ADDRESSES_FOR <= cached.resolved.elapsed() {
+        if DNS_CACHE_TTL <= cached.resolved.elapsed() {
             cached.resolved = Instant::now();
             drop(last);
             let (resolver, uri, config) = (self.clone(), uri.clone(), config.clone());
@@ -237,7 +236,7 @@ impl Resolver for CachingResolver {
                     log::warn!("cannot resolve {host}: {}; continuing with its old address", explain(&error));
                 }
             };
-            // If no thread can be spawned, the lookup is retried after another `ADDRESSES_FOR`.
+            // If no thread can be spawned, the lookup is retried after another `DNS_CACHE_TTL`.
             _ = std::thread::Builder::new().name("resolve".into()).spawn(renew);
         }
         Ok(addresses)
@@ -307,8 +306,8 @@ impl<In: Transport> Connector<In> for TlsConnector {
     }
 }
 
-/// The buffer size that unencrypted HTTP data needs. A buffer must hold all headers of a response together, and the
-/// longest header of a request, which is the token.
+/// The minimum size of a buffer for unencrypted HTTP data. An input buffer must hold all headers of a response. An
+/// output buffer must hold the longest header of a request, which is the one with the token.
 pub(crate) const PLAINTEXT_BYTES: usize = 8 << 10;
 
 /// Buffers for the decrypted content of a connection. They take no memory before they are used.
@@ -320,8 +319,8 @@ fn plaintext_buffers() -> LazyBuffers {
 /// A TLS connection.
 pub(crate) struct TlsTransport {
     buffers: LazyBuffers,
-    /// Output that has not been sent yet. ureq writes the headers and the body of a request separately. They are
-    /// collected here, so that a small request is sent as one TLS record when ureq starts to wait for the response.
+    /// ureq writes the headers and the body of a request separately. This buffer collects them until ureq waits for the
+    /// response, so that a small request is sent as one TLS record.
     unsent: Vec<u8>,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
 }
@@ -374,7 +373,7 @@ impl TlsTransport {
         Ok(())
     }
 
-    /// Blocks until rustls has plaintext, and passes all buffered input to rustls at once. This is faster than letting
+    /// Passes all buffered input to rustls at once, and blocks until rustls has plaintext. This is faster than letting
     /// rustls read: it would look for a complete record after every 4 KB, and copy the partial record each time.
     fn decrypt(&mut self) -> io::Result<()> {
         let StreamOwned { conn, sock } = &mut self.stream;
@@ -543,7 +542,7 @@ mod tests {
         let resolver = CachingResolver::default();
         let mut addresses = resolver.empty();
         addresses.push("192.0.2.1:443".parse().unwrap());
-        let resolved = Instant::now().checked_sub(ADDRESSES_FOR).unwrap();
+        let resolved = Instant::now().checked_sub(DNS_CACHE_TTL).unwrap();
         let authority = format!("https://{host}");
         let uri = authority.parse().unwrap();
         *resolver.last.lock().unwrap() = Some(CachedAddresses { authority, addresses, resolved });

@@ -34,7 +34,7 @@ pub struct Writer {
     audit_id: String,
 }
 
-/// A check that runs before each write. It returns the reason as an error if writes are currently not allowed.
+/// A check that runs before each write. An error forbids the write and says why.
 type Permission = dyn Fn() -> Result<(), String> + Send + Sync;
 
 impl Writer {
@@ -53,7 +53,8 @@ impl Writer {
         Writer { client, permission: Arc::new(permission), audit_id: String::new() }
     }
 
-    /// A handle to the same writer that sends `audit_id` with each request, for the API server's audit log.
+    /// A handle to the same writer that sends `audit_id` with its requests, for the API server's audit log.
+    /// [`send`](Writer::send) and [`send_ok`](Writer::send_ok) use the ID in their `request` instead.
     #[must_use]
     pub fn with_audit_id(&self, audit_id: &str) -> Writer {
         Writer { audit_id: audit_id.to_owned(), ..self.clone() }
@@ -84,7 +85,7 @@ impl Writer {
         require_success(self.send(request)?)
     }
 
-    /// Patches an object, and returns these `parts` of its updated metadata.
+    /// Patches an object and returns its updated metadata. `parts` determines whether that includes owner references.
     ///
     /// # Errors
     ///
@@ -122,7 +123,7 @@ impl Writer {
         decode_object(&request, &self.send_ok(&request)?)
     }
 
-    /// Deletes one object if it still has the UID and the version in the options.
+    /// Deletes one object if it still has the UID and the resourceVersion in `options`.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! Tests which credentials the client sends, when it renews them, and that errors never leak them.
+//! Checks which credentials the client sends, when it renews them, and that errors never leak them.
 
 use std::time::{Duration, Instant};
 

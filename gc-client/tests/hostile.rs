@@ -20,7 +20,7 @@ fn without_server(text: &str, server: &Server) -> String {
     text.replace(&format!(" at {}", server.url().trim_start_matches("http://")), "")
 }
 
-/// A response with this head and body.
+/// Sends `head` (the status line and headers) and `body`, then closes the connection.
 fn raw(head: &str, body: &[u8]) -> Reply {
     Reply::Close([head.replace('\n', "\r\n").as_bytes(), b"\r\n\r\n", body].concat())
 }
@@ -141,8 +141,8 @@ fn r7_dripping_response_head_times_out() {
     assert!(start.elapsed() < Duration::from_secs(10), "{:?}", start.elapsed());
 }
 
-/// The reflector keeps reading a list that arrives very slowly, because that delays only its own resource. But shutting
-/// down the client must cancel the list.
+/// The reflector waits up to ten minutes for a page that arrives very slowly. Shutting down the client must cancel the
+/// request sooner.
 #[test]
 fn r6_shutdown_ends_slow_list() {
     let client = client(&drip("HTTP/1.1 200 OK\nContent-Type: application/json\n\n", b" "));

@@ -327,7 +327,7 @@ fn r7_endless_body_is_cut_off() {
         .assert_eq(&error.to_string());
 }
 
-/// A request whose response headers are too large must not be retried, and must not be reported as a protocol error.
+/// If the response headers are too large, the client must say so instead of reporting a protocol error or retrying.
 #[test]
 fn r7_too_large_response_head_is_explained() {
     let server = Server::plain(|seen| {
@@ -479,7 +479,7 @@ fn kubernetes_48638_slow_server_keeps_its_connections() {
     assert_eq!(stream.read(&mut [0; 2]).unwrap(), 2);
     is_stalled.store(true, Ordering::SeqCst);
     assert!(matches!(client.probe(&probe, within).unwrap_err(), Error::Transport { .. }));
-    // A new connection got no response either, so the client must leave the stream open: the read only times out.
+    // The probe also failed on a new connection, so the old ones may be alive. The stream must stay open.
     assert_eq!(stream.read(&mut [0; 2]).unwrap_err().kind(), io::ErrorKind::TimedOut);
 }
 

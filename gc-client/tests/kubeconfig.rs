@@ -1,4 +1,4 @@
-//! Valid kubeconfig files, and the errors of invalid ones.
+//! Tests of loading valid and invalid kubeconfig files.
 
 use crate::support::Scratch;
 use crate::support::pki::Authority;

@@ -162,7 +162,8 @@ fn r1_plugin_can_supply_client_certificate() {
     assert_eq!(seen.header("authorization"), "");
 }
 
-/// A server that answers 401 unless the client presents `accepted`, and a client whose files have an older certificate.
+/// Returns a server that answers 401 unless the client presents `accepted`, and a client that still has an old
+/// certificate in `pki/client.crt`.
 fn rotating(scratch: &Scratch, clients: &Authority, accepted: &Leaf) -> (Server, Client) {
     let servers = Authority::new("servers");
     let accepted = der(&accepted.certificate).to_vec();

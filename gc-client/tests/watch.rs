@@ -21,7 +21,7 @@ fn pods() -> ApiResource {
     ApiResource { resource: "pods".into(), kind: "Pod".into(), ..config_maps() }
 }
 
-/// Options with short waits.
+/// Options with small pages and short waits.
 fn quick() -> ReflectorOptions {
     ReflectorOptions {
         page_size: 2,
@@ -55,7 +55,7 @@ fn cut(content_type: &str, body: &[u8]) -> Reply {
     Reply::Close([head(content_type), chunk(body)].concat())
 }
 
-/// A response that sends `body` and then hangs.
+/// A response that hangs after `body`.
 fn hang(content_type: &str, body: &[u8]) -> Reply {
     Reply::Hang([head(content_type), chunk(body)].concat())
 }
@@ -373,7 +373,7 @@ fn r6_shutdown_wakes_watch() {
         hanging.recv().unwrap();
         closer.shut_down();
     });
-    // With a timeout of an hour, only the shutdown can end the watch.
+    // The reflector checks for a stop only once an hour, so the shutdown itself must wake the watch.
     let options = ReflectorOptions { watch_within: Duration::from_secs(3600), ..quick() };
     let mut failures = Vec::new();
     Reflector::new(client, pods(), options).run(&stopped, &mut |event| {
@@ -401,7 +401,7 @@ fn s5_unreachable_server_is_retried() {
     assert_eq!(failures, 4);
 }
 
-/// A Job with this phase.
+/// A Job in JSON, with `phase` as its `status.phase`.
 fn job(name: &str, resource_version: &str, phase: &str) -> String {
     format!(
         r#"{{"metadata":{{"name":"{name}","namespace":"ns","uid":"u-{name}","resourceVersion":"{resource_version}"}},"spec":{{"template":{{}}}},"status":{{"phase":"{phase}"}}}}"#
@@ -593,10 +593,11 @@ fn s5_reflectors_retry_when_an_outage_ends() {
     assert!(start.elapsed() < Duration::from_secs(10), "{:?}", start.elapsed());
 }
 
-/// The responses that make a reflector fall back to listing `namespaces` one by one.
+/// The responses that make a reflector fall back to listing `namespaces` one by one: the failed cluster-wide lists, the
+/// check in kube-system, and the list of namespaces.
 fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
-    // The fallback must not depend on the error message, which a tenant controls. The body here is plain text, because
-    // the client does not parse a Status with a very long message either.
+    // The fallback must not depend on the error message, which a tenant controls. The body is plain text, which is also
+    // how the client treats an oversized Status.
     let body = "cannot decode rpc error: x";
     let failures = (0..failed_lists).map(|_| json(500, "", body));
     failures.chain([list(&[], "1", ""), list(namespaces, "1", "")]).collect()
@@ -634,8 +635,8 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
     "#]].assert_eq(&reflect(script));
 }
 
-/// The third list of the whole cluster has a slow first page and then fails. It is not sent again until all namespaces
-/// can be listed.
+/// The third cluster-wide list fails slowly: its first page takes three seconds. The reflector must not retry it after
+/// the first round of lists by namespace, but only after the second, in which every namespace can be listed.
 #[test]
 fn s11_slow_failure_is_not_repeated_each_round() {
     let (empty, failure) = (|| list(&[], "1", ""), || status(500, "InternalError"));

@@ -1,9 +1,9 @@
 //! Objects in foreground deletion that block each other in a cycle (D3).
 //!
 //! Such a cycle is a deadlock. Usually the garbage collector prevents it by making an object's references non-blocking
-//! before deleting the object (D9). But a user can delete the objects of a cycle in the foreground, an object can own
-//! itself, and two workers can race to close a cycle. The attempt for the last object then finds the cycle in the
-//! graph, and makes that object's references to owners in the cycle non-blocking.
+//! before deleting the object (D9). A cycle can still form if a user deletes the objects in the foreground, if an
+//! object owns itself, or if two workers race. The attempt for the object that entered foreground deletion last then
+//! finds the cycle in the graph, and makes that object's references to owners in the cycle non-blocking.
 
 use std::collections::VecDeque;
 
@@ -15,8 +15,8 @@ use hashbrown::{HashMap, HashSet};
 /// other.
 const REFERENCES_MAX: usize = 10_000;
 
-/// The owners that a node in foreground deletion blocks, and that directly or indirectly wait for this node. The UIDs
-/// are sorted.
+/// The sorted UIDs of the owners that are deadlocked with `node`, which is in foreground deletion: `node` blocks them,
+/// and they block `node`, directly or indirectly.
 pub(crate) fn owners_in_a_cycle(node: Node<'_>) -> Vec<Uid> {
     let mut blockers = blockers_of_indirect_owners(node);
     let (mut in_cycle, mut to_do) = (HashSet::new(), vec![node.uid()]);
@@ -31,8 +31,9 @@ pub(crate) fn owners_in_a_cycle(node: Node<'_>) -> Vec<Uid> {
     owners
 }
 
-/// Follows blocking references from `node` to its owners and their owners, and returns the dependents through which
-/// each object was reached. Most objects have fewer owners than dependents, so this direction is the cheaper one.
+/// Follows blocking references from `node` to its owners and their owners. Maps each owner to the dependents through
+/// which the search reached it. Searching upwards is cheaper, because objects have few owners but can have many
+/// dependents.
 ///
 /// The search is breadth-first, so it finds the shortest cycles before it ends at [`REFERENCES_MAX`].
 fn blockers_of_indirect_owners(node: Node<'_>) -> HashMap<Uid, Vec<Uid>> {

@@ -17,16 +17,14 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// The request timeout is the duration of the slowest recent request times this factor, so that requests to a slow
 /// resource can still succeed.
 const TIMEOUT_FACTOR: u32 = 4;
-/// How long a late request increases the timeout of its resource, and how long a namespace counts as slow after its
-/// last request.
+/// How long slowness is remembered: for the timeout of a resource, for slow namespaces, and for slow objects.
 const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
 /// After each answer, a resource counts as healthy for this long, and its requests may occupy all workers.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 /// The interval between probe requests to a broken resource.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a namespace must wait after a failed request or an unanswered probe before it may send its own probe to a
-/// broken resource. Namespaces need their own probes, because one tenant with many failing objects could use up the
-/// shared probes.
+/// A namespace may send its own probe to a broken resource this long after its last failed request or unanswered probe.
+/// Shared probes are not enough, because one tenant with many failing objects could use them all.
 const NAMESPACE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// A resource counts as broken if more than this many requests in a row fail quickly. Without this limit, all objects
 /// of a large cascade would be retried again and again.
@@ -47,7 +45,7 @@ const CIRCUITS_MAX: usize = 10_000;
 const NAMESPACES_MAX: usize = 10_000;
 /// The maximum number of names in [`SlowObjects`]. A full set is cleared.
 const SLOW_OBJECTS_MAX: usize = 1_000;
-/// How long a namespace keeps its place in [`Circuit::waiting`] without asking again.
+/// An entry in [`Circuit::waiting`] expires if its namespace does not call `admit` again within this time.
 const WAITS_FOR: Duration = Duration::from_millis(200);
 /// A namespace counts as slow if its average response time exceeds this.
 const SLOW_AFTER: Duration = Duration::from_millis(750);
@@ -56,22 +54,23 @@ const SLOW_AFTER: Duration = Duration::from_millis(750);
 ///
 /// | The resource | Requests in flight |
 /// |---|---|
-/// | has answered within the last second | as many as there are workers |
-/// | has received no request lately | half of the free workers |
-/// | does not answer, or has answered 429 | one more each second or after `Retry-After`, up to an eighth of the free workers |
+/// | is healthy: it has answered within the last second | as many as there are workers |
+/// | has not answered within the last second, but is not broken | half of the free workers |
+/// | is broken: it hangs, keeps failing, or has answered 429 | probes, up to an eighth of the free workers |
 ///
-/// A worker is free unless it waits for a resource in one of the last two states of the table.
+/// A worker is free unless it waits for a resource that is not healthy. A probe is a request that tests whether a
+/// broken resource works again. One is sent each second, or after `Retry-After`.
 ///
 /// A resource may seem broken although only the objects of one tenant fail. Therefore, every other namespace may still
-/// have one request in flight, for as long as its requests are answered (F2). If the tenant's requests fail quickly,
-/// the other namespaces share half of the free workers instead.
+/// have one request in flight, for as long as its requests are answered (F2). If the tenant's requests fail quickly
+/// instead of hanging, the other namespaces share half of the free workers.
 ///
-/// If a resource has the maximum number of requests in flight, the next free place goes to the waiting namespace with
-/// the fewest of them (F2).
+/// If a resource has the maximum number of requests in flight, the waiting namespace with the fewest requests in flight
+/// sends the next one (F2).
 ///
 /// A tenant can also create objects that the API server needs seconds to change. Therefore, all slow namespaces
-/// together may use half of the workers (F2). The limit is shared and not per namespace, because all namespaces are
-/// slow when the API server is overloaded.
+/// together may use half of the workers, or three quarters while one of them has less than its fair share (F2). The
+/// limit is not per namespace, because all namespaces are slow when the API server is overloaded.
 ///
 /// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
 /// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
@@ -103,8 +102,8 @@ pub struct CircuitBreaker {
 pub enum Admission {
     /// Send the request, and report its result with [`CircuitBreaker::finish`] or [`CircuitBreaker::finish_read`].
     Send,
-    /// The resource answers, but has the maximum number of requests in flight. Ask again when one of them has ended, and
-    /// at least every 100 ms.
+    /// The resource answers, but has the maximum number of requests in flight. Ask again when one of them has ended,
+    /// and at least every 100 ms.
     Wait,
     /// Return the item to the queue. The resource does not answer, or too many workers are already waiting for slow
     /// namespaces or for other resources.
@@ -119,11 +118,11 @@ pub enum Admission {
 /// How a request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestEnd {
-    /// The resource works. This includes the responses 404 and 409.
+    /// The server answered with a success, or with a 4xx other than 429.
     Answered,
-    /// There was a 5xx, or no answer.
+    /// The server answered with a 5xx, or did not answer.
     Failed,
-    /// There was a 429 that asks for this delay.
+    /// The server answered with 429 and asked for this delay.
     Busy(Duration),
     /// The request was not sent.
     NotSent,
@@ -134,8 +133,7 @@ pub enum RequestEnd {
 struct Circuit {
     /// The send time and namespace of each request in flight, oldest first.
     in_flight: Vec<(Duration, String)>,
-    /// The namespaces that wait for a place in `in_flight`, oldest first, each with the time when it last asked.
-    /// Entries expire after [`WAITS_FOR`].
+    /// The namespaces that wait to send a request, oldest first, each with the time of its last call of `admit`.
     waiting: Vec<(Duration, String)>,
     answered_at: Option<Duration>,
     /// The number of consecutive failures, not counting late requests.
@@ -164,7 +162,7 @@ struct Circuit {
 #[derive(Clone, Copy, Debug, Default)]
 struct Unanswered {
     at: Duration,
-    /// True if the request has failed. False if it was sent as a probe and has no answer yet.
+    /// Whether a request has failed since the entry was added. False if the namespace has only sent probes.
     has_failed: bool,
 }
 
@@ -172,13 +170,13 @@ struct Unanswered {
 #[derive(Clone, Debug, Default)]
 struct SlowObjects {
     names: HashSet<String>,
-    /// The send time of the read of such an object that is in flight.
+    /// When the read in flight was sent, if one of these objects is being read.
     read_sent_at: Option<Duration>,
     ended_at: Duration,
     postponed: Postponed,
 }
 
-/// How fast the requests for the objects of a namespace are answered.
+/// The average response time of one namespace's requests.
 #[derive(Clone, Debug, Default)]
 struct ResponseTime {
     average: Duration,
@@ -260,8 +258,8 @@ impl CircuitBreaker {
                 false => circuit.competing_requests(namespace) < (free / 2).max(1),
             };
             if !has_place && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
-                // The resource is broken, so its requests in flight will probably fail. Postpone the item instead of
-                // blocking a worker until they end.
+                // The resource is broken for other namespaces, so the requests in flight will probably fail. Postpone
+                // the item instead of blocking a worker until they end.
                 return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
             }
             return circuit.send_if(has_place, namespace, now);
@@ -286,8 +284,8 @@ impl CircuitBreaker {
         circuit.send_if(true, namespace, now)
     }
 
-    /// Whether several namespaces send requests to `resource`, or wait to do so. If so, all waiting threads should ask
-    /// again when a request begins or ends, because only those of one namespace may get the next place.
+    /// Whether several namespaces send requests to `resource`, or wait to do so. If so, the caller should wake all
+    /// waiting threads when a request begins or ends, because it does not know which namespace may send next.
     pub fn is_contended(&self, resource: &ApiResource) -> bool {
         self.circuits.get(resource).is_some_and(|circuit| {
             let mut namespaces =
@@ -379,7 +377,7 @@ impl CircuitBreaker {
         }
     }
 
-    /// How many resources do not answer.
+    /// The number of broken resources.
     pub fn broken_len(&self, now: Duration) -> usize {
         self.circuits.values().filter(|circuit| circuit.is_broken(now)).count()
     }
@@ -464,8 +462,8 @@ impl Circuit {
         (now.saturating_sub(ended_at) < SLOWNESS_LASTS).then_some(took)
     }
 
-    /// Whether the resource is broken. A request that is late but still in flight is enough, because its timeout may be
-    /// a minute away.
+    /// Whether the resource is broken. A late request counts while it is still in flight, because waiting for its
+    /// timeout could take a minute.
     fn is_broken(&self, now: Duration) -> bool {
         self.broken_since.is_some() || self.has_late_request(now)
     }

@@ -22,8 +22,8 @@ use crate::{Outcome, OwnerReference, State};
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
 
-/// The highest configurable cascade limit. Counting a cascade holds the state lock, so it stops after this many owner
-/// references, which take a few milliseconds to read.
+/// The highest configurable cascade limit. A count also stops after this many owner references, because it holds the
+/// state lock. Reading that many takes a few milliseconds.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
 /// The maximum number of owners per object whose cascades are checked against the limits. Only a hostile object has
@@ -35,9 +35,9 @@ const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
 /// Owners with a longer UID are exempt from cascade limits. Real UIDs have 36 bytes, so such an owner never existed and
 /// cannot have been deleted by mistake.
 const UID_BYTES_MAX: usize = 256;
-/// The maximum number of stored counts of allowed cascades. If they are cleared, the cascades are counted again.
+/// The maximum number of entries in [`Cascades::admitted`]. A full map is cleared, which only causes recounts.
 const ADMITTED_MAX: usize = 1_000;
-/// The maximum number of held cascades. If one is evicted, its next deletion causes a new count.
+/// The maximum number of held cascades. An evicted cascade is counted again before any of its objects is deleted.
 const HELD_MAX: usize = 1_000;
 /// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every
 /// renewal of the Lease.
@@ -49,8 +49,8 @@ const RELEASED_MAX: usize = 10_000;
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 /// An object of a held cascade is checked again after this time, even if nobody has released the cascade.
 const HELD_DELAY: Duration = Duration::from_secs(300);
-/// How long restored objects wait before the first is deleted, because a backup tool creates them gradually. If their
-/// cascade is then allowed, its count stays valid for the same time.
+/// How long the restored objects of a namespace are kept before the first one is deleted, because a backup tool creates
+/// them gradually. If their cascade is then within the limits, its count stays valid for the same time.
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
 /// The maximum number of namespaces in [`Cascades::restored`]. If the map is full, restored objects in other namespaces
 /// are retried after [`RESTORE_LASTS`].
@@ -71,7 +71,7 @@ pub struct CascadeLimit {
     /// The maximum number of objects in a cascade. It must not exceed [`CASCADE_LIMIT_MAX`].
     pub objects: usize,
     /// A cascade that exceeds `objects` is still allowed if it covers at most this percentage of the matching objects
-    /// in the cluster.
+    /// in the cluster, and does not exceed [`CASCADE_LIMIT_MAX`].
     pub percent: usize,
 }
 
@@ -102,8 +102,8 @@ pub struct HeldCascade {
     /// Whether the hold was inherited from a previous leader. The cascade may be within the limits now.
     #[serde(default)]
     pub is_inherited: bool,
-    /// The object count of the last release that was refused or is used up. That release stays invalid even if the
-    /// cascade shrinks, because a user may be rescuing the cascade's objects.
+    /// The number of objects in the last release that was too small or is used up. That release stays invalid even if
+    /// the cascade shrinks, because a user may be rescuing the cascade's objects.
     pub refused: Option<usize>,
 }
 
@@ -118,8 +118,7 @@ impl HeldCascade {
     /// shell.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
-        // The suggested release must differ from the refused one, which stays invalid. If the counts are equal, add
-        // one.
+        // If the refused release has the same count, add one: an identical release would be ignored.
         let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
         key.chars()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '/'))
@@ -152,12 +151,12 @@ pub(crate) struct Cascades {
     held: HashMap<Root, Held>,
     /// The releases that are in effect, by [`HeldCascade::key`].
     released: HashMap<String, Release>,
-    /// The namespaces with restored objects that were not counted yet.
+    /// The namespaces whose restored objects are waiting for [`RESTORE_LASTS`] to pass, or for the count that follows.
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
     groups: OwnerGroups,
-    /// The objects of released cascades with several owners, until all of them are deleted. The map needs no limit,
-    /// because only a manual release adds an entry.
+    /// The objects of each released `Root::Kind` or `Root::Restored` cascade, until all of them are deleted. The map
+    /// needs no limit, because only a manual release adds an entry.
     #[serde(with = "crate::recording::pairs")]
     released_objects: HashMap<Root, HashSet<Uid>>,
     /// The owners of restored objects that an attempt has found absent, but that are still virtual nodes in the graph.
@@ -165,7 +164,7 @@ pub(crate) struct Cascades {
     pruned_at: Duration,
 }
 
-/// What the objects of a cascade have in common.
+/// Identifies a cascade by what its objects have in common.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 enum Root {
     /// The owner's UID and namespace. The namespace is empty if the owner is cluster-scoped or its kind is not served.
@@ -227,7 +226,7 @@ impl Release {
         self.left.saturating_sub(self.in_flight.len())
     }
 
-    /// Subtracts the dependents that were deleted, and returns how many objects are left.
+    /// Subtracts the deleted dependents from the budget, and returns the remaining budget.
     fn subtract_deleted(&mut self, graph: &Graph) -> usize {
         let deleted = self.in_flight.extract_if(|uid| graph.get(uid).is_none_or(Node::is_being_deleted));
         self.left = self.left.saturating_sub(deleted.count());
@@ -360,8 +359,8 @@ impl State {
         namespace: &str,
         size: CascadeSize,
     ) -> HeldCascade {
-        // Record a cluster-wide cascade without a namespace, because no tenant can cause one. Held cascades are evicted
-        // by namespace, so a tenant cannot get it evicted by creating many held cascades.
+        // A cluster-wide cascade, which no tenant can cause, is recorded without a namespace. Otherwise a tenant could
+        // get it evicted by creating many held cascades in the dependent's namespace.
         let is_cluster_wide = match root {
             Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
             Root::Kind(_) => true,
@@ -451,8 +450,8 @@ impl State {
             || !self.cascades.released_objects.is_empty()
     }
 
-    /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` contains the
-    /// keys of cascades, each with the highest allowed number of objects, as in `KEY:5001,KEY:20`.
+    /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such
+    /// as `KEY:5001,KEY:20`: each [`HeldCascade::key`] is followed by the number of objects that may be deleted.
     ///
     /// A cascade that has shrunk stays held: somebody may be rescuing its objects one by one.
     pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {

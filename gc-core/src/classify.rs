@@ -163,7 +163,7 @@ impl State {
         self.graph.get(owner).is_some_and(|owner| is_orphaning_in(owner, namespace))
     }
 
-    /// Whether the owner in a reference was deleted with the policy Orphan.
+    /// Whether the owner in a reference is being deleted, or was deleted, with the Orphan policy.
     pub(crate) fn is_orphaned(&self, reference: &OwnerReference, item_namespace: &str) -> bool {
         let uid = Uid::new(&reference.uid);
         // Check the graph first: the cache may have evicted an owner that still has the finalizer `orphan`.
@@ -183,7 +183,7 @@ impl State {
     }
 
     /// Whether the graph alone shows that an item needs no work (D17): all of its references name existing owners, and
-    /// none of these owners waits for its dependents.
+    /// none of these owners waits for its dependents or orphans them.
     pub(crate) fn all_owners_alive(&self, item: &Node<'_>) -> bool {
         item.named_owners().all(|(reference, owner)| {
             matches!(owner, OwnerState::Observed(owner) if self.is_alive(&owner, reference, item.namespace()))
@@ -241,14 +241,14 @@ impl State {
     }
 }
 
-/// Whether `owner` is orphaning its dependents in `namespace`. They lose all references with its UID, even those with a
-/// wrong name or kind. Checks and patches must agree on this, or a patch could remove a reference that a check relied on.
+/// Whether `owner` is orphaning its dependents in `namespace`. Only the UID of a reference matters, not its name or
+/// kind. Owner checks and patches must both use this rule, or a patch could remove a reference that a check relied on.
 pub(crate) fn is_orphaning_in(owner: Node<'_>, namespace: &str) -> bool {
     owner.is_orphaning() && ["", namespace].contains(&owner.namespace())
 }
 
-/// Whether `name` can be used as a segment of a request path (`IsValidPathSegmentName` in apimachinery). Names from
-/// owner references need this check, because they can contain any text.
+/// Whether `name` is short enough for a request and is a valid path segment (`IsValidPathSegmentName` in apimachinery).
+/// Names from owner references need this check, because they can contain any text.
 pub(crate) fn is_possible_name(name: &str) -> bool {
     let escaped_len =
         || name.bytes().map(|byte| if byte.is_ascii_alphanumeric() { 1 } else { 3 }).sum::<usize>();

@@ -22,8 +22,8 @@ const LONG_NAMES_BYTES_MAX: usize = 1 << 20;
 /// other dependents must not be affected (kubernetes/kubernetes#65200).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct CoordinateCache<V> {
-    /// By UID, so that a lookup needs no owned coordinate. A UID has several coordinates only if an owner reference is
-    /// wrong.
+    /// Keyed by UID, so that a lookup needs no owned coordinate. A UID has several coordinates only if an owner
+    /// reference is wrong or names another API version.
     by_uid: HashMap<Uid, Vec<Entry<V>>>,
     len: usize,
     capacity: usize,
@@ -121,7 +121,7 @@ impl<V> CoordinateCache<V> {
     /// of the scan. Namespaces with few entries are exempt, so that no tenant can evict the entries of others.
     fn remove_oldest(&mut self) {
         let mut used = self.uses_in_large_namespaces();
-        // Never evict the more recently used half of the candidates.
+        // Evict at most about half of the candidates.
         let last = (self.len / 8).min(used.len() / 2);
         let (_, &mut newest_removed, _) = used.select_nth_unstable(last);
         let removed: HashSet<u64> = used.into_iter().filter(|used| *used <= newest_removed).collect();

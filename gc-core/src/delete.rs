@@ -1,4 +1,4 @@
-//! Decides whether one object of the graph is garbage, and executes the decision one request at a time (D1 to D17).
+//! Decides whether an object (the *item*) is garbage, and executes the decision one request at a time (D1 to D17).
 
 use std::time::Duration;
 
@@ -23,10 +23,11 @@ use crate::{
 const OWNERS_AHEAD_MAX: usize = 1_000;
 /// An object with more owner references than this is read from the API server instead of copied from the graph.
 const COPIED_REFERENCES_MAX: usize = 1_000;
-/// The maximum number of decisions in one attempt, if the object keeps changing (D11). After that, the item returns to
-/// the queue with back-off.
+/// The maximum number of decisions in one attempt, if the item or its owners keep changing (D11). After that, the item
+/// returns to the queue with back-off.
 const DECISIONS_MAX: u32 = 10;
-/// How long an attempt may read absent owners between the read of a waiting owner and the DELETE.
+/// If the read of a waiting owner is older than this, the item's dangling references are removed before the DELETE
+/// (D9).
 const WAITING_DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// The retry delay while it is unknown whether an owner's kind still exists. Usually the reason is that the CRD watch
@@ -63,7 +64,7 @@ pub struct DeleteAttempt {
     has_unblocked: bool,
     /// Whether this attempt only checks a dependent before it is orphaned; see [`DeleteAttempt::before_release`].
     is_before_release: bool,
-    /// The UID of the owner that kept the item alive in the last decision. Only set before a release.
+    /// The UID of an existing owner whose reference the last patch kept. Only set if `is_before_release` is true.
     solid_owner: Option<String>,
     /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
@@ -86,7 +87,7 @@ enum Stage {
     Start,
     ReadItem(Item),
     ReadOwner(Item, Decision),
-    /// Reads the owner in the reference with this index, which keeps the item alive.
+    /// Confirms that the owner that keeps the item alive still exists (D8). The number is the index of its reference.
     ConfirmOwner(Item, Decision, usize),
     /// Removes owner references (D8), or makes them non-blocking before the deletion (D9).
     PatchReferences(Item, Decision),
@@ -145,7 +146,8 @@ impl DeleteAttempt {
         Some(DeleteAttempt { is_before_release: true, stage, evidence, ..attempt })
     }
 
-    /// Whether an attempt from [`DeleteAttempt::before_release`] relies on an owner that it has found earlier.
+    /// Whether this attempt has found an existing owner that keeps the item alive. Always false unless the attempt was
+    /// created by [`DeleteAttempt::before_release`].
     pub(crate) fn has_solid_owner(&self) -> bool {
         self.solid_owner.is_some()
     }
@@ -176,8 +178,8 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::ReadItem(Item { is_virtual: true, .. }))
     }
 
-    /// Whether the reply to the request in flight must have the owner references of its object. If not, the caller may
-    /// skip them to save memory (F3).
+    /// Whether the attempt needs the owner references in the next reply. If not, the caller may skip them to save
+    /// memory (F3).
     pub fn needs_owner_references(&self) -> bool {
         match &self.stage {
             Stage::ReadOwner(..) | Stage::ConfirmOwner(..) => false,
@@ -481,7 +483,7 @@ impl DeleteAttempt {
         let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
         let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
         // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
-        // of them as orphaned. Otherwise a wrong reference could count as an unreadable owner that keeps the item alive.
+        // of them as orphaned. Otherwise a wrong reference could count as an unreadable owner and keep the item alive.
         if checked.iter().any(|it| it.uid == reference.uid && state.is_orphaned(it, namespace)) {
             return Known::Class(Class::Orphaned);
         }
@@ -489,8 +491,8 @@ impl DeleteAttempt {
             Known::Class(Class::Solid) if decision.is_graph_stale => {
                 state.classify_without_graph(reference, namespace)
             }
-            // If another version of the kind is served, read the owner in that version. Otherwise a late watch could show
-            // this owner's deletion after the patch, and the orphan would then be garbage.
+            // If another version of the kind is served, read the owner in that version. If the owner is gone and its
+            // reference stayed, the orphaned item would be deleted as soon as a watch reported the owner's deletion.
             Known::KindNotServed if decision.is_orphaned => {
                 state.owner_target(reference, namespace).map_or(Known::KindNotServed, Known::NeedsRead)
             }
@@ -524,8 +526,8 @@ impl DeleteAttempt {
                 }
                 if is_waiting { Class::Waiting } else { Class::Solid }
             }
-            // The owner was read in another API version than the reference names, so the reply does not prove that it is
-            // absent (D7). `Orphaned` removes the reference, but never deletes the item.
+            // The owner was read in another API version than the reference names, so the reply does not prove that it
+            // is absent (D7). `Orphaned` removes the reference, but never deletes the item.
             Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true }
                 if state.owner_coordinate(reference, namespace).is_none() =>
             {
@@ -577,7 +579,8 @@ impl DeleteAttempt {
             && !self.is_before_release
             && let Some(indexes) = decision.dangling_after_slow_reads(state.now())
         {
-            // Without these references, nothing would show that the object belongs to a held cascade (R5).
+            // Check for a held cascade first (R5). Once the dangling references are removed, nothing shows that the
+            // item belongs to the cascades of those owners.
             if let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
             {
                 return Step::Done(held);
@@ -605,8 +608,8 @@ impl DeleteAttempt {
         }
     }
 
-    /// Reads the owner that keeps the item alive (D8). This is the last request before the patch, and the verdict is
-    /// already fixed. If this owner exists, it was therefore not deleted before any owner that the patch removes.
+    /// Reads the owner that keeps the item alive (D8). This read comes after the verdict and directly before the patch.
+    /// So if it finds the owner, that owner was not deleted before any owner whose reference the patch removes.
     fn confirm_owner(&mut self, state: &State, item: Item, decision: Decision, index: usize) -> Step {
         let reference = decision.live.owner_references.get(index);
         let Some(target) = reference.and_then(|it| state.owner_target(it, &item.target.namespace)) else {
@@ -687,8 +690,8 @@ impl DeleteAttempt {
         }
     }
 
-    /// D11, D15: the only place where the garbage collector creates a delete request, always with UID and
-    /// resourceVersion preconditions. If the object's cascade is held, the deletion is postponed (R5).
+    /// The only place where the garbage collector creates a delete request, always with UID and resourceVersion
+    /// preconditions (D11, D15). If the object's cascade is held, the deletion is postponed (R5).
     fn delete(&mut self, state: &mut State, item: Item, decision: Decision, policy: Propagation) -> Step {
         if decision.live.resource_version.is_empty() || decision.live.uid.is_empty() {
             return retry(format!(
@@ -742,9 +745,9 @@ impl Decision {
         }
     }
 
-    /// The index of an existing owner, if the item loses a reference to an orphaning or waiting owner. If the existing
-    /// owner is gone after all, the orphan would become garbage (O1), or the waiting owner would go too early (D3).
-    /// `None` if an owner is unreadable, because its reference keeps the item alive.
+    /// The index of the existing owner to confirm before a reference to an orphaning or waiting owner is removed. If
+    /// the graph were wrong about it, an orphaned item would become garbage (O1), or the waiting owner would be deleted
+    /// too early (D3). `None` if an owner is unreadable, because its reference keeps the item alive.
     fn owner_to_confirm(&self) -> Option<usize> {
         let is_at_risk = self.classes.iter().any(|class| matches!(class, Class::Orphaned | Class::Waiting));
         self.classes
@@ -769,8 +772,8 @@ impl Decision {
         self.has_unreadable_owner = true;
     }
 
-    /// The indexes of the dangling references, if reading them took so long that a waiting owner may have changed its
-    /// policy. They are removed first, so that the next attempt reads only the waiting owners.
+    /// The indexes of the dangling references, if reading their owners took so long that a waiting owner may have
+    /// changed its policy. The caller removes these references, so that the next attempt reads only the waiting owners.
     fn dangling_after_slow_reads(&self, now: Duration) -> Option<Vec<usize>> {
         let mut facts = self.classes.iter().zip(&self.facts);
         facts.find(|(class, fact)| **class == Class::Waiting && fact.since + WAITING_DELAY_MAX < now)?;
@@ -779,7 +782,6 @@ impl Decision {
         (!dangling.is_empty()).then_some(dangling)
     }
 
-    /// Adds the class of the next owner reference.
     fn add(&mut self, class: Class, source: FactSource, since: Duration) {
         self.is_graph_stale &= class != Class::Solid;
         self.classes.push(class);

@@ -4,8 +4,8 @@
 //! be wrong. Two rules prevent decisions on such facts:
 //!
 //! - When a watch notices the restore, a new *epoch* begins, and evidence from earlier epochs is void.
-//! - A restore takes longer than [`PROOF_AGE_MAX`], so it cannot happen between two responses that are less than
-//!   that time apart. If two consecutive facts are further apart, the evidence has *expired*.
+//! - A restore takes longer than [`PROOF_AGE_MAX`], so it cannot happen between two facts that are at most that far
+//!   apart. If the earlier facts are older than that when the next response arrives, the evidence has *expired*.
 
 use std::time::Duration;
 
@@ -16,13 +16,13 @@ use serde::{Deserialize, Serialize};
 /// before a restore cannot cause the deletion of a restored owner's dependents (S7).
 pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
 /// How long a read that found an owner in foreground deletion is trusted, and may be reused for other dependents. The
-/// time is short, because a second DELETE can change the policy to Orphan, after which no dependent should be deleted.
-/// It covers about one read and one delete, which is enough for many dependents to share the read.
+/// time is only about as long as one read and one delete, because a second DELETE can change the owner's policy to
+/// Orphan, after which no dependent should be deleted.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
-/// Why an attempt ends if its evidence has expired.
+/// The reason for a retry if an attempt's evidence has expired.
 pub(crate) const EVIDENCE_EXPIRED: &str = "the server answers so slowly that earlier reads have expired";
-/// Why an attempt ends if its evidence is from an earlier epoch.
+/// The reason for a retry if an attempt's evidence is from an earlier epoch.
 pub(crate) const EVIDENCE_VOID: &str = "the server was restored from a backup: earlier reads no longer count";
 
 /// The age of one or several facts about the objects on the API server, and the epoch to which they belong.
@@ -53,8 +53,8 @@ impl Evidence {
         self.has_expired
     }
 
-    /// The time from which the age of the evidence is measured: when its latest request was sent, or the time of an
-    /// older fact that was added later.
+    /// The time from which the age of the evidence is measured: when the latest answered request was sent. If an
+    /// older fact was added after that answer, this is the time of that fact.
     pub fn since(self) -> Duration {
         self.since
     }
@@ -64,7 +64,7 @@ impl Evidence {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Clock {
     now: Duration,
-    /// When the current event was received. Never later than `now`.
+    /// When the watch event that is being applied was received. Never later than `now`.
     received_at: Duration,
     epoch: u64,
 }

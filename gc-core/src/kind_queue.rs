@@ -28,7 +28,7 @@ pub(crate) struct KindQueue {
 }
 
 impl KindQueue {
-    /// Number of items, and of the kinds that they wait for.
+    /// The number of items, and the number of kinds that they wait for.
     pub(crate) fn len(&self) -> (usize, usize) {
         (self.items.len(), self.kinds.len())
     }
@@ -68,15 +68,15 @@ impl KindQueue {
         let key = (api_version.to_owned(), kind.to_owned());
         let kind = Arc::clone(self.kinds.get_or_insert_with(&key, |key| Arc::new(key.clone())));
         let before = self.items.insert(uid.clone(), kind);
-        // If the item was waiting for another kind, drop that kind when no item needs it any more. The two remaining
-        // references are then `self.kinds` and `before`.
+        // If the item was waiting for another kind, drop that kind unless other items wait for it. A count of 2 means
+        // that only `self.kinds` and `before` refer to it.
         if let Some(before) = before.filter(|before| Arc::strong_count(before) == 2) {
             self.kinds.remove(&before);
         }
     }
 
     /// Removes and returns the items that no longer have to wait, sorted by UID. `is_decided` returns whether a kind is
-    /// now served or permanently removed.
+    /// now served or permanently removed. Items that have left the graph are dropped.
     pub(crate) fn take_served(&mut self, graph: &Graph, is_decided: impl Fn(&str, &str) -> bool) -> Vec<Uid> {
         let mut served = Vec::new();
         self.items.retain(|uid, awaited| {
@@ -109,8 +109,8 @@ impl KindQueue {
     }
 }
 
-/// Whether `node` or one of its owners has the given kind. For a node that is orphaning its dependents, owners are
-/// ignored. Such a node waits for a dependent's kind, and must be requeued in case that dependent is gone.
+/// Whether `node` or one of its owners has the given kind. An orphaning node never waits for an owner's kind. It may
+/// wait for a dependent's kind, but then this returns false so that it is requeued: the dependent may be gone by now.
 fn needs_kind(node: &Node<'_>, api_version: &str, kind: &str) -> bool {
     let is_own = node.api_version() == api_version && node.kind() == kind;
     let mut references = node.named_owners();

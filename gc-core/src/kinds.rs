@@ -14,7 +14,7 @@ use crate::classify::is_possible_name;
 pub struct Kinds {
     /// The resources by apiVersion, then by kind. Nested maps allow lookups with borrowed strings.
     by_api_version: HashMap<String, HashMap<String, Arc<ApiResource>>>,
-    /// By group, then by kind: the resource in its preferred version, if there is one.
+    /// The resources by group, then by kind. Each is in its preferred version, if that version serves the kind.
     by_group: HashMap<String, HashMap<String, Arc<ApiResource>>>,
     /// Group and kind of resources that are defined but currently not served.
     unserved: HashSet<(String, String)>,
@@ -23,7 +23,7 @@ pub struct Kinds {
 impl Kinds {
     /// Builds the mapping from every served version of every resource, without subresources. Two resources of the same
     /// version can have the same kind, like OpenShift's `templates` and `processedtemplates`. Then the first one is
-    /// used, so resources that can be read and deleted must come first (D18).
+    /// used, so the caller must put resources that can be listed, watched and deleted first (D18).
     pub fn new(resources: impl IntoIterator<Item = ApiResource>) -> Kinds {
         let mut kinds = Kinds::default();
         for resource in resources {

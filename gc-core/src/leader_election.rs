@@ -5,7 +5,7 @@
 //!
 //! Clocks of different machines are never compared. A candidate takes over a Lease that has not changed for
 //! `leaseDurationSeconds` by its own clock. The leader stops earlier: [`Timing::renew_deadline`] after it *sent* its
-//! last successful renewal. The difference leaves time for writes in flight to finish.
+//! last successful renewal. The gap between the two durations leaves time for writes in flight to finish.
 //!
 //! ```
 //! use std::time::Duration;
@@ -137,7 +137,7 @@ impl LeaderElector {
         self.leader_until.is_some_and(|until| now < until)
     }
 
-    /// Until when this instance may write without another renewal.
+    /// The time until which this instance may write without another renewal.
     pub fn leader_until(&self) -> Option<Duration> {
         self.leader_until
     }
@@ -147,14 +147,14 @@ impl LeaderElector {
         self.observed.as_ref().map(|(lease, _)| lease.holder.as_str()).filter(|holder| !holder.is_empty())
     }
 
-    /// Until when this instance may assume that there is a leader. `None` if nobody holds the Lease.
+    /// The time until which this instance may assume that there is a leader. `None` if nobody holds the Lease.
     pub fn known_until(&self) -> Option<Duration> {
         let (lease, changed_at) = self.observed.as_ref().filter(|(lease, _)| !lease.holder.is_empty())?;
         // Add `renew_deadline` as a grace period, for the next leader to take over and for this instance to notice.
         Some(*changed_at + self.expires_after(lease) + self.timing.renew_deadline)
     }
 
-    /// The next request, or how long to wait for it.
+    /// The next request, or the time at which it is due.
     pub fn next(&mut self, now: Duration) -> Next {
         if now < self.next_at {
             return Next::Wait(self.next_at);
@@ -216,7 +216,7 @@ impl LeaderElector {
     }
 
     /// Schedules the creation of a missing Lease. If another instance held the Lease before it was deleted, waits until
-    /// it would have expired, because that instance may write until its next renewal fails.
+    /// the Lease would have expired, because that instance may write until its next renewal fails.
     fn missing(&mut self, now: Duration) {
         let free_at = match &self.observed {
             Some((lease, changed_at)) if self.leader_until.is_none() => {

@@ -57,7 +57,7 @@ pub const FOREGROUND_FINALIZER: &str = "foregroundDeletion";
 /// The finalizer that the API server adds for an orphaning deletion.
 pub const ORPHAN_FINALIZER: &str = "orphan";
 
-/// The next step of an attempt. Each controller has its own type of outcomes.
+/// The next step of an attempt. `T` is the outcome type, which differs between controllers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step<T = Outcome> {
     /// Send this request once, without retries, and pass its reply to the attempt's next step.
@@ -73,14 +73,14 @@ pub enum Outcome {
     Forget(Why),
     /// Add these nodes to the attempt-to-delete queue, and forget the item (D3).
     Enqueue(Vec<Uid>),
-    /// Pass this finding to [`State::apply`], in order with other changes of the graph (G2, G9), and forget the item.
+    /// Pass this finding to [`State::apply`], in sequence with the graph's other changes (G2, G9), and forget the item.
     Found(Finding),
     /// Add the item again with exponential back-off (D14).
     Retry(String),
     /// Add the item again after this delay, for example to confirm that an object is absent (D16), or because the
     /// server is overloaded. The next attempt makes a new decision, because the current decision may be stale by then.
     RetryAfter(Duration, String),
-    /// No resource serves this kind (yet). The [`State`] keeps the item, and [`State::set_kinds`] returns it when the
+    /// No resource serves this kind (yet). The [`State`] keeps the item, and [`State::set_kinds`] requeues it when the
     /// kind is served (D7, D17). Forget the item.
     WaitForKind {
         /// For example `example.com/v1`.
@@ -95,15 +95,15 @@ pub enum Outcome {
 pub enum Finding {
     /// No object has this coordinate, according to a read.
     Absent(Coordinate, Evidence),
-    /// The item is a virtual node (known only from owner references) and cannot be read. Either its coordinate is
-    /// invalid, or its kind is not served and other dependents refer to its UID by a readable coordinate.
+    /// The item cannot be read at this coordinate. Either the coordinate is invalid, or its kind is not served and
+    /// other dependents refer to the same UID by a readable coordinate.
     Impossible(Coordinate),
 }
 
-/// Why nothing has to be done for an item.
+/// Why nothing more has to be done for an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Why {
-    /// D1: the item has left the graph, or it was virtual and has been observed since.
+    /// D1: the item has left the graph.
     LeftGraph,
     /// D1: the item is being deleted, and does not wait for the garbage collector.
     BeingDeleted,
@@ -124,9 +124,9 @@ pub enum Why {
     /// D6: an owner reference can never be resolved. The item is cluster-scoped and the owner's kind is namespaced, or
     /// the owner's name is invalid.
     UnresolvableOwner,
-    /// S9: some of the item's metadata could not be read. It is checked again after it has changed.
+    /// S9: some of the item's metadata could not be read. The item is checked again when it changes.
     Malformed,
-    /// R4: a dry run changes nothing. The item is checked again after it has changed.
+    /// R4: a dry run changes nothing. The item is checked again when it changes.
     DryRun,
     /// The object does not exist any more.
     Gone,

@@ -2,10 +2,10 @@
 //! the owner's finalizer (O1, O2).
 //!
 //! Once the owner is gone, nothing on the server says that its dependents were meant to stay, and a stale watch may
-//! have missed some of them. So before the finalizer is removed, a *search* lists all kinds on the server. It must find
-//! no dependents, unless somebody keeps adding new ones (O3). The search runs after the owner is read, because until
-//! that read the user may have changed the policy and created dependents. The patch that removes the finalizer has the
-//! resourceVersion of that read as a precondition.
+//! have missed some of them. So the finalizer stays until a *search*, which lists all kinds on the server, finds no
+//! dependents, or until `LATE_ROUNDS_MAX` is reached (O3). The owner is read before the search, and the patch that
+//! removes the finalizer has the resourceVersion of that read as a precondition. The patch therefore fails if the user
+//! has changed the policy since the search began.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,11 +28,11 @@ use crate::{
 /// The maximum number of dependents in one batch of releases, and in one search result. The limit bounds memory: an
 /// owner may have 100,000 dependents, and each release takes a few hundred bytes.
 const RELEASES_MAX: usize = 1_000;
-/// A batch of releases is also full when the dependents' names reach this total length. The name of a single Role can
-/// take thousands of bytes (F3).
+/// A batch of releases from the graph is also full when the dependents' names reach this total length. The name of a
+/// single Role can take thousands of bytes (F3).
 const RELEASED_NAME_BYTES_MAX: usize = 256 << 10;
-/// The maximum number of rounds in which one attempt releases new dependents. After that, the owner returns to the
-/// queue with back-off.
+/// The maximum number of rounds in one attempt. A round releases the dependents that were found since the previous
+/// round. After the last round, the owner returns to the queue with back-off.
 const ROUNDS_MAX: u32 = 10;
 /// After this many rounds of releases, the attempt searches the server for dependents, even if the graph still has new
 /// ones.
@@ -75,8 +75,8 @@ impl From<Step> for OrphanStep {
     }
 }
 
-/// Lists all objects that may be dependents of an owner. The lists must be consistent reads (without a resourceVersion)
-/// that begin after the search was requested.
+/// Tells the caller what to list in order to find an owner's dependents. The lists must be consistent reads (without a
+/// resourceVersion) that begin after the search was requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DependentSearch {
     /// The owner's UID.
@@ -107,8 +107,8 @@ impl FoundDependents {
 
     /// Adds a dependent that the search has found.
     pub fn add(&mut self, dependent: Coordinate, is_malformed: bool) {
-        // Skip duplicates, and names that cannot be used in a request. Otherwise objects that can never be released
-        // could fill the result.
+        // Skip a repeat of the previous dependent. Also skip names that cannot be used in a request, because objects
+        // that can never be released could otherwise fill the result.
         let is_skipped = !is_possible_name(&dependent.name) || self.dependents.last() == Some(&dependent);
         if is_malformed && is_possible_name(&dependent.name) {
             self.malformed = Some(dependent);
@@ -239,7 +239,7 @@ impl OrphanAttempt {
         }
     }
 
-    /// Releases the dependents that the graph has. If there are none, reads the owner.
+    /// Releases the dependents that are in the graph. If there are none, begins to remove the owner's finalizer.
     fn start(&mut self, state: &mut State) -> OrphanStep {
         let owner = match state.graph().get(&self.uid) {
             None => return done(Why::LeftGraph),
@@ -264,10 +264,10 @@ impl OrphanAttempt {
         self.remove_finalizer(state, removal, None)
     }
 
-    /// Releases the dependents that the graph has. `None` when there are none.
+    /// Begins a round that releases the dependents in the graph. Returns `None` if there are none.
     fn release_known(&mut self, state: &State, owner: &Coordinate) -> Option<OrphanStep> {
-        // One malformed dependent is enough to keep the owner. Trying all of them at each retry would let a tenant keep
-        // the state locked (F2).
+        // Try only one malformed dependent, since one is enough to block the owner. Trying all of them at each retry
+        // would let a tenant keep the state locked (F2).
         let blocker = self
             .unreleased_dependents(state)
             .find(|it| it.is_malformed() && !state.is_impossible(&it.coordinate()));
@@ -395,8 +395,8 @@ impl OrphanAttempt {
         }
     }
 
-    /// The last check before the finalizer is removed. Returns an outcome if the finalizer must stay. The
-    /// resourceVersion precondition of the patch cannot detect new dependents.
+    /// Returns an outcome if the finalizer must stay. This is checked just before the patch, because the patch's
+    /// resourceVersion precondition cannot detect new dependents.
     fn keeps_finalizer(&self, state: &mut State) -> Option<Outcome> {
         if state.graph().get(&self.uid).is_none() {
             return Some(Outcome::Forget(Why::LeftGraph));
@@ -434,9 +434,9 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
     Some(dependent.owners().any(|it| it == owner))
 }
 
-/// Whether the dependent has owners that are not orphaning it, and that must be checked first. If they are gone, their
-/// references must be removed too, or the dependent would be garbage collected after its release. Always false for a
-/// terminating or malformed dependent.
+/// Whether the dependent has owners that are not orphaning it. If such an owner is gone, the release must remove its
+/// reference too, or the dependent would be garbage collected afterwards. Always false for a terminating or malformed
+/// dependent.
 fn has_other_owners(dependent: Node<'_>) -> bool {
     let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if is_orphaning_in(owner, dependent.namespace()));
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
@@ -452,7 +452,7 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
 fn has_many_lost_owners(state: &State, dependent: &Uid, releasing: &Uid) -> bool {
     let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
     let Some(node) = node else { return false };
-    // The references that are not classified here may name deleted owners.
+    // References beyond the limit are not looked up, so assume that they name deleted owners.
     let mut has_lost_owner = node.named_owners().nth(CLASSIFIED_OWNERS_MAX).is_some();
     for reference in node.owner_references().take(CLASSIFIED_OWNERS_MAX) {
         let owner = Uid::new(&reference.uid);
@@ -510,8 +510,8 @@ fn stays(owner: &Coordinate, Wait { delay, reason }: Wait) -> OrphanStep {
     OrphanStep::Done(Outcome::RetryAfter(delay, format!("{owner} stays: {reason}")))
 }
 
-/// Removes the references to an orphaning owner from one dependent (O1, D12). The same patch also removes other owners
-/// that cannot keep the dependent alive.
+/// Removes the references to an orphaning owner from one dependent (O1, D12). The same patch also removes references to
+/// owners that are absent or in foreground deletion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReleaseAttempt {
     dependent: Coordinate,
@@ -590,8 +590,8 @@ impl ReleaseAttempt {
         }
     }
 
-    /// Returns a reason if a restore or a change of policy may have ended the orphaning. The check of the other owners
-    /// could otherwise count this owner as existing.
+    /// Returns a reason to stop if the owner may no longer be orphaning its dependents, after a restore or a change of
+    /// policy. `CheckOwners` could otherwise mistake this owner for one that keeps the dependent alive.
     fn reason_to_stop(&self, state: &State) -> Option<&'static str> {
         if state.clock.is_void(self.evidence) {
             return Some(EVIDENCE_VOID);
@@ -601,8 +601,8 @@ impl ReleaseAttempt {
         (!is_orphaning).then_some(POLICY_CHANGED)
     }
 
-    /// Chooses between a check of the other owners and a patch from the graph. The choice is made as late as possible,
-    /// because the other owners can change their policy while this attempt waits in its batch.
+    /// Decides whether to check the other owners first, or to patch without reading the dependent. This is decided as
+    /// late as possible, because the other owners can change their policy while this attempt waits in its batch.
     fn start(&mut self, state: &mut State) -> Step {
         // Without a numeric resourceVersion in the graph, only a read shows that the graph is current.
         let needs_check =
@@ -631,7 +631,8 @@ impl ReleaseAttempt {
     ) -> Step {
         match attempt.step(state, state.now(), reply) {
             Step::Call(Request::Delete { .. }) => Step::Done(Outcome::Retry(POLICY_CHANGED.into())),
-            // The unreadable reference may name this owner, and may be all that keeps the dependent alive.
+            // The check could not resolve an owner reference. That reference may name this owner, and removing it could
+            // get the dependent garbage collected.
             Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner))
                 if !state.is_orphaning(&self.owner, &self.dependent.namespace) =>
             {
@@ -647,8 +648,8 @@ impl ReleaseAttempt {
                 step
             }
             step @ Step::Done(Outcome::Retry(_) | Outcome::RetryAfter(..)) => step,
-            // Keep the references to other orphaning owners. They may have been deleted after the solid owner, so their
-            // releases must check again.
+            // Remove only this owner. The solid owner may have been deleted since the check, so the releases for other
+            // orphaning owners must check again.
             Step::Done(_) if attempt.has_solid_owner() => {
                 self.start_patch(state, OrphaningOwners::only(self.owner.clone()), None)
             }

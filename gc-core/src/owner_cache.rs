@@ -1,4 +1,4 @@
-//! Bounded caches of what reads and watches have reported about owners. An evicted entry costs another read.
+//! Bounded caches of what reads and watches have reported about owners.
 
 use std::time::Duration;
 
@@ -13,8 +13,7 @@ use crate::coordinate_cache::CoordinateCache;
 const WAITING_OWNERS_MAX: usize = 1_000;
 /// Size of the cache of owners that were deleted with the Orphan policy. It protects dependents that are observed late.
 const ORPHANED_OWNERS_MAX: usize = 5_000;
-/// Size of the cache of absences that wait for a second read to confirm them (D16). Workers need far fewer entries at a
-/// time.
+/// Size of the cache of absences that wait for a second read to confirm them (D16).
 const UNCONFIRMED_MAX: usize = 10_000;
 
 /// The minimum time between a read that finds no object and the second read that confirms the absence (D16). The delay
@@ -166,9 +165,9 @@ impl OwnerCache {
         }
     }
 
-    /// Clears the caches after a restore from a backup (S7). `orphaned` is kept, because it can only prevent deletions.
-    /// If kube-apiserver was restored, the entries of `orphaned` are reset, because the restore may have rolled back
-    /// resourceVersions and policy changes.
+    /// Clears the caches after a restore from a backup (S7), except `orphaned`, which can only prevent deletions. Its
+    /// entries lose their resourceVersions and policy changes, which the restore may have rolled back, unless only an
+    /// aggregated API was restored.
     pub(crate) fn begin_epoch(&mut self, is_aggregated: bool) {
         self.absent.clear();
         self.waiting.clear();

@@ -13,11 +13,11 @@ use serde_json::{Value, json};
 use crate::classify::is_orphaning_in;
 use crate::{ObjectMeta, OwnerReference, PatchType, PatchedField, Request, State, Target};
 
-/// An object with more owner references than this gets JSON patches. For a strategic merge patch, even of a single
-/// reference, the API server compares the references with each other, which takes it half a minute for 10,000 of them.
+/// An object with more owner references than this gets JSON patches. To apply any strategic merge patch, the API server
+/// compares all references with each other, which takes half a minute for 10,000 references.
 const STRATEGIC_REFERENCES_MAX: usize = 500;
-/// The maximum number of owner references or finalizers that a JSON patch edits one by one. For more edits, the object
-/// is read and the whole list is replaced. API servers accept at most 10,000 operations, and copy the list for each.
+/// The maximum number of owner references or finalizers that a JSON patch edits one by one. For more edits, the whole
+/// list is replaced. API servers accept at most 10,000 operations, and copy the list for each operation.
 const EDITS_MAX: usize = 1_000;
 
 /// A change of an owner reference.

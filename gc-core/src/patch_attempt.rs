@@ -23,7 +23,7 @@ pub(crate) enum Change {
     RemoveFinalizer(&'static str),
     /// Removes the references to these owners (O1).
     RemoveOwners(OrphaningOwners),
-    /// Makes the references to these owners non-blocking (D3). The UIDs must be sorted.
+    /// Makes the references to these owners non-blocking, to break a cycle. The UIDs must be sorted.
     Unblock(Vec<Uid>),
 }
 

@@ -235,7 +235,7 @@ fn meta_of(node: Node<'_>) -> ObjectMeta {
     }
 }
 
-/// Selects the objects whose history a [`Replay`] reports. An empty UID or name selects nothing.
+/// Selects the objects whose history a [`Replay`] reports, by UID or by name. An empty `uid` or `name` is ignored.
 #[derive(Clone, Debug, Default)]
 pub struct Subject {
     /// The UID of the object.

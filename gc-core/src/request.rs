@@ -145,7 +145,8 @@ impl Reply {
     pub fn from_error(target: &Target, error: &Error) -> Reply {
         let status = match error {
             Error::Status(status) => status,
-            // Retries cannot help if the kind has no real objects. A ComponentStatus, for example, has no UID.
+            // A resource that cannot be watched may have no stored objects, so a retry would not help. For example, a
+            // ComponentStatus never has a UID.
             Error::Decode { .. } if !target.resource.can_watch => return Reply::Refused(error.to_string()),
             _ => return Reply::Failed(error.to_string()),
         };

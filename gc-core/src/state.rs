@@ -44,8 +44,8 @@ impl Default for Options {
     }
 }
 
-/// Everything that decisions depend on. The caller protects it with one lock, which is held for a few milliseconds at
-/// most, and never during a request.
+/// Everything that the garbage collector's decisions depend on. The caller protects it with one lock, which must never
+/// be held during a request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct State {
     pub(crate) clock: Clock,
@@ -244,7 +244,7 @@ impl State {
         self.graph.begin_list(source);
     }
 
-    /// Completes a list, and removes the objects that it did not contain from the graph.
+    /// Completes a list. Objects of this source that were not in the list are removed from the graph.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.watches.end_list(source);
         self.delete_unlisted(self.clock.received_at(), effects, |graph, effects| {
@@ -259,7 +259,7 @@ impl State {
         listed: &BTreeSet<String>,
         effects: &mut Vec<Effect>,
     ) {
-        // Timestamp the proofs of absence with the start of the list. Listing can take minutes, during which the server
+        // The proofs of absence get the time at which the list began. Listing can take minutes, during which the server
         // may be restored from a backup (S7).
         let Some(began_at) = self.watches.end_list_by_namespace(source, listed, self.clock.now()) else {
             return;
@@ -283,14 +283,15 @@ impl State {
         self.terminating.forget_absent(&self.graph);
     }
 
-    /// Registers or replaces the watch of a resource. Its objects are read, patched and deleted through this resource,
-    /// because two resources may have the same kind (D18). Owners in foreground deletion keep their finalizer until
-    /// every registered watch is caught up (O3).
+    /// Registers or replaces the watch of a resource. The watch's objects are read, patched and deleted through
+    /// `resource`, even if another resource has the same kind (D18). Owners in foreground deletion wait a limited time
+    /// for registered watches to catch up (O3).
     pub fn begin_watch(&mut self, source: SourceId, resource: ApiResource) {
         self.watches.begin(source, resource, self.clock.now());
     }
 
-    /// Records that a watch is open. It first replays the changes since the list or since the previous watch.
+    /// Records that a watch is open. It is not caught up yet, because the server first sends the changes that it
+    /// missed.
     pub fn open_watch(&mut self, source: SourceId) {
         self.watches.open(source, self.clock.now());
     }
@@ -378,8 +379,8 @@ impl State {
     }
 
     /// Begins a new epoch, because the server was restored from a backup and may hold deleted objects again (S7).
-    /// Earlier evidence becomes invalid, and running attempts end with a retry. The caller must list everything again
-    /// before it steps another attempt.
+    /// Earlier evidence becomes invalid, and running attempts end with a retry. The caller must list the restored
+    /// resources again, and after a restore of kube-apiserver must run no attempt until then.
     ///
     /// If only an aggregated API was restored, `group` is its API group. The graph then keeps its proofs of absence for
     /// owners in other groups: if their kind is no longer served, nothing else could prove that they are gone.
@@ -408,7 +409,7 @@ impl State {
     }
 
     /// The outcome of an attempt whose read found no object. If the graph still has the object, its watch gets time to
-    /// report the deletion: a spurious 404 must not abandon a finalizer or cause the deletion of dependents (D16).
+    /// report the deletion. A wrong 404 could otherwise leave a finalizer in place or get dependents deleted (D16).
     pub(crate) fn gone(&mut self, coordinate: &Coordinate, target: &Target, evidence: Evidence) -> Outcome {
         if self.graph.get(&coordinate.uid).is_none() {
             return Outcome::Forget(Why::Gone);

@@ -4,9 +4,9 @@ use std::hash::Hash;
 
 use hashbrown::HashMap;
 
-/// Shrinks a table to its length plus 25%, which keeps rehashing rare. Call it after changing the table. Otherwise the
-/// tombstones of removed entries eventually double a table that is more than half full, even if its length stays the
-/// same.
+/// Shrinks a table, but leaves room for 25% more entries, so that rehashing is rare. Call this after each change.
+/// Otherwise the tombstones of removed entries make a table that is more than half full double in size, even if its
+/// length stays the same.
 pub(crate) fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
     table.shrink_to(table.len() + table.len() / 4);
 }

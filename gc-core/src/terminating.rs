@@ -1,4 +1,4 @@
-//! The objects that are being deleted, and what they wait for (R14).
+//! Tracks the objects that are being deleted and what they wait for, to show them on the live page (R14).
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ const HOLDERS_MAX: usize = 50;
 /// The maximum number of example objects per holder.
 const NAMED_MAX: usize = 10;
 
-/// Objects that are being deleted and wait for the same controller.
+/// A finalizer, and the terminating objects that wait for its removal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Holder {
@@ -90,7 +90,7 @@ impl Terminating {
         self.objects.remove(uid);
     }
 
-    /// Drops the objects that are gone or no longer terminating after a relist.
+    /// Forgets the objects that are no longer in `graph` or no longer terminating. Call this after a list.
     pub fn forget_absent(&mut self, graph: &Graph) {
         self.objects.retain(|uid, _| graph.get(uid).is_some_and(Node::is_being_deleted));
     }
@@ -101,8 +101,8 @@ impl Terminating {
 }
 
 impl State {
-    /// Groups the objects that may have been terminating for at least a minute by the finalizer that blocks them. The
-    /// group with the oldest object comes first.
+    /// Groups terminating objects by finalizer, and omits those that are known to have waited for less than a minute.
+    /// The group with the longest wait comes first.
     pub fn holders(&self, now: Duration) -> Vec<Holder> {
         let mut waiting: BTreeMap<&str, Vec<(Duration, Node<'_>)>> = BTreeMap::new();
         for (uid, deletion) in &self.terminating.objects {

@@ -1,4 +1,4 @@
-//! Decides whether an object is kept, loses owner references or is deleted, as a pure function.
+//! A pure function that decides whether to keep an object, remove some of its owner references, or delete it.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +17,7 @@ pub enum Class {
     #[serde(rename = "inForegroundDeletion")]
     Waiting,
     /// The owner is being deleted, or was deleted, with the Orphan policy. The dependent is kept and its reference is
-    /// removed. This covers dependents that were observed only after the others had been orphaned
+    /// removed, even if a watch reports the dependent only after the owner's other dependents were orphaned
     /// (kubernetes/kubernetes#131307).
     #[serde(rename = "orphaned")]
     Orphaned,
@@ -28,9 +28,9 @@ pub enum Class {
 pub struct Facts<'a> {
     /// One class for each owner reference of the live object, in order.
     pub classes: &'a [Class],
-    /// Whether the object has dependents in the graph.
+    /// Whether the object has dependents in the graph, or may have some that are not listed yet (S11).
     pub has_dependents: bool,
-    /// Whether any dependent of the object is in foreground deletion.
+    /// Whether a dependent of the object is in foreground deletion. The two may then be in an ownership cycle (D9).
     pub has_dependent_in_foreground_deletion: bool,
     /// The propagation policy that the finalizers of the live object imply ([`policy_of_finalizers`]).
     pub finalizer_policy: Propagation,

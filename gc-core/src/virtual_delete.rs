@@ -27,26 +27,26 @@ impl State {
             }
             Finding::Impossible(coordinate) => coordinate,
         };
-        let is_left = |node: Node<'_>| node.is_virtual() && node.coordinate() == *coordinate;
-        if self.graph.get(&coordinate.uid).is_some_and(is_left) {
+        let is_unmoved = |node: Node<'_>| node.is_virtual() && node.coordinate() == *coordinate;
+        if self.graph.get(&coordinate.uid).is_some_and(is_unmoved) {
             self.choose_coordinate(coordinate, effects);
         }
     }
 
-    /// Moves a virtual node to the next coordinate after `last` that needs a read, wrapping around (G9). Absent and
-    /// invalid coordinates are skipped, so that the node is not retried for ever (D17).
+    /// Moves a virtual node to the next coordinate after `last` that needs a read, wrapping around (G9). It skips
+    /// absent coordinates and impossible ones, which no object can have (D6), so that the node is not retried for ever
+    /// (D17).
     ///
-    /// If all coordinates are absent, the node is deleted. If some are invalid and the rest are absent, the node stays
-    /// at an invalid coordinate. A valid reference that is added later then has a different coordinate than the node,
-    /// which triggers a check.
+    /// If all coordinates are absent, the node is deleted. If some are impossible and the rest are absent, the node
+    /// stays at an impossible one. A valid reference that is added later then differs from the node, which triggers a
+    /// check.
     fn choose_coordinate(&mut self, last: &Coordinate, effects: &mut Vec<Effect>) {
         let node = self.graph.get(&last.uid).into_iter();
         let mut coordinates: Vec<Coordinate> = node.flat_map(Node::coordinates).collect();
         coordinates.sort_unstable();
         let next = coordinates.partition_point(|coordinate| coordinate <= last);
         coordinates.rotate_left(next);
-        // The time of the oldest proof that was used.
-        let (mut since, mut absent) = (self.now(), 0);
+        let (mut oldest_proof, mut absent) = (self.now(), 0);
         let (mut impossible, mut last_absent) = (None, None);
         for coordinate in coordinates {
             if self.is_impossible(&coordinate) {
@@ -60,7 +60,7 @@ impl State {
                 let coordinate = self.cluster_scoped(&coordinate).unwrap_or(coordinate);
                 return self.graph.choose_coordinate(&coordinate, effects);
             };
-            since = since.min(absent_since);
+            oldest_proof = oldest_proof.min(absent_since);
             absent += 1;
             last_absent = Some(coordinate);
         }
@@ -70,7 +70,7 @@ impl State {
             self.graph.choose_coordinate(&coordinate, &mut Vec::new());
         }
         if !has_impossible {
-            self.change(since, effects, |graph, effects| graph.virtual_delete_all(&last.uid, effects));
+            self.change(oldest_proof, effects, |graph, effects| graph.virtual_delete_all(&last.uid, effects));
         }
     }
 
@@ -87,8 +87,8 @@ impl State {
             .or_else(|| cluster_scoped.and_then(|coordinate| self.owners.absent_since(&coordinate)))
     }
 
-    /// The coordinate without its namespace, if the kind is cluster-scoped. A coordinate inherits the namespace of the
-    /// dependent, whatever the owner's scope.
+    /// The coordinate without its namespace, if the kind is cluster-scoped. A coordinate from an owner reference has
+    /// the dependent's namespace even if the owner has none.
     fn cluster_scoped(&self, coordinate: &Coordinate) -> Option<Coordinate> {
         let is_namespaced = self.kinds.is_namespaced(&coordinate.api_version, &coordinate.kind)?;
         (!is_namespaced).then(|| Coordinate { namespace: String::new(), ..coordinate.clone() })

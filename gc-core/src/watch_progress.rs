@@ -12,8 +12,8 @@
 //!
 //! - After a complete list, T is the start of the list.
 //! - Once a watch has been open for [`REPLAYED_WITHIN`], each event or bookmark moves T to its arrival time.
-//! - Such a watch also counts as caught up while it is silent. This can be wrong: a dead connection is noticed only
-//!   when a bookmark is overdue.
+//! - A watch that has been open for that long also counts as caught up while it is silent. This can be wrong: a dead
+//!   connection is noticed only when a bookmark is overdue.
 //! - When a watch ends normally, T is shortly before its end. This can be wrong too: a server with a stale cache also
 //!   ends watches normally, and the missing events arrive only in the next watch.
 //!
@@ -32,8 +32,8 @@ use crate::ApiResource;
 use crate::tables::shrink;
 use crate::watches::expected::Defines;
 
-/// The assumed maximum time for a new watch to replay the events since its starting resourceVersion, and for the
-/// delivery of an event.
+/// The code assumes that a new watch replays all missed events within this time, and that no event takes longer to
+/// arrive.
 const REPLAYED_WITHIN: Duration = Duration::from_secs(1);
 /// The initial delay before an owner is checked again, if it waits for a closed watch or a kind that cannot be listed.
 /// The delay grows to an eighth of the time waited, up to [`CHECK_AGAIN_MAX`].
@@ -43,7 +43,7 @@ const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
 /// seconds) plus the time to reconnect.
 const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
 /// If listing a resource namespace by namespace (S11) takes longer than this, owners in foreground deletion stop
-/// waiting for it. Otherwise each level of a cascade could wait three times as long as the list takes.
+/// waiting for the resource. Otherwise each level of a cascade could wait three times as long as the list takes.
 const LIST_BY_NAMESPACE_MAX: Duration = Duration::from_secs(5);
 /// An owner that was deleted with the Orphan policy gets a warning after it has waited this long.
 const LONG_WAIT: Duration = Duration::from_secs(10);
@@ -70,13 +70,13 @@ struct Watch {
     /// When the current list began.
     list_began_at: Option<Duration>,
     caught_up_to: Option<Duration>,
-    /// The result of the last time that the resource was listed namespace by namespace (S11).
+    /// The last list that was made namespace by namespace (S11).
     #[serde(default)]
     by_namespace: Option<ListByNamespace>,
     /// When the previous watch ended. `None` if it failed or was not caught up.
     ended_at: Option<Duration>,
-    /// True if owners in foreground deletion do not wait for this watch: one of them has timed out waiting for it, or
-    /// its last list by namespace took too long. It is reset when the watch catches up, or after a faster list.
+    /// True if owners in foreground deletion do not wait for this watch: an owner has timed out waiting for it, or its
+    /// last list by namespace was too slow. The flag is cleared when the watch catches up, or after a faster list.
     is_given_up: bool,
 }
 
@@ -84,7 +84,7 @@ struct Watch {
 struct ListByNamespace {
     began_at: Duration,
     listed: BTreeSet<String>,
-    /// The namespaces that were listed last time, but not this time. Owners in these namespaces wait for one more list.
+    /// The namespaces that the previous list covered, but this one did not. Owners in them wait for one more list.
     newly_failed: BTreeSet<String>,
 }
 
@@ -101,7 +101,7 @@ struct Open {
 struct Waiting {
     /// When the owner was first checked. It was deleted before this time.
     since: Duration,
-    /// How long the owner has waited, excluding pauses while the API server was unreachable.
+    /// How long the owner has waited. Time after `check_again_at` does not count, so a pause cannot cause a timeout.
     waited: Duration,
     checked_at: Duration,
     check_again_at: Duration,
@@ -243,8 +243,8 @@ impl WatchProgress {
         }
     }
 
-    /// Returns true if no CRD or APIService defines a kind in `group` that is missing from discovery. Returns false
-    /// while the CRD or APIService watch is behind, because the answer is then unknown.
+    /// Whether it is certain that `group` has no expected kind that is missing from discovery (D7). This is not certain
+    /// while the watch of CRDs or APIServices is behind.
     pub(crate) fn is_undefined(&self, group: &str, now: Duration) -> bool {
         let mut defining = self.watches.values().filter(|watch| Defines::of(&watch.resource).is_some());
         defining.all(|watch| watch.behind(now, now).is_none())
@@ -307,9 +307,9 @@ impl WatchProgress {
     }
 
     /// Returns a `Wait` if `owner` must keep its `foregroundDeletion` finalizer, because a watch has not caught up to
-    /// the time of the owner's first check. The wait times out after 45 seconds, and ignores kinds that were never
-    /// listed: startup already waited for them (S4). The caller checks again after reading the owner, and then calls
-    /// [`WatchProgress::forget`].
+    /// the time of the owner's first check. The wait times out after 45 seconds. It ignores kinds that were never
+    /// listed, because startup already waited for them (S4). Call [`WatchProgress::forget`] once the finalizer is
+    /// removed.
     pub(crate) fn check_foreground(&mut self, owner: &Uid, namespace: &str, now: Duration) -> Option<Wait> {
         let waiting = self.waiting(owner, now, false);
         let mut behind = Vec::new();
@@ -359,7 +359,7 @@ impl WatchProgress {
         shrink(&mut self.owners);
     }
 
-    /// Some of the kinds that block owners deleted with the Orphan policy, as `resource.group`.
+    /// The names of up to five kinds that orphaning owners wait for, followed by "N more" if there are others.
     pub fn waited_for(&self) -> Vec<String> {
         if self.orphaning_len() == 0 {
             return Vec::new();
@@ -436,8 +436,8 @@ impl Watch {
         let Some(open) = self.open.take() else { return };
         let is_replayed = open.since + REPLAYED_WITHIN <= now;
         if is_replayed {
-            // A failed connection may have been dead for a long time. So after a failure, the watch counts as caught up
-            // only to the time when it opened.
+            // A failed connection may have been dead for a long time. So a failure advances the watch only to the time
+            // when it opened, unless an event has already advanced it further.
             self.catch_up(if is_normal { now.saturating_sub(REPLAYED_WITHIN) } else { open.since });
         }
         self.ended_at = (is_normal && (is_replayed || open.continues)).then_some(now);
@@ -473,7 +473,7 @@ mod tests {
         Duration::from_millis(milliseconds)
     }
 
-    /// Creates a tracker with a pod watch and a widget watch, both opened at t = 2 s.
+    /// A pod watch and a widget watch, both listed at t = 1 s and opened at t = 2 s.
     fn open() -> WatchProgress {
         let mut progress = WatchProgress::default();
         for (source, kind) in [(PODS, "pods"), (WIDGETS, "widgets.example.com")] {
@@ -607,7 +607,7 @@ mod tests {
         assert_eq!(foreground(&mut progress, "r", s(203)), Some(1_000));
     }
 
-    /// The owner is checked before and after it is read. The second check does not begin a new wait.
+    /// An attempt checks the watches before and after it reads the owner. The second check must not begin a new wait.
     #[test]
     fn o3_both_checks_of_an_owner_share_one_time() {
         let mut progress = open();

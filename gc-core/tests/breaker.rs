@@ -176,7 +176,7 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
             1,
             "one request finds out whether others are answered"
         );
-        // Another request for a hostile object fails before the other namespace gets its answer.
+        // Another request of the hostile namespace fails before the other namespace gets its answer.
         breaker.finish(&hostile, now, now + ms(1), RequestEnd::Busy(ms(1)));
         answer(&mut breaker, &other, now, now + ms(2));
     }
@@ -230,7 +230,8 @@ fn f1_a_slow_resource_may_use_all_workers() {
     assert_eq!(send_all(&mut breaker, &pods, ms(800)), WORKERS);
 }
 
-/// A tenant can create many objects that take the API server seconds to change. They must not occupy all workers.
+/// The API server can take seconds to change an object, and a tenant can create many such objects. Their requests must
+/// not occupy all workers.
 #[test]
 fn f2_slow_objects_leave_workers_to_other_namespaces() {
     let mut breaker = CircuitBreaker::new(WORKERS);
@@ -372,7 +373,7 @@ fn f2_free_place_goes_to_the_waiting_namespace() {
     answer(&mut breaker, &tenant, ms(0), ms(3));
     let admissions = [&tenant, &second, &first].map(|it| breaker.admit(it, ms(3)));
     assert_eq!(admissions, [Admission::Wait, Admission::Wait, Admission::Send]);
-    // `second` does not ask again, and loses its place.
+    // `second` does not call `admit` again, so it loses its turn after 200 ms.
     answer(&mut breaker, &tenant, ms(0), ms(4));
     assert_eq!(breaker.admit(&tenant, ms(202)), Admission::Wait);
     assert_eq!(breaker.admit(&tenant, ms(203)), Admission::Send);

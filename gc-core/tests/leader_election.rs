@@ -52,8 +52,8 @@ impl Cluster {
         Cluster { server: Server::default(), instances, now: Duration::ZERO }
     }
 
-    /// Runs the instances for `duration`, except those whose index is in `paused`. Returns each leader with its term in
-    /// seconds, for example `a 0.0-15.0`.
+    /// Runs the instances for `duration`, except those whose index is in `paused`. Returns who was the leader from when
+    /// to when, in seconds, for example `a 0.0-15.0`.
     fn run(&mut self, duration: Duration, paused: &[usize]) -> String {
         let end = self.now + duration;
         let mut terms: Vec<(usize, Duration, Duration)> = Vec::new();
@@ -190,7 +190,7 @@ fn r3_slow_networks_and_clock_skew_allow_one_leader() {
             .map(|at| Candidate {
                 elector: LeaderElector::new(&format!("{at}"), Timing::default()),
                 offset: SECOND * u32::try_from(random(100_000)).unwrap(),
-                percent: 90 + u32::try_from(random(21)).unwrap(),
+                clock_speed_percent: 90 + u32::try_from(random(21)).unwrap(),
                 request: None,
                 reply: None,
                 paused_until: Duration::ZERO,
@@ -221,8 +221,7 @@ fn r3_slow_networks_and_clock_skew_allow_one_leader() {
 struct Candidate {
     elector: LeaderElector,
     offset: Duration,
-    /// The speed of the candidate's clock, in percent of real time.
-    percent: u32,
+    clock_speed_percent: u32,
     /// The request on its way to the server, and when it arrives.
     request: Option<(Duration, LeaseRequest)>,
     /// The reply on its way back, and when it arrives.
@@ -232,7 +231,7 @@ struct Candidate {
 
 impl Candidate {
     fn clock(&self, now: Duration) -> Duration {
-        self.offset + now * self.percent / 100
+        self.offset + now * self.clock_speed_percent / 100
     }
 
     fn step(&mut self, server: &mut Server, now: Duration, random: &mut impl FnMut(u64) -> u64) {

@@ -1,4 +1,4 @@
-//! What the live page shows about the objects (R14).
+//! The live page's search for objects, and its view of their owners and dependents (R14).
 
 use expect_test::{Expect, expect};
 use gc_core::explain::{Relatives, search};

@@ -1,4 +1,4 @@
-//! The helpers for controller authors (P1), used as in a controller.
+//! Tests of the owner reference helpers for controller authors (P1).
 
 use gc_core::OwnerReference;
 use gc_core::owner::{

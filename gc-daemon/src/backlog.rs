@@ -16,8 +16,8 @@ use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
 const BACKLOG_BYTES_MAX: usize = 4 << 20;
 /// Queued lines are combined into writes of about this size, which is the capacity of a pipe.
 const WRITE_BYTES: usize = 64 << 10;
-/// The writer sleeps for this long after each write. Without the pause, waking it for each of 1,000 lines per second
-/// took a tenth of the daemon's CPU time.
+/// The writer thread sleeps this long after each write, so that lines accumulate. Without the pause, waking the thread
+/// for every line took a tenth of the daemon's CPU time at 1,000 lines per second.
 const WRITE_PAUSE: Duration = Duration::from_millis(5);
 /// How long the log, the journal and the recording may each take to write their queued data at shutdown. The whole
 /// shutdown may take 5 s (R6).
@@ -42,8 +42,7 @@ enum Entry {
 }
 
 impl Backlog {
-    /// Starts the writer thread with this name. The thread ends with the process, because a blocked write cannot be
-    /// interrupted.
+    /// Starts the writer thread, named `thread`. Nothing joins it, because a blocked write cannot be interrupted.
     ///
     /// `write` gets zero or more whole lines. Dropped lines are counted in `lost`.
     ///
@@ -64,7 +63,7 @@ impl Backlog {
         Ok(backlog)
     }
 
-    /// Adds exactly one line to the queue. This never blocks.
+    /// Queues one line, or drops and counts it if the queue is full. Never blocks.
     pub fn send(&self, line: Vec<u8>) {
         let length = line.len();
         let bytes = self.bytes.fetch_add(length, Ordering::Relaxed);
@@ -108,7 +107,7 @@ mod tests {
     fn r6_blocked_log_reader_does_not_block_writers() {
         let (allow, allowed) = bounded::<()>(0);
         let (written, lines) = unbounded();
-        // Each write blocks until the test allows it. Once `allowed` is disconnected, writes no longer block.
+        // Writes block until the test drops `allow`.
         let write = move |lines: &[u8]| {
             let _ = allowed.recv();
             written.send(String::from_utf8_lossy(lines).into_owned()).unwrap();

@@ -79,7 +79,7 @@ pub struct Context {
     pub client: Client,
     /// The only way to change objects. `None` in a dry run (R4).
     pub writer: Option<Writer>,
-    /// The metrics.
+    /// The values that `/metrics` serves, and the deletion log.
     pub metrics: Arc<Metrics>,
     /// Records events on objects.
     pub recorder: Recorder,
@@ -87,7 +87,7 @@ pub struct Context {
     pub journal: Arc<SharedJournal>,
     /// Records decisions for `gc-daemon replay`. `None` unless `--record` is set (R5d).
     pub recording: Option<Recording>,
-    /// Whether this instance is the leader. Workers process items only while it is (R3).
+    /// Whether this instance is the leader. Only the leader's workers process items (R3).
     pub leadership: Arc<Leadership>,
     /// See [`Context::is_stopping`].
     pub is_stopping: AtomicBool,
@@ -176,7 +176,7 @@ impl Context {
 #[derive(Debug, Default)]
 pub struct Controllers {
     ttl: Vec<Arc<TtlController>>,
-    /// The namespace controller and its watch, without which terminating namespaces would go unnoticed.
+    /// The namespace controller and its watch of namespaces. `None` if this controller is disabled.
     namespaces: Option<(Arc<NamespaceController>, Watch)>,
     /// The worker threads, and the scheduler thread of each TTL controller.
     threads: Vec<JoinHandle<()>>,
@@ -223,18 +223,18 @@ impl Controllers {
         Ok(())
     }
 
-    /// Tells the controllers which resources are served (T4).
+    /// Tells the TTL controllers which resources are served (T4).
     pub fn discovered(&self, discovery: &Discovery) {
         self.ttl.iter().for_each(|controller| controller.discovered(discovery));
     }
 
-    /// Whether the watches of all these controllers work, as defined by [`WatchStatus::works`].
+    /// Whether [`WatchStatus::works`] is true for the watch of every controller.
     pub fn are_watched(&self) -> bool {
         self.ttl.iter().all(|controller| controller.is_watched())
             && self.namespaces.iter().all(|(controller, _)| controller.is_watched())
     }
 
-    /// The name of a thread that has ended although the controllers are not stopping.
+    /// The name of a controller thread that has exited, if any. These threads should run until [`Controllers::stop`].
     pub fn ended_thread(&self) -> Option<String> {
         let watch = self.namespaces.iter().map(|(_, watch)| &watch.thread);
         threads::first_ended(self.threads.iter().chain(watch))

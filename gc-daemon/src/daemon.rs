@@ -129,7 +129,7 @@ fn pages(flags: &Flags, sources: &Sources, metrics: &Arc<Metrics>) -> Pages {
     }
 }
 
-/// Starts the server for `--secure-port`.
+/// Starts the HTTPS server. Returns `None` if `--secure-port` is 0.
 fn serve_securely(
     flags: &Flags,
     pages: &Pages,

@@ -1,4 +1,4 @@
-//! Logs deletions (R9): one line per deletion up to a limited rate, and a summary of the others.
+//! Logs deletions (R9). Up to a rate limit, each deletion gets its own line. The rest are logged as a summary.
 //!
 //! At `-v 2` or higher, every deletion is logged individually.
 
@@ -14,7 +14,7 @@ use crate::journal::SharedJournal;
 use crate::text::list_names;
 use crate::threads::lock;
 
-/// This many deletions in a row are logged individually, which is enough for a cascade of usual size.
+/// The number of deletions that are logged individually before the rate limit applies. Most cascades are smaller.
 const BURST: u32 = 200;
 /// Once [`BURST`] lines have been logged, one more line is allowed each time this interval passes.
 const LINE_EVERY: Duration = Duration::from_millis(200);
@@ -67,7 +67,7 @@ impl DeletionLog {
     fn log_summary(&self, journal: &SharedJournal, age_min: Duration) {
         let Some(summary) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
         info!("{summary}");
-        // Look back 2 s further than the summary interval, because a summary is logged up to one tick late.
+        // A summary can be late, because `tick` runs only about once per second. So look back 2 s further.
         let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
         for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CAUSES_MAX) {
             info!("{objects} objects are gone so far because of the deletion of {owner}");

@@ -1,6 +1,6 @@
 //! The discovery thread. It runs discovery every 30 seconds, and earlier if the event loop asks, for example after a
-//! CustomResourceDefinition has changed (S2). It also reads CustomResourceDefinitions and APIServices whose resources
-//! are missing from the discovery response (S8).
+//! CustomResourceDefinition has changed (S2). On request, it also reads the fields of CustomResourceDefinitions and
+//! APIServices that watches do not deliver (S8).
 
 use std::ops::ControlFlow;
 use std::time::Instant;

@@ -2,8 +2,8 @@
 //!
 //! Recording never blocks. If the API server is slow, or there are too many events, events are dropped and counted.
 //!
-//! client-go counts repeats by patching the original event. This recorder instead posts an identical event at most once
-//! in ten minutes, so the `count` of an event is always 1.
+//! client-go counts repeats by patching the original event. This recorder instead drops repeats within a window of ten
+//! minutes, so the `count` of an event is always 1.
 
 use std::hash::BuildHasher;
 use std::sync::Arc;
@@ -36,8 +36,8 @@ const PER_OBJECT_MAX: usize = 25;
 const OBJECTS_MAX: usize = 4_096;
 /// The delays before the first and the second retry, if posting an event fails with a temporary error.
 const RETRY_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(10)];
-/// Messages are truncated to this size, the limit of `events.k8s.io/v1`. They can exceed it because they quote
-/// metadata, such as the UID in an owner reference, which may have any length.
+/// Messages are truncated to this size, the limit of `events.k8s.io/v1`. A message may quote metadata of any length,
+/// such as the UID in an owner reference.
 const MESSAGE_BYTES_MAX: usize = 1_024;
 
 /// Posts events in a thread named `events`. Dropping the recorder stops the thread, and discards queued events.
@@ -61,7 +61,7 @@ struct Note {
 }
 
 impl Recorder {
-    /// Starts the thread.
+    /// Starts the thread. Without a `writer`, as in a dry run, no events are posted.
     ///
     /// Dropping the recorder blocks until the request in flight has finished. To abort that request, call
     /// [`Client::shut_down`](gc_client::Client::shut_down) first.
@@ -71,7 +71,6 @@ impl Recorder {
     /// A one-line message if the thread cannot be spawned.
     pub fn start(writer: Option<Writer>, metrics: Arc<Metrics>) -> Result<Recorder, String> {
         Recorder::start_with(metrics.events_dropped.clone(), move |namespace, event| {
-            // A dry run records no events.
             let Some(writer) = &writer else { return Ok(()) };
             metrics.measure("POST", || writer.create_event(namespace, event))
         })
@@ -119,7 +118,8 @@ impl Recorder {
         self.warning(COMPONENT, object, "MalformedObject", &message);
     }
 
-    /// Records the warning `CascadeHeld` on an owner whose dependents stay because of `--cascade-limit` (R5).
+    /// Records the warning `CascadeHeld` for a cascade that exceeds `--cascade-limit` (R5). `object` is the owner, or
+    /// the leader election Lease if the cascade has no single owner.
     pub fn cascade_held(&self, object: Coordinate, message: &str) {
         self.warning(COMPONENT, object, "CascadeHeld", message);
     }
@@ -256,8 +256,8 @@ fn event_namespace(object: &Coordinate) -> &str {
     if object.namespace.is_empty() { "default" } else { &object.namespace }
 }
 
-/// Builds a core `v1` Event. `last_ns` holds the timestamp in the previous event's name. Each call increases it, so
-/// that names are unique even if the clock has not advanced.
+/// Builds a core `v1` Event. `last_ns` is the timestamp in the previous event's name. The new name gets a later
+/// timestamp, so that names are unique even if the clock has not advanced.
 fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
     *last_ns = now.as_nanosecond().max(*last_ns + 1);
     let Note { component, object, reason, message } = note;

@@ -63,8 +63,8 @@ const FLAGS_OF_CONTROLLERS: [(&str, Controller); 8] = [
     ("namespace_finalize_delay", Controller::Namespace),
 ];
 
-/// The maximum number of workers per controller. More would only wait for the API server, which limits concurrent
-/// writes.
+/// The upper bound for flags that set a number of workers. More workers would only wait for the API server, which
+/// limits concurrent writes.
 const WORKERS_MAX: usize = 1_000;
 /// The upper bound for `--kube-api-qps` and `--kube-api-burst`. No API server handles more, so a larger value is a
 /// typo.
@@ -155,8 +155,8 @@ pub struct Flags {
 
     /// Resources to ignore, such as `pods` or `deployments.apps`.
     ///
-    /// A list that is separated by commas. Objects of these resources are not watched and never deleted, but they can still
-    /// be owners. This saves memory if there are millions of objects that have no owners. Events are always ignored.
+    /// Separate the resources with commas. Their objects are not watched and never deleted, but they can still be
+    /// owners. This saves memory if there are millions of objects that have no owners. Events are always ignored.
     #[arg(
         long,
         value_name = "LIST",
@@ -168,19 +168,20 @@ pub struct Flags {
 
     /// How long an owner deleted with Orphan waits for resources that cannot be listed; 0 means no limit.
     ///
-    /// Such an owner keeps its finalizer until all resources have been listed, because each of them may contain dependents
-    /// that must stay. A warning event on the owner names the missing resources. With a limit, the owner is deleted after
-    /// this time. Its dependents in the missing resources are then deleted if gc-daemon restarts before it can list them.
+    /// Such an owner keeps its finalizer until all resources have been listed, because each of them may contain
+    /// dependents that must stay. A warning event on the owner names the missing resources. With a limit, the owner is
+    /// deleted after this time. Its dependents in the missing resources are then deleted if gc-daemon restarts before
+    /// it can list them.
     #[arg(long, value_name = "DURATION", help_heading = "Garbage collection", default_value = "0", allow_negative_numbers = true, value_parser = duration)]
     pub orphan_wait_limit: Duration,
 
     /// How many objects may be deleted with one owner, such as `1000,persistentvolumeclaims=10`.
     ///
-    /// A list that is separated by commas: a number for all objects together, and RESOURCE=N for those of one resource. If
-    /// an owner has more dependents, including theirs, none of them is deleted until you allow it. The log has the command
-    /// for this. `restored=N` limits the objects in a namespace whose owners were gone before them, as after a restore from a
-    /// backup. `pods=100:5%` holds a deletion only if it has more than 100 pods and more than 5% of all pods. There is no
-    /// limit by default.
+    /// A comma-separated list: N limits all objects together, and RESOURCE=N limits one resource. If an owner has more
+    /// direct and indirect dependents, none of them is deleted until you allow it with the command in the log.
+    /// `restored=N` limits the objects per namespace whose owners were already gone when they appeared, as after a
+    /// restore from a backup. `pods=100:5%` holds a deletion only if it has more than 100 pods and more than 5% of all
+    /// pods. There is no limit by default.
     #[arg(
         long,
         value_name = "LIST",
@@ -194,8 +195,8 @@ pub struct Flags {
     /// Which controllers run, separated by commas; `*` means all, `-NAME` turns one off.
     ///
     /// The names are garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller and
-    /// namespace-controller. In a cluster, kube-controller-manager and Volcano already run the others, so only the garbage
-    /// collector is on by default.
+    /// namespace-controller. In a cluster, kube-controller-manager and Volcano already run the others, so only the
+    /// garbage collector is on by default.
     #[arg(
         long,
         value_name = "LIST",
@@ -213,10 +214,10 @@ pub struct Flags {
     #[arg(long, value_name = "N", help_heading = "Deleted namespaces", default_value = "10", allow_negative_numbers = true, value_parser = workers)]
     pub concurrent_namespace_syncs: usize,
 
-    /// How long a deleted namespace stays at least; use 1s or more, also with a single API server.
+    /// The minimum time before a deleted namespace is removed; use 1s or more, even with a single API server.
     ///
-    /// Requests that have begun before the deletion still create objects in the namespace, and so does another API server
-    /// until it has seen the deletion. The contents are deleted immediately, whatever the delay.
+    /// Requests that have begun before the deletion still create objects in the namespace, and so does another API
+    /// server until it has seen the deletion. The contents are deleted immediately, whatever the delay.
     #[arg(long, value_name = "DURATION", help_heading = "Deleted namespaces", default_value = "5s", allow_negative_numbers = true, value_parser = duration)]
     pub namespace_finalize_delay: Duration,
 
@@ -240,7 +241,7 @@ pub struct Flags {
 
     /// Resources that --ttl-config may delete although they are not Jobs.
     ///
-    /// A list that is separated by commas. Without this flag, --ttl-config cannot delete cluster-scoped resources,
+    /// Separate the resources with commas. Without this flag, --ttl-config cannot delete cluster-scoped resources,
     /// namespaces, secrets, volumes and the like, or objects in a phase such as Running or Ready.
     #[arg(
         long,
@@ -272,8 +273,8 @@ pub struct Flags {
 
     /// Whether several instances elect a leader: true or false.
     ///
-    /// Only the leader deletes objects. Another instance takes over when the leader stops, or after a crash when its Lease
-    /// has expired. Set it to false for a single instance with an API server for tests.
+    /// Only the leader deletes objects. Another instance takes over when the leader stops, or after a crash when its
+    /// Lease has expired. Set it to false for a single instance with an API server for tests.
     #[arg(
         long,
         value_name = "BOOL",
@@ -314,7 +315,8 @@ pub struct Flags {
     /// The address for metrics, health checks and the debug graph; 0 turns them off.
     ///
     /// Only loopback addresses are allowed, because the debug graph contains the names of all objects. With port 0,
-    /// gc-daemon chooses a free port and prints the address to standard output: {"metricsBindAddress":"127.0.0.1:40123"}.
+    /// gc-daemon chooses a free port and prints the address to standard output:
+    /// {"metricsBindAddress":"127.0.0.1:40123"}.
     #[arg(
         long,
         value_name = "ADDRESS",
@@ -326,19 +328,19 @@ pub struct Flags {
 
     /// The port for the same pages over HTTPS, for probes and Prometheus; 0 turns it off.
     ///
-    /// Everybody can read the health checks there. For the other pages, a client needs a token of a user who may get their
-    /// path; the API server decides.
+    /// Anyone can read the health checks on this port. Every other page needs a token, and the API server must allow
+    /// the token's user to get the page's path.
     #[arg(long, value_name = "PORT", help_heading = "Operation", default_value = "0", allow_negative_numbers = true, value_parser = port)]
     pub secure_port: u16,
 
-    /// The address for --secure-port; by default all addresses, of IPv4 and IPv6.
+    /// The address for --secure-port; by default all IPv4 and IPv6 addresses.
     #[arg(long, value_name = "ADDRESS", help_heading = "Operation", default_value = "0.0.0.0", value_parser = bind_address)]
     pub bind_address: IpAddr,
 
     /// The certificate for --secure-port, in PEM; by default a self-signed one.
     ///
-    /// It is followed by the certificates that have signed it, if there are any. gc-daemon uses a new certificate within
-    /// seconds after the files have changed.
+    /// Any intermediate certificates follow it in the same file. gc-daemon reloads the certificate and its key within
+    /// seconds after they change.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
     pub tls_cert_file: Option<PathBuf>,
 
@@ -348,29 +350,30 @@ pub struct Flags {
 
     /// The file to which the journal is written, as JSON lines.
     ///
-    /// The journal says why each object was deleted or changed. When the file has 50 MiB, it is renamed to FILE.1, and the
-    /// three newest old files are kept. Without this flag, the journal is only in memory. Each instance needs its own file.
+    /// The journal says why each object was deleted or changed. When the file reaches 50 MiB, it is renamed to FILE.1,
+    /// and the three newest old files are kept. Without this flag, the journal is only in memory. Each instance needs
+    /// its own file.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
     pub journal_file: Option<PathBuf>,
 
     /// A directory for a recording of everything that decisions depend on.
     ///
-    /// `gc-daemon replay DIR` repeats the decisions on any machine. docs/recording.md describes this. A recording has the
-    /// metadata of all objects, but not their contents. It takes up to 512 MiB, or more with over 200,000 objects.
+    /// `gc-daemon replay DIR` repeats the decisions on any machine. docs/recording.md describes this. A recording has
+    /// the metadata of all objects, but not their contents. It takes up to 512 MiB, or more with over 200,000 objects.
     #[arg(long, value_name = "DIR", help_heading = "Operation", value_parser = path)]
     pub record: Option<PathBuf>,
 
     /// Stop when standard input closes.
     ///
-    /// For programs that start gc-daemon as a child process, such as tests. If the parent process is killed, its end of the
-    /// pipe closes, and gc-daemon stops. Do not use this flag in a service, because its standard input is closed.
+    /// For programs that start gc-daemon as a child process, such as tests. If the parent process is killed, its end of
+    /// the pipe closes, and gc-daemon stops. Do not use this flag in a service, because its standard input is closed.
     #[arg(long, help_heading = "Operation")]
     pub exit_with_stdin: bool,
 
     /// How much is logged, from 0 to 10, as in Kubernetes.
     ///
-    /// 0: start, stop, warnings, errors and deletions. 2: also each write and its reason. 4: also discovery and watches. 5:
-    /// also each decision. 8: also each request. Tokens are never logged.
+    /// 0: start, stop, warnings, errors and deletions. 2: also each write and its reason. 4: also discovery and
+    /// watches. 5: also each decision. 8: also each request. Tokens are never logged.
     #[arg(short, long = "v", value_name = "N", help_heading = "Logging", default_value = "0", allow_negative_numbers = true, value_parser = verbosity)]
     pub verbosity: u8,
 
@@ -382,9 +385,9 @@ pub struct Flags {
 
     /// A YAML file that sets flags, as in `concurrent-gc-syncs: 50`.
     ///
-    /// Its keys are the names of flags without the hyphens in front. A flag of the command line replaces the one in the file,
-    /// also if its value is a list. Changes of cascade-limit, orphan-wait-limit and v apply within seconds. Others need a
-    /// restart.
+    /// Its keys are flag names without the leading hyphens. A flag on the command line replaces the value in the file,
+    /// even if the value is a list. Changes to cascade-limit, orphan-wait-limit and v apply within seconds. Other
+    /// changes need a restart.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
     pub config: Option<PathBuf>,
 
@@ -401,7 +404,7 @@ pub struct Flags {
     #[arg(skip)]
     command_line: Vec<OsString>,
 
-    /// The contents of the file of `--config`.
+    /// The contents of the `--config` file.
     #[arg(skip)]
     pub(crate) from_file: Contents,
 }
@@ -434,8 +437,8 @@ impl Flags {
         if flags.config.is_some() {
             (flags.command_line, flags.from_file) = (command_line, from_file);
         }
-        flags.check_together().map_err(|problem| Exit::bad_flag(&problem))?;
-        flags.warnings = flags.without_effect(&matches);
+        flags.check_combinations().map_err(|problem| Exit::bad_flag(&problem))?;
+        flags.warnings = flags.ineffective_flag_warnings(&matches);
         flags.values = values(&matches);
         Ok(flags)
     }
@@ -477,8 +480,7 @@ impl Flags {
         Ok(args)
     }
 
-    /// A warning for each given flag that has no effect because its controller does not run.
-    fn without_effect(&self, matches: &ArgMatches) -> Vec<String> {
+    fn ineffective_flag_warnings(&self, matches: &ArgMatches) -> Vec<String> {
         let is_given = |flag: &str| matches.value_source(flag) == Some(ValueSource::CommandLine);
         let idle = FLAGS_OF_CONTROLLERS.iter().filter(|(flag, it)| is_given(flag) && !self.runs(*it));
         idle.map(|(flag, controller)| {
@@ -509,8 +511,7 @@ impl Flags {
         ]
     }
 
-    /// Checks combinations of flags.
-    fn check_together(&self) -> Result<(), String> {
+    fn check_combinations(&self) -> Result<(), String> {
         for controller in Controller::ALL {
             let is_named =
                 |runs| self.controllers.contains(&ControllerChoice { controller: Some(controller), runs });
@@ -799,7 +800,7 @@ pub type MetricsBindAddress = Option<SocketAddr>;
 /// The format of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogFormat {
-    /// Readable text: `2026-11-30T03:15:00.123Z INFO gc_daemon::workers deleted …`.
+    /// Readable text: `2026-11-30T03:15:00.123Z INFO gc_daemon::deletion_log deleted …`.
     Text,
     /// One JSON object per line.
     Json,
@@ -943,7 +944,7 @@ fn metrics_bind_address(text: &str) -> Result<MetricsBindAddress, String> {
     }
 }
 
-/// Checks the name of a resource with its group, as kubectl prints it: `deployments.apps`, or `pods` for the core group.
+/// Validates a resource name as kubectl prints it: `deployments.apps`, or `pods` for the core group.
 fn group_resource(text: &str) -> Result<String, String> {
     let text = text.trim();
     let (resource, group) = text.split_once('.').unwrap_or((text, ""));

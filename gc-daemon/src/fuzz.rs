@@ -1,5 +1,5 @@
-//! Fuzz tests for the input of the daemon: the command line, the file of `--ttl-config`, and HTTP requests. `cargo
-//! test` runs a few hundred cases of each. `cargo xtask fuzz` runs the same test for longer.
+//! Fuzz tests for the daemon's inputs: the command line, the `--ttl-config` file, and HTTP requests. A normal test run
+//! tries a few hundred cases of each input; `cargo xtask fuzz` runs for longer.
 
 use std::os::unix::ffi::OsStringExt;
 use std::sync::Arc;

@@ -35,8 +35,8 @@ pub struct Health {
 pub struct State {
     /// Why the daemon is not collecting garbage. `None` while it is.
     pub not_ready: Option<String>,
-    /// Set if some kinds are not watched because this process has too few threads or file descriptors; contains the
-    /// reason. A shortage makes the daemon unready, because only the operator can fix it (F4).
+    /// Describes a shortage of threads or file descriptors that leaves some kinds unwatched. A shortage makes the
+    /// daemon unready, because only the operator can fix it (F4).
     pub shortage: Option<String>,
     /// The watched kinds by `resource.group`.
     kinds: BTreeMap<String, Kind>,
@@ -128,8 +128,8 @@ impl Health {
         }
     }
 
-    /// Updates the watch error of each listed kind from `errors`, which is keyed by `resource.group`. `/readyz` ignores
-    /// watch errors, because all watches fail briefly when the API server restarts.
+    /// Sets or clears the watch error of each kind that has been listed. `errors` is keyed by `resource.group`.
+    /// `/readyz` ignores watch errors, because all watches fail briefly when the API server restarts.
     pub fn set_watch_errors(&self, errors: &BTreeMap<String, String>) {
         for (name, kind) in self.state().kinds.iter_mut().filter(|(_, kind)| kind.is_listed) {
             let error = errors.get(name).cloned().unwrap_or_default();
@@ -150,8 +150,8 @@ impl Health {
         Report { checks: vec![ping, Check { name: "event-loop", result }], failed_code: 500 }
     }
 
-    /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, threads or
-    /// file descriptors are short, more than half of the kinds are unlisted, or there is no leader.
+    /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, the process
+    /// lacks threads or file descriptors, more than half of the kinds are unlisted, or there is no leader.
     pub fn readyz(&self, now: Instant) -> Report {
         let state = self.state();
         let result = match (&state.not_ready, &state.shortage) {
@@ -246,7 +246,8 @@ impl Report {
         if self.checks.iter().all(|check| check.result.is_ok()) { 200 } else { self.failed_code }
     }
 
-    /// Redacts remarks and failure reasons for unauthenticated clients, because they can contain object names.
+    /// Removes remarks and failure reasons, which can contain object names. On the secure port, clients can read the
+    /// health checks without authentication (R13).
     #[must_use]
     pub fn without_reasons(mut self) -> Report {
         for Check { result, .. } in &mut self.checks {

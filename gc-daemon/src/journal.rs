@@ -1,5 +1,5 @@
-//! The journal (R5b), a log of why objects were deleted or patched. All threads append to it, and `/debug/journal`
-//! serves it.
+//! The journal (R5b), a log of why objects were deleted or patched. The workers and the event loop append to it, and
+//! `/debug/journal` serves it.
 
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
@@ -133,20 +133,20 @@ impl SharedJournal {
 
     /// Summarizes the deletions of the last hour.
     pub fn summary(&self) -> Summary {
-        // Summarize a copy, so that the journal lock is held only briefly. The event loop takes that lock while it
-        // holds the state lock, so blocking the loop would also block the workers.
+        // Summarize a copy, to hold the journal lock only briefly. The event loop waits for the journal lock while it
+        // holds the state lock, so a long wait would also block the workers.
         let journal = lock(&self.journal).clone();
         journal.summary(self.now())
     }
 
-    /// The seconds since the deletion of `target` last made progress, that is, since a dependent or an object contained
-    /// in `target` was removed.
+    /// The number of seconds since a direct or indirect dependent of `target` was last removed. The contents of a
+    /// namespace and the objects of a CRD count too.
     pub fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
         let journal = lock(&self.journal).clone();
         journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
     }
 
-    /// The cascading deletions that deleted an object no longer than `within` ago, largest first.
+    /// The cascading deletions whose last object was deleted at most `within` ago, largest first.
     pub fn cascades(&self, within: Duration) -> Vec<PastCascade> {
         lock(&self.journal).cascades(self.now(), within)
     }
@@ -164,8 +164,7 @@ impl SharedJournal {
         lock(&self.journal).entry_count()
     }
 
-    /// The entries that match these URL query parameters, newest first. Entries from before a restart are read from the
-    /// journal file.
+    /// The entries that match these URL query parameters, newest first. Older entries may come from the journal file.
     ///
     /// # Errors
     ///
@@ -190,8 +189,8 @@ impl SharedJournal {
         let mut found = lock(&self.journal).find(&query);
         let is_own_deletion =
             |record: &Record| matches!(record.action, ActionName::Delete | ActionName::WouldDelete);
-        // If the entries in memory have no DELETE by gc-daemon, search the file too. gc-daemon may have sent the DELETE
-        // before it restarted.
+        // If no match in memory is a DELETE by gc-daemon, search the file too. That entry may have been evicted from
+        // memory, or written before a restart.
         if let Some(file) = self.file.get()
             && !found.iter().any(is_own_deletion)
         {

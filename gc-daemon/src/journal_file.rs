@@ -17,10 +17,10 @@ use crate::backlog::{Backlog, FLUSH_WITHIN};
 
 /// The file is rotated before it exceeds this size, which is about 80,000 entries.
 const FILE_BYTES_MAX: u64 = 50 << 20;
-/// The number of older files that are kept: `FILE.1` is the newest.
+/// The number of rotated files that are kept. `FILE.1` is the newest.
 const OLD_FILES_MAX: usize = 3;
 
-/// Appends journal entries to a file, and searches it for entries from before a restart.
+/// Appends journal entries to a file, and searches the file for entries that are no longer in memory.
 #[derive(Debug)]
 pub struct JournalFile {
     path: PathBuf,

@@ -27,29 +27,28 @@ const BUCKETS_SECONDS: [f64; 13] =
 #[derive(Debug)]
 pub struct WatchLag {
     seconds: Histogram,
-    followed: Mutex<HashMap<Uid, Delete>>,
+    pending: Mutex<HashMap<Uid, PendingDelete>>,
 }
 
-/// A DELETE that was sent.
 #[derive(Clone, Copy, Debug)]
-struct Delete {
-    asked_at: Instant,
+struct PendingDelete {
+    sent_at: Instant,
     stage: Stage,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Stage {
     /// Neither the response nor the watch event has arrived yet.
-    Asked,
+    Sent,
     /// The watch event arrived before the response, so the lag is 0.
-    Shown,
+    Observed,
     /// The server accepted the DELETE at this time.
     Answered(Instant),
 }
 
 impl Default for WatchLag {
     fn default() -> WatchLag {
-        WatchLag { seconds: Histogram::new(BUCKETS_SECONDS), followed: Mutex::default() }
+        WatchLag { seconds: Histogram::new(BUCKETS_SECONDS), pending: Mutex::default() }
     }
 }
 
@@ -61,49 +60,49 @@ impl WatchLag {
 
     /// Records that a DELETE is about to be sent.
     pub fn delete_sent(&self, uid: &Uid, now: Instant) {
-        let mut followed = lock(&self.followed);
-        if followed.len() < PENDING_DELETES_MAX {
-            followed.insert(uid.clone(), Delete { asked_at: now, stage: Stage::Asked });
+        let mut pending = lock(&self.pending);
+        if pending.len() < PENDING_DELETES_MAX {
+            pending.insert(uid.clone(), PendingDelete { sent_at: now, stage: Stage::Sent });
         }
     }
 
     /// Records the server's response. If the DELETE was not accepted, nothing has changed, and no watch event will
     /// follow.
     pub fn delete_answered(&self, uid: &Uid, is_accepted: bool, now: Instant) {
-        let mut followed = lock(&self.followed);
-        let Some(delete) = followed.get_mut(uid) else { return };
+        let mut pending = lock(&self.pending);
+        let Some(delete) = pending.get_mut(uid) else { return };
         match delete.stage {
-            Stage::Asked if is_accepted => delete.stage = Stage::Answered(now),
+            Stage::Sent if is_accepted => delete.stage = Stage::Answered(now),
             // The entry belongs to an earlier DELETE of the same object, because the table was full when this DELETE
             // was sent. Keep measuring the earlier DELETE.
             Stage::Answered(_) if is_accepted => {}
-            Stage::Shown if is_accepted => {
+            Stage::Observed if is_accepted => {
                 self.seconds.observe(0.0);
-                _ = followed.remove(uid);
+                _ = pending.remove(uid);
             }
-            Stage::Asked | Stage::Answered(_) | Stage::Shown => _ = followed.remove(uid),
+            Stage::Sent | Stage::Answered(_) | Stage::Observed => _ = pending.remove(uid),
         }
     }
 
     /// Records that a watch has reported this object as deleted or terminating.
     pub fn deletion_observed(&self, uid: &str, now: Instant) {
         let uid = Uid::new(uid);
-        let mut followed = lock(&self.followed);
-        let Some(delete) = followed.get_mut(&uid) else { return };
+        let mut pending = lock(&self.pending);
+        let Some(delete) = pending.get_mut(&uid) else { return };
         match delete.stage {
-            Stage::Asked | Stage::Shown => delete.stage = Stage::Shown,
+            Stage::Sent | Stage::Observed => delete.stage = Stage::Observed,
             Stage::Answered(at) => {
                 self.seconds.observe(now.saturating_duration_since(at).as_secs_f64());
-                followed.remove(&uid);
+                pending.remove(&uid);
             }
         }
     }
 
     /// Ends the measurements that have timed out. Call this about once per second.
     pub fn tick(&self, now: Instant) {
-        let mut followed = lock(&self.followed);
-        followed.retain(|_, delete| {
-            let is_late = WATCH_TIMEOUT <= now.saturating_duration_since(delete.asked_at);
+        let mut pending = lock(&self.pending);
+        pending.retain(|_, delete| {
+            let is_late = WATCH_TIMEOUT <= now.saturating_duration_since(delete.sent_at);
             if is_late && let Stage::Answered(at) = delete.stage {
                 self.seconds.observe(now.saturating_duration_since(at).as_secs_f64());
             }
@@ -119,7 +118,7 @@ mod tests {
     use prometheus_client::encoding::text;
     use prometheus_client::registry::Registry;
 
-    /// The count of each bucket that is not empty, and the sum.
+    /// Formats the sum and the non-empty buckets of the histogram.
     fn counted(lag: &WatchLag) -> String {
         let mut registry = Registry::default();
         registry.register("lag", "lag", lag.histogram());
@@ -161,9 +160,9 @@ mod tests {
         lag.deletion_observed("somebody else's", at(500));
         expect![[r#"sum 0.02, "0.001": 1, "0.025": 1"#]].assert_eq(&counted(&lag));
         lag.tick(at(59_999));
-        assert_eq!(lock(&lag.followed).len(), 1);
+        assert_eq!(lock(&lag.pending).len(), 1);
         lag.tick(at(60_000));
-        assert_eq!(lock(&lag.followed).len(), 0);
+        assert_eq!(lock(&lag.pending).len(), 0);
         expect![[r#"sum 59.02, "0.001": 1, "0.025": 1, "+Inf": 1"#]].assert_eq(&counted(&lag));
     }
 
@@ -175,13 +174,13 @@ mod tests {
             lag.delete_sent(uid, now);
             lag.delete_answered(uid, true, now);
         }
-        assert_eq!(lock(&lag.followed).len(), PENDING_DELETES_MAX);
+        assert_eq!(lock(&lag.pending).len(), PENDING_DELETES_MAX);
         // The table is full, so a second DELETE of this object is not tracked. The lag must be measured from the first
         // DELETE.
         lag.delete_sent(&uids[0], now);
         lag.delete_answered(&uids[0], true, now + Duration::from_secs(1));
         lag.deletion_observed("0", now + Duration::from_secs(2));
         expect![[r#"sum 2.0, "2.5": 1"#]].assert_eq(&counted(&lag));
-        assert_eq!(lock(&lag.followed).len(), PENDING_DELETES_MAX - 1);
+        assert_eq!(lock(&lag.pending).len(), PENDING_DELETES_MAX - 1);
     }
 }

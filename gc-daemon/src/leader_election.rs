@@ -24,12 +24,12 @@ use crate::threads::{self, lock};
 
 const JSON: &str = "application/json";
 
-/// Whether this instance may write. All threads share it.
+/// Tells all threads whether this instance is the leader, and therefore may write.
 #[derive(Debug)]
 pub struct Leadership {
     state: Mutex<State>,
     /// Wakes the threads in [`Leadership::wait`] after each Lease request and at shutdown.
-    is_elected: Condvar,
+    changed: Condvar,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -44,7 +44,7 @@ struct State {
     releases: String,
     /// The value of the Lease annotation that lists the cascading deletions held by `--cascade-limit` (R5g).
     held: String,
-    /// The value that the next renewal writes to the held-cascades annotation. `None` leaves it unchanged.
+    /// The value that the next renewal writes to `HELD_ANNOTATION`. `None` leaves the annotation unchanged.
     held_to_save: Option<String>,
 }
 
@@ -56,7 +56,7 @@ impl Leadership {
 
     fn new(leader_until: Option<Duration>) -> Leadership {
         let state = Mutex::new(State { leader_until, ..State::default() });
-        Leadership { state, is_elected: Condvar::new() }
+        Leadership { state, changed: Condvar::new() }
     }
 
     /// Whether this instance is the leader.
@@ -90,7 +90,7 @@ impl Leadership {
         if state.held_to_save.is_some() { String::new() } else { state.held.clone() }
     }
 
-    /// Stores `held` in the held-cascades annotation at the next renewal of the Lease. Does nothing on a standby.
+    /// Makes the next renewal store `held`, the list of held cascades, in the Lease. Does nothing on a standby.
     pub fn save_cascades(&self, held: String) {
         let mut state = lock(&self.state);
         if state.leader_until.is_some() {
@@ -107,7 +107,7 @@ impl Leadership {
     pub fn wait(&self, is_stopping: impl Fn() -> bool) {
         let mut state = lock(&self.state);
         while !state.leads(current_time()) && !is_stopping() {
-            state = self.is_elected.wait(state).unwrap_or_else(PoisonError::into_inner);
+            state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
     }
 
@@ -115,7 +115,7 @@ impl Leadership {
     pub fn wake(&self) {
         // Holding the lock prevents a lost wakeup between a thread's check and its wait.
         let _state = lock(&self.state);
-        self.is_elected.notify_all();
+        self.changed.notify_all();
     }
 
     /// Allows a write only if this instance is the leader. Intended for [`Writer::with_permission`].
@@ -139,7 +139,7 @@ impl Leadership {
             // them.
             state.held_to_save = None;
         }
-        self.is_elected.notify_all();
+        self.changed.notify_all();
         if state.holder != holder {
             holder.clone_into(&mut state.holder);
             match holder {
@@ -312,8 +312,8 @@ impl LeaseClient {
                 parse(&self.last).map_or(LeaseReply::Failed, LeaseReply::Lease)
             }
             Err(Error::Status(status)) if status.code == 409 => LeaseReply::Conflict,
-            // A 404 means "no such Lease" only if it names the Lease. Otherwise, the namespace or the Lease API may be
-            // missing.
+            // A 404 means "no such Lease" only if its Status names the Lease. Any other 404 may mean that the namespace
+            // or the Lease API is missing.
             Err(Error::Status(status)) if status.code == 404 && status.name == *name => LeaseReply::NotFound,
             Err(error) => {
                 let hint = match status_code::<()>(&Err(error.clone())) {
@@ -336,8 +336,8 @@ impl LeaseClient {
 
     fn body(&self, lease: &Lease, held: Option<&str>) -> String {
         let mut object = self.with_spec(lease);
-        // If there is no new value, write the last one seen, so that the held-cascades annotation survives when the
-        // Lease is deleted and recreated.
+        // Without a new value, write the last one seen, so that the annotation survives if the Lease is deleted and
+        // recreated.
         let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
         let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
         match held {

@@ -1,4 +1,4 @@
-//! The log: which modules log what at which verbosity, and the format of the lines.
+//! The logger: verbosity levels, line formats, and the suppression of repeated lines.
 //!
 //! Each message is one line on standard error. The verbosity (`-v`, 0 to 10) has the same meaning as in klog, and can
 //! be changed while the program runs. It sets the levels of the `log` crate for each module:
@@ -6,7 +6,7 @@
 //! | `-v` | logged | levels |
 //! |---|---|---|
 //! | 0, 1 | starting, stopping, deletions up to a limited rate, warnings, errors | `info` |
-//! | 2, 3 | each write and its reason | and `debug` of `gc_daemon::workers` and `::deletion_log` |
+//! | 2, 3 | each deletion and patch | and `debug` of `gc_daemon::workers` and `::deletion_log` |
 //! | 4 | discovery and watches | and `debug` of all our crates |
 //! | 5 to 7 | each decision | and `trace` of `gc_daemon`, `gc_core`, `gc_graph` and `gc_queue` |
 //! | 8 to 10 | each request | and `trace` of `gc_client` |
@@ -93,8 +93,7 @@ fn has_colors() -> bool {
     io::stderr().is_terminal() && !is_plain
 }
 
-/// The ANSI escape sequence for the color of a level.
-fn color(level: Level) -> &'static str {
+fn ansi_color(level: Level) -> &'static str {
     match level {
         Level::Error => "\x1b[1;31m",
         Level::Warn => "\x1b[33m",
@@ -140,14 +139,14 @@ struct Line<'a> {
 
 impl Line<'_> {
     fn format(&self, format: LogFormat, has_colors: bool) -> String {
-        let (color, reset) = if has_colors { (color(self.level), "\x1b[0m") } else { ("", "") };
+        let (color, reset) = if has_colors { (ansi_color(self.level), "\x1b[0m") } else { ("", "") };
         match format {
             LogFormat::Json => self.json() + "\n",
             LogFormat::Text => self.text(color, reset) + "\n",
         }
     }
 
-    /// For example `2026-11-30T03:15:00.123Z INFO gc_daemon::workers deleted …`. The color applies to the level.
+    /// Formats the line as in `2026-11-30T03:15:00.123Z INFO gc_daemon::workers deleted …`. Only the level is colored.
     fn text(&self, color: &str, reset: &str) -> String {
         let Line { timestamp, level, target, .. } = self;
         // Escape control characters, or an object name could forge a log line or control the terminal.
@@ -254,8 +253,8 @@ struct Repeat {
 }
 
 impl Repeats {
-    /// Records a line, and returns the lines to print with their numbers of suppressed repeats. The result contains the
-    /// new line unless it is a repeat, and all repeated lines whose window has expired or that were evicted.
+    /// Records a line, and returns the lines to print, each with its number of suppressed repeats. These are the new
+    /// line, unless it is a repeat, and any expired or evicted lines that have unreported repeats.
     fn seen(&mut self, key: Key, now: Instant) -> Vec<(Key, u64)> {
         let is_over = |key: &Key, repeat: &mut Repeat| {
             let window = if key.level < Level::Info { REPEAT_WINDOW } else { INFO_REPEAT_WINDOW };

@@ -17,8 +17,8 @@ use signal_hook::iterator::Signals;
 use signal_hook::low_level::raise;
 
 /// How long the main thread waits for the daemon after a signal. The process must exit within 5 s (R6) even if a thread
-/// hangs, for example on an unresponsive file system. A normal shutdown takes up to 4.5 s, and flushing the log needs
-/// some time too.
+/// hangs, for example on an unresponsive file system. The daemon waits up to 4.5 s for its own threads, and flushing
+/// the log afterwards takes up to 0.3 s.
 const STOP_WITHIN: Duration = Duration::from_millis(4_600);
 
 /// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8).
@@ -98,8 +98,7 @@ fn signals() -> Result<Receiver<()>, String> {
 /// Starts a thread that sends SIGTERM to this process when standard input closes. Install the signal handler first.
 fn end_with_stdin() -> Result<(), String> {
     let wait = || {
-        // Treat a read error like EOF: after an error, this thread could no longer detect that the parent process has
-        // exited.
+        // Treat a read error like EOF, because this thread can then no longer detect when the parent process exits.
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         info!("stopping: standard input was closed (--exit-with-stdin)");
         // `raise` fails only for an invalid signal number.

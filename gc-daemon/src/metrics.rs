@@ -1,7 +1,7 @@
 //! The Prometheus metrics. Those that also exist in kube-controller-manager have the same names here.
 //!
-//! Events such as requests and deletions are counted when they happen, with the methods of [`Metrics`]. Current values,
-//! such as queue depths and the size of the graph, are read from [`Sources`] at each scrape.
+//! The methods of [`Metrics`] count requests, deletions and the like when they happen. Current values, such as queue
+//! depths and the size of the graph, are read from [`Sources`] at each scrape.
 //!
 //! Every label has a fixed set of values, or one value per served kind. Names, namespaces and UIDs of objects are never
 //! labels.
@@ -46,8 +46,8 @@ pub const PROMETHEUS_TEXT_CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;
 
 /// The longest back-off of an object that cannot be deleted, as in client-go.
 const DELETE_BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
-/// The longest back-off of an owner that is deleted with Orphan. No event requeues the owner when somebody repairs or
-/// deletes the dependent that could not be orphaned.
+/// The longest back-off of an owner whose dependents cannot be orphaned (O2). It is short, because no watch event
+/// requeues the owner when somebody repairs or deletes such a dependent.
 const ORPHAN_BACK_OFF_MAX: Duration = Duration::from_secs(60);
 
 /// The state that the daemon's threads share and that each scrape reads. Clones refer to the same data.
@@ -61,7 +61,7 @@ pub struct Sources {
     pub to_orphan: Queue<Uid>,
     /// Owners that are deleted with the Orphan policy and wait until their dependents have been listed.
     pub waiting_owners: WaitingOwners,
-    /// The namespaces that are being deleted.
+    /// The queue of terminating namespaces.
     pub namespaces: Queue<Uid>,
     /// The circuit breaker for unresponsive resources.
     pub permits: Arc<Permits>,
@@ -79,8 +79,8 @@ pub struct Sources {
 fn queue(back_off_max: Duration) -> Queue<Uid> {
     let back_off = Limit::Exponential { base: Duration::from_millis(5), max: back_off_max };
     let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
-    // An event ends an object's back-off early. Tenants can cause events, so an early retry must not lengthen the
-    // back-off (F2).
+    // A watch event can requeue an object before its back-off ends. Tenants can cause such events, so an early retry
+    // must not lengthen the back-off (F2).
     Queue::new(Config { rate_limiter: RateLimiter::new(limit).ignoring_early_retries(), ..Config::default() })
 }
 
@@ -102,7 +102,7 @@ impl Sources {
         }
     }
 
-    /// The queues, with the names that kube-controller-manager gives them.
+    /// The metrics of each queue, under the name that the queue has in kube-controller-manager.
     pub fn queues(&self) -> [(&'static str, Snapshot); 4] {
         [
             ("garbage_collector_attempt_to_delete", self.to_delete.metrics()),
@@ -445,8 +445,7 @@ mod tests {
         Sources::new(State::new(gc_core::Options::default()), 20)
     }
 
-    /// Metrics populated with sample values.
-    fn busy() -> Metrics {
+    fn sample_metrics() -> Metrics {
         let sources = sources();
         for uid in ["a", "b", "c"] {
             sources.to_delete.add(Uid::new(uid));
@@ -513,19 +512,19 @@ mod tests {
 
     #[test]
     fn r2_metrics_in_openmetrics_format() {
-        let page = busy().open_metrics().unwrap();
+        let page = sample_metrics().open_metrics().unwrap();
         expect_file!["../tests/metrics.openmetrics.txt"].assert_eq(&normalized(&page));
     }
 
     #[test]
     fn r2_metrics_in_prometheus_text_format() {
-        let page = busy().prometheus_text().unwrap();
+        let page = sample_metrics().prometheus_text().unwrap();
         expect_file!["../tests/metrics.prometheus.txt"].assert_eq(&normalized(&page));
     }
 
     #[test]
     fn r2_metrics_have_kube_controller_managers_names() {
-        for page in [busy().open_metrics().unwrap(), busy().prometheus_text().unwrap()] {
+        for page in [sample_metrics().open_metrics().unwrap(), sample_metrics().prometheus_text().unwrap()] {
             for name in [
                 "workqueue_depth{name=\"garbage_collector_attempt_to_delete\"} 3",
                 "workqueue_adds_total{name=\"garbage_collector_attempt_to_delete\"} 3",

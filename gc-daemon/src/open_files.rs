@@ -19,7 +19,7 @@ const WANTED_ON_MACOS: u64 = 10_240;
 /// The file descriptors reserved for everything except watches, in-flight requests and searches for dependents. Up to
 /// about 40 are needed: standard streams, the HTTP server and its connections, lists in progress, discovery, and the
 /// pipes of a credential plugin.
-const OTHERS: u64 = 48;
+const OTHER_FILES: u64 = 48;
 
 /// Raises the soft limit on open files to what the daemon may need, up to the hard limit.
 #[cfg(unix)]
@@ -52,8 +52,8 @@ pub(crate) fn too_few(limit: u64) -> String {
     )
 }
 
-/// The number of file descriptors reserved for listing the dependents of owners during Orphan deletions. It covers 32
-/// searches with four lists each, but is at most an eighth of `limit`.
+/// The number of file descriptors reserved for the searches for dependents (O3). This is enough for 32 searches with
+/// four lists each, but at most an eighth of `limit`.
 pub(crate) fn for_searches(limit: u64) -> u64 {
     (limit / 8).min(128)
 }
@@ -65,7 +65,7 @@ pub(crate) fn for_searches(limit: u64) -> u64 {
 ///
 /// Returns a one-line message if no file descriptors are left for watches.
 pub(crate) fn watches_max(limit: u64, requests_in_flight: usize) -> Result<usize, String> {
-    let reserved = OTHERS.saturating_add(requests_in_flight as u64).saturating_add(for_searches(limit));
+    let reserved = OTHER_FILES.saturating_add(requests_in_flight as u64).saturating_add(for_searches(limit));
     match limit.saturating_sub(reserved) {
         0 => Err(format!("{reserved} files are needed before anything can be watched: {}", too_few(limit))),
         left => Ok(usize::try_from(left).unwrap_or(usize::MAX)),

@@ -8,8 +8,8 @@ use log::warn;
 
 use crate::threads::lock;
 
-/// How long a worker sleeps before it asks the circuit breaker for a permit again. Usually, a finished request wakes
-/// the worker earlier.
+/// The longest time that a waiting worker sleeps before it asks the circuit breaker again. Usually, a finished request
+/// wakes the worker earlier.
 const WAIT_MAX: Duration = Duration::from_millis(50);
 
 /// A [`CircuitBreaker`] that threads share.
@@ -47,7 +47,7 @@ impl Permits {
     ///
     /// # Errors
     ///
-    /// If the resource is unresponsive or the wait times out, returns a synthetic reply to pass to the attempt.
+    /// If the circuit breaker postpones the request or the wait times out, returns a synthetic reply for the attempt.
     #[expect(clippy::result_large_err, reason = "it is rare, and a network request is slower than any copy")]
     pub fn acquire(&self, request: &Request) -> Result<Permit<'_>, Reply> {
         let (target, is_read) = (request.target(), matches!(request, Request::Read(_)));
@@ -61,7 +61,7 @@ impl Permits {
             match admission {
                 Admission::Send => {
                     let response_timeout = breaker.response_timeout(resource, sent_at);
-                    // Another permit may be free.
+                    // Another permit may be free, so wake a waiting worker.
                     self.wake(breaker, resource);
                     let (target, end) = (target.clone(), RequestEnd::Failed);
                     return Ok(Permit { permits: self, target, is_read, sent_at, end, response_timeout });
@@ -157,7 +157,7 @@ mod tests {
         let permits = Permits::new(2);
         permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
         let first = permits.acquire(&delete).unwrap();
-        // The resource answers after the first request was sent, so that request never makes it count as broken.
+        // A newer request is answered, so the circuit breaker does not trip, however long `first` is in flight.
         permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
         let second = permits.acquire(&delete).unwrap();
         assert!(matches!(permits.acquire(&delete), Err(Reply::Failed(_))));

@@ -64,7 +64,7 @@ impl Received {
 pub struct GraphChanges {
     /// The number of objects that readers have sent or are waiting to send. An event without objects counts as one.
     pub sent: AtomicU64,
-    /// The metrics of the objects that the graph has received.
+    /// The count and the timings of the objects that the event loop has applied to the graph.
     pub received: Mutex<Snapshot>,
 }
 
@@ -92,8 +92,7 @@ pub struct Readers {
     threads: Vec<JoinHandle<()>>,
     /// The maximum number of readers that the limit on open files allows.
     max: usize,
-    /// The most recent error from starting a reader.
-    shortage: String,
+    last_start_error: String,
     /// A pool of empty batches, implemented as a channel.
     spares: (Sender<MetaBatch>, Receiver<MetaBatch>),
 }
@@ -104,16 +103,16 @@ impl Readers {
         let (sender, events) = bounded(EVENTS_MAX);
         let (large, large_events) = bounded(LARGE_EVENTS_MAX);
         let sender = EventSender { sender, large, changes };
-        let (stops, threads, shortage) = Default::default();
+        let (stops, threads, last_start_error) = Default::default();
         let spares = bounded(SPARE_BATCHES_MAX);
-        (Readers { client, sender, large_events, stops, threads, max, shortage, spares }, events)
+        (Readers { client, sender, large_events, stops, threads, max, last_start_error, spares }, events)
     }
 
     /// Starts a reader, and ends the previous reader of the same source. Returns whether the new one could be started.
     pub fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
         self.threads.retain(|thread| !thread.is_finished());
         self.end(id);
-        let stop = self.spawn(resource, id).map_err(|reason| self.shortage = reason).ok();
+        let stop = self.spawn(resource, id).map_err(|reason| self.last_start_error = reason).ok();
         let is_started = stop.is_some();
         self.stops.insert(id.source.0, stop);
         is_started
@@ -123,7 +122,7 @@ impl Readers {
     /// event loop tries to start the missing readers again after each discovery.
     pub fn shortage(&self, served: usize) -> Option<String> {
         let count = self.stops.values().filter(|stop| stop.is_none()).count();
-        (0 < count).then(|| format!("{count} of {served} kinds are not watched: {}", self.shortage))
+        (0 < count).then(|| format!("{count} of {served} kinds are not watched: {}", self.last_start_error))
     }
 
     /// Tells the reader for `id` to stop.
@@ -145,15 +144,16 @@ impl Readers {
         }
     }
 
-    /// Tells all readers to stop, and returns their threads. The threads exit when the client is shut down.
+    /// Drops the stop channels of all readers, and returns their threads. A thread exits at its next event, or when the
+    /// client is shut down.
     pub fn stop(self) -> Vec<JoinHandle<()>> {
         self.threads
     }
 
     /// Starts the thread of a reader, and returns its stop channel.
     fn spawn(&mut self, resource: &ApiResource, id: MonitorId) -> Result<Sender<()>, String> {
-        // Stopped readers count towards the limit until they exit, because each keeps its connection open until its
-        // next event.
+        // A stopped reader counts towards the limit until its thread exits, because it keeps its connection open until
+        // its next event.
         if self.max <= self.threads.len() {
             return Err(open_files::too_few(open_files::limit()));
         }
@@ -211,7 +211,6 @@ struct EventSender {
     /// A semaphore that holds one message for each queued large event. An object may have megabytes of metadata, so a
     /// limit on the total number of events would not be enough (F3).
     large: Sender<()>,
-    /// The queue metrics.
     changes: Arc<GraphChanges>,
 }
 

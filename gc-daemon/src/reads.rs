@@ -11,7 +11,7 @@ use hashbrown::{HashMap, HashSet};
 
 use crate::threads::lock;
 
-/// The spacing between the retries of attempts that need the same name. A read usually takes less time than this.
+/// The spacing between the retries after [`Reads::try_begin`] has failed. A read usually takes less time than this.
 const READ_RETRY_STEP: Duration = Duration::from_millis(10);
 /// The maximum number of namespaces in `Reads::postponed`. A full map is cleared, which only makes retries earlier.
 const POSTPONED_NAMESPACES_MAX: usize = 1_000;
@@ -185,7 +185,7 @@ impl Drop for LongAttempt<'_> {
     }
 }
 
-/// Divides threads equally among namespaces, and the part of each namespace among its attempts. So a tenant gets no
+/// Divides threads equally among namespaces, and each namespace's share among its attempts. A tenant therefore gets no
 /// more threads by running more attempts (F2).
 #[derive(Debug, Default)]
 pub struct ThreadShares {
@@ -209,7 +209,7 @@ impl ThreadShares {
 }
 
 impl ThreadShare<'_> {
-    /// How many of `threads` this attempt may use now. It is at least one.
+    /// How many of `threads` this attempt may use now, but at least one.
     pub fn thread_limit(&self, threads: usize) -> usize {
         let flows = lock(&self.shares.flows);
         let namespaces = HashSet::<&u64>::from_iter(flows.iter()).len();
@@ -267,8 +267,7 @@ mod tests {
             assert!(receiver.try_recv().is_err(), "while it is being read nobody goes on");
             drop(reading);
             let all: Vec<_> = (0..3).map(|_| receiver.recv()).collect();
-            // All threads must now return. A thread that started after the read ended gets `SharedRead::Send` instead
-            // of `SharedRead::Ended`.
+            // A thread that started after the read ended gets `SharedRead::Send` instead of `SharedRead::Ended`.
             assert!(all.iter().all(|it| *it == Ok(true)), "{all:?}");
         });
         assert!(lock(&reads.in_flight).is_empty());

@@ -23,21 +23,21 @@ use crate::threads;
 
 /// The maximum total size of the queued lines. It is enough for the initial lists of 200,000 objects.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
-/// A file is rotated when the lines after its snapshot exceed both this size and the size of the snapshot, so the
-/// snapshot is at most half of a full file. The size limit for all files is derived from this value; see [`FILES_MIN`].
+/// A file is rotated when the lines after its snapshot take more bytes than both this limit and the snapshot itself.
+/// The snapshot is therefore at most half of a full file.
 const FILE_BYTES_MAX: usize = 64 << 20;
-/// The number of newest files that are always kept. Older files are deleted once the total size exceeds
-/// `2 * FILES_MIN * FILE_BYTES_MAX`. Retention depends on size, so that a few restarts, which each create a small file,
-/// do not evict the history.
+/// The number of newest files that are always kept. Older files are deleted once the total size exceeds `2 * FILES_MIN
+/// * FILE_BYTES_MAX`. With a limit on the number alone, a few restarts would evict the history, because each restart
+/// begins a new file.
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
 /// The estimated base size of any queued entry. `size_of` adds the variable parts, such as object metadata.
-const STEP_BYTES: usize = 1_000;
+const ENTRY_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
 
-/// The queue of the thread that writes the recording.
+/// A handle that queues lines for the thread that writes the recording.
 #[derive(Debug)]
 pub struct Recording {
     queue: Sender<Message>,
@@ -97,8 +97,8 @@ impl Recording {
         !has_failed && !is_beginning && ((!is_recording && has_room) || is_full)
     }
 
-    /// Begins a file with a snapshot of the state, which must be locked. The snapshot takes as much memory as the
-    /// graph.
+    /// Begins a file with a snapshot of `state`. The caller must hold the state lock. The snapshot takes as much memory
+    /// as the graph.
     pub fn begin_file(&self, state: &State, builder: &GraphBuilder) {
         let began = Instant::now();
         let mut start = Start::new(&self.started, state.clone(), builder.clone());
@@ -137,7 +137,7 @@ impl Recording {
 
 fn size_of(entry: &Entry) -> usize {
     match entry {
-        Entry::Watch { event, .. } => STEP_BYTES + event.objects().map_or(0, |objects| objects.bytes()),
+        Entry::Watch { event, .. } => ENTRY_BYTES + event.objects().map_or(0, |objects| objects.bytes()),
         Entry::Step(step) => {
             // Include the object in the estimate, because it can have 100,000 owner references and finalizers.
             let live = match &step.reply {
@@ -148,12 +148,12 @@ fn size_of(entry: &Entry) -> usize {
             let finalizers = live.into_iter().flat_map(|live| &live.finalizers);
             let texts =
                 references.map(|it| it.name.len() + REFERENCE_BYTES).chain(finalizers.map(String::len));
-            STEP_BYTES + step.decision.len() + texts.sum::<usize>()
+            ENTRY_BYTES + step.decision.len() + texts.sum::<usize>()
         }
         // The size of a controller entry varies too much to estimate, so serialize the entry to measure it. The cost is
         // acceptable, because controllers record without holding the state lock.
-        Entry::Controller { .. } => STEP_BYTES + serde_json::to_vec(entry).map_or(0, |line| line.len()),
-        _ => STEP_BYTES,
+        Entry::Controller { .. } => ENTRY_BYTES + serde_json::to_vec(entry).map_or(0, |line| line.len()),
+        _ => ENTRY_BYTES,
     }
 }
 
@@ -215,7 +215,7 @@ struct Files {
     directory: PathBuf,
     bytes_max: usize,
     file: Option<BufWriter<File>>,
-    /// The size of the file's snapshot. `bytes` is the size of everything after it.
+    /// The size of the open file's snapshot. `bytes` is the size of the lines after the snapshot.
     start_bytes: usize,
     bytes: usize,
 }
@@ -226,7 +226,7 @@ impl Files {
         Ok(Files { directory: directory.to_owned(), bytes_max, file: None, start_bytes: 0, bytes: 0 })
     }
 
-    /// Begins a file, and deletes the oldest ones. Returns the path.
+    /// Deletes the oldest files if there are too many or they are too large, and begins a new file. Returns its path.
     fn begin(&mut self, start: Start) -> io::Result<PathBuf> {
         self.flush()?;
         let before = files_in(&self.directory)?;
@@ -317,7 +317,7 @@ mod tests {
             let recording = Recording { queue, started: String::new(), progress: Arc::clone(&progress) };
             let (state, builder) = empty();
             recording.begin_file(&state, &builder);
-            let count_max = QUEUE_BYTES_MAX / STEP_BYTES;
+            let count_max = QUEUE_BYTES_MAX / ENTRY_BYTES;
             (0..2 * count_max).for_each(|_| recording.record(state.now(), Entry::FirstListsDue));
             assert_eq!(messages.len(), 1 + count_max);
             recording.queue.send(Message::Flush(bounded(1).0)).unwrap();

@@ -24,8 +24,8 @@ const READ_INTERVAL: Duration = Duration::from_secs(1);
 /// The effective value of each flag, by name.
 pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
 
-/// Starts the thread `config` if there is a configuration file. Returns a channel with the flags after each change, and
-/// a sender that ends the thread when it is dropped.
+/// Starts the thread `config` if there is a configuration file. Returns a receiver that gets the new flags after each
+/// change, and a sender. Dropping the sender stops the thread.
 ///
 /// # Errors
 ///

@@ -11,8 +11,8 @@ use crate::recording::files_in;
 
 /// Repeat the decisions that `gc-daemon --record DIR` has recorded.
 ///
-/// Each decision is made again from the recorded events and answers, and compared with the recorded decision. No cluster is
-/// needed. To see what happened to an object, name it.
+/// Each decision is made again from the recorded events and answers, and compared with the recorded decision. No
+/// cluster is needed. To see what happened to an object, name it.
 #[derive(Debug, Parser)]
 #[command(name = "gc-daemon replay", bin_name = "gc-daemon replay", no_binary_name = true)]
 pub struct Args {
@@ -65,7 +65,7 @@ pub fn replay(args: Args, out: &mut impl Write) -> Result<(), String> {
                 }
             };
             if replay.apply(line).iter().try_for_each(|text| writeln!(out, "{text}")).is_err() {
-                // The reader has exited, as in `gc-daemon replay DIR | head -1`.
+                // The output pipe is closed, as in `gc-daemon replay DIR | head -1`.
                 return Ok(());
             }
         }

@@ -10,8 +10,8 @@ use gc_core::{Reply, Request, RequestEnd};
 use crate::controller::Context;
 
 /// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
-/// recorded in the journal with their `reason`, and deletions are logged. A reply has only `parts` of its object.
-/// If `timeout` is `None`, the client's own timeout applies.
+/// recorded in the journal with their `reason`, and deletions are logged. `parts` selects which parts of the returned
+/// object are decoded. If `timeout` is `None`, the client's own timeout applies.
 pub fn send(
     context: &Context,
     request: &Request,

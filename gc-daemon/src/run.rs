@@ -35,13 +35,12 @@ use crate::threads::{self, lock};
 use crate::workers::{self, Shared};
 use crate::{cascades, discovery, similar};
 
-/// The capacity of the discovery thread's request queue. When it is full, requests are dropped and sent again after the
-/// next discovery.
+/// The capacity of the discovery thread's request queue; see `send_question`.
 const QUESTIONS_MAX: usize = 16;
 /// The capacity of the channel in which workers send a [`Finding`] to the event loop, for example that an object is
 /// absent.
 const FINDINGS_MAX: usize = 1_024;
-/// After this many objects, the event loop releases the state lock, so that workers are not starved.
+/// The event loop releases the state lock after it has applied this many objects, so that workers are not starved.
 const OBJECTS_AT_ONCE: usize = 128;
 /// Once this many effects are buffered, they are flushed to the queues before the next event (F3). A single event can
 /// produce an effect for every dependent of its object.
@@ -51,8 +50,7 @@ const TICK: Duration = Duration::from_secs(1);
 /// How long a watch must keep failing before a warning is logged. The delay avoids warnings after an API server
 /// restart, when all watches fail briefly.
 const UNWATCHED_WARNING_AFTER: Duration = Duration::from_secs(60);
-/// The maximum number of blocked Orphan deletions, and of cascades held by `--cascade-limit`, that are reported per
-/// tick.
+/// Each tick reports at most this many blocked Orphan deletions, and as many cascades held by `--cascade-limit`.
 const REPORTED_WAITS_MAX: usize = 20;
 /// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
 /// resource stops responding, the spare workers still serve the other resources (F1).
@@ -60,7 +58,7 @@ const SPARE_WORKERS: usize = 2;
 /// The maximum number of malformed objects that the event loop remembers. `/readyz` and `/status` list them by name,
 /// and a new leader posts their Events. `/metrics` reports the total number.
 const NAMED_OBJECTS_MAX: usize = 20;
-/// The reason why an object is malformed is truncated to this size, because it can quote a megabyte of metadata.
+/// The size limit for the message that says why an object is malformed. The message can quote a megabyte of metadata.
 const MALFORMED_REASON_BYTES_MAX: usize = 500;
 /// The maximum number of kind names in a log line. `/metrics` reports all kinds.
 const NAMED_KINDS_MAX: usize = 20;
@@ -162,8 +160,8 @@ pub fn run(
     outcome
 }
 
-/// Updates the queue metrics for a batch of `count` objects.
-fn record(received: &mut Snapshot, count: usize, waited: Duration, worked: Duration) {
+/// Updates the queue metrics for a watch event with `count` objects.
+fn record_metrics(received: &mut Snapshot, count: usize, waited: Duration, worked: Duration) {
     let each = worked / u32::try_from(count).unwrap_or(u32::MAX).max(1);
     received.queue_duration_seconds.observe(waited, count as u64);
     received.work_duration_seconds.observe(each, count as u64);
@@ -187,21 +185,20 @@ struct Loop<'a> {
     malformed: Vec<(Coordinate, String)>,
     controllers: Controllers,
     election: Option<&'a Election>,
-    /// The watch of the Lease resource. A standby uses its events to notice at once that the leader has released the
-    /// Lease.
+    /// The watch on Leases. Through this watch, a standby notices at once that the leader has released the Lease.
     lease_monitor: Option<MonitorId>,
     /// Only the leader adds effects to the queues. A standby discards them.
     is_leader: bool,
-    /// Resource names from flags that still have to be validated against discovery.
+    /// Resource names, grouped by the flag that contains them, that still have to be checked against discovery.
     unchecked_names: Vec<(&'static str, Vec<String>)>,
-    /// A message for each resource in [`Flags::named_resources`] that is not served.
+    /// The warnings, not logged yet, about the resources in `unchecked_names` that are not served.
     unserved: Vec<String>,
     /// The effects and notices that have not been applied yet. The buffer is reused for all events.
     output: Output,
 }
 
 impl Loop<'_> {
-    /// Applies a watch event and a limited number of further queued events, with one acquisition of the state lock.
+    /// Applies `first` and a limited number of queued watch events, and takes the state lock only once for all of them.
     fn handle_events(&mut self, first: Received, events: &Receiver<Received>) {
         let mut state = self.shared.state();
         // Holding this lock blocks metrics scrapes until the events are applied.
@@ -216,14 +213,14 @@ impl Loop<'_> {
             if Some(monitor) == self.lease_monitor && !self.is_leader {
                 self.election.iter().for_each(|election| election.handle_event(&event));
             }
-            // Skip events of a stopped watch, because its source ID may have been reused for another resource.
+            // Keep the events of a stopped watch out of the journal: another resource may have reused its source ID.
             if self.builder.monitors().get(monitor).is_some() {
                 self.context.journal.observe(&state, monitor.source, &event);
             }
             let entry = Entry::Watch { monitor, received_at: self.shared.time(at), event };
             entry.apply(&mut state, &mut self.builder, &mut self.output);
             let began = std::mem::replace(&mut last, Instant::now());
-            record(&mut received_metrics, count, waited, last.saturating_duration_since(began));
+            record_metrics(&mut received_metrics, count, waited, last.saturating_duration_since(began));
             if self.context.recording.is_some() {
                 self.shared.record(&state, || entry);
             } else if let Entry::Watch {
@@ -344,7 +341,7 @@ impl Loop<'_> {
                 }
                 Notice::ListApiServices(resource) => self.send_question(Question::ApiServices(resource)),
                 Notice::Listed(id, is_first) => self.listed(id, is_first),
-                Notice::Failed(id, error, is_other) => self.watch_failed(id, &error, is_other),
+                Notice::Failed(id, error, is_new_error) => self.watch_failed(id, &error, is_new_error),
                 Notice::Malformed(object, why) => self.report_malformed(object, &why.to_string()),
                 Notice::VersionsKeepDecreasing(id) => self.versions_keep_decreasing(id),
                 Notice::NothingServed => {
@@ -355,8 +352,8 @@ impl Loop<'_> {
                     info!("{} resources are watched", self.builder.monitors().iter().count());
                     self.health.set_not_ready("waiting for the first lists");
                 }
-                // In both pause cases, update the health before logging, so that `/readyz` already agrees with the log
-                // line.
+                // In this arm and the next, update the health before logging, so that `/readyz` already agrees with the
+                // log line.
                 Notice::PausedWithoutServer => {
                     self.shared.pause();
                     self.health.set_not_ready("no API server responds");
@@ -410,15 +407,14 @@ impl Loop<'_> {
         self.reported_kinds.remove(&name);
     }
 
-    /// Counts and logs a failed list or watch. `is_other` is true if `error` differs from the previous error.
-    fn watch_failed(&mut self, id: MonitorId, error: &Error, is_other: bool) {
+    fn watch_failed(&mut self, id: MonitorId, error: &Error, is_new_error: bool) {
         let Some(monitor) = self.builder.monitors().get(id) else { return };
         self.context.metrics.watch_failures.inc();
         let name = monitor.resource.to_string();
         if !monitor.is_synced() {
             self.health.set_kind_error(&name, &error.to_string());
         }
-        if is_other && !monitor.is_synced() {
+        if is_new_error && !monitor.is_synced() {
             warn!("{name} cannot be listed; will retry: {error}");
             self.reported_kinds.insert(name);
         } else {
@@ -503,7 +499,7 @@ impl Loop<'_> {
         self.unserved.drain(..).for_each(|message| warn!("{message}"));
     }
 
-    /// Logs one line with the kinds that are not listed, not served, or whose watch has lost its connection.
+    /// Logs one line with the kinds that are not listed or not served, or whose watch has lost its connection.
     fn report_missing_kinds(&mut self) {
         let monitors = self.builder.monitors();
         let unlisted = monitors.iter().filter(|monitor| !monitor.is_synced());
@@ -642,7 +638,7 @@ impl Loop<'_> {
         self.unchecked_names = flags.named_resources();
     }
 
-    /// When the garbage collector is disabled, the daemon is ready as long as the other controllers' watches work.
+    /// Makes readiness depend on the watches of the other controllers. Used only if the garbage collector is disabled.
     fn update_readiness(&mut self) {
         let is_ready = self.health.state().not_ready.is_none();
         match (is_ready, self.controllers.are_watched()) {
@@ -713,7 +709,7 @@ impl Loop<'_> {
     }
 }
 
-/// Records the deletions in a watch event, to measure the watch lag.
+/// Tells `lag` which objects in `event` are deleted or terminating, so that it can measure the watch lag.
 fn record_deletions(lag: &WatchLag, event: &WatchEvent<MetaBatch>, now: Instant) {
     match event {
         WatchEvent::Deleted(objects) => objects.for_each(|meta| lag.deletion_observed(meta.uid, now)),

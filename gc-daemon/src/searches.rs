@@ -27,8 +27,8 @@ use crate::workers::in_parallel;
 
 /// The number of kinds that a search lists in parallel. Each list needs a thread and a connection.
 const LISTS_IN_PARALLEL: usize = 4;
-/// The maximum number of running searches that started less than `COUNTS_FOR` ago. More would only compete for the
-/// server's capacity. Repeated searches have their own limit, `REPEATED_MAX`.
+/// The maximum number of running searches that started less than `COUNTS_FOR` ago. More searches would only compete for
+/// the server's capacity. Repeated searches have their own limit, `REPEATED_MAX`.
 const STARTED_MAX: usize = 8;
 /// How long a running search counts towards `STARTED_MAX`.
 const COUNTS_FOR: Duration = Duration::from_secs(1);
@@ -53,11 +53,12 @@ const LARGE_BYTES_MAX: usize = 16 << 20;
 /// The maximum number of dependents that a search returns; the next search finds the rest. Each owner's first dependent
 /// is returned even beyond this limit.
 const DEPENDENTS_MAX: usize = 10_000;
-/// A longer name counts as several dependents, because the result has a copy of it for each owner (F3).
+/// Each full block of this size in a dependent's name counts as one more dependent towards `DEPENDENTS_MAX`, because
+/// the result has a copy of the name for each owner (F3).
 const NAME_BYTES_PER_DEPENDENT: usize = 256;
 
-/// How long a search result is kept for a worker. Older results are dropped only if the queue has stalled for this long
-/// too, for example after a change of leader. Otherwise every result could expire while its owner waits in a long
+/// A search result expires after this time, but only if no worker has taken an owner from the queue for as long, for
+/// example after a change of leader. Without that condition, every result could expire while its owner waits in a long
 /// queue, and no owner would ever finish.
 const RESULT_VALID_FOR: Duration = Duration::from_secs(30);
 /// A search result counts as large if it has dependents, or if its attempt takes more memory than this; see
@@ -89,11 +90,11 @@ struct Schedule {
     /// The pending search of each namespace, oldest first.
     next: VecDeque<Search>,
     running: Vec<RunningSearch>,
-    /// When each recently searched namespace was last searched. Namespaces that are not in this map have priority, so
-    /// that one tenant's repeated searches cannot starve them (F2).
+    /// The start of each namespace's last search, if it was within `REPEATED_WITHIN`. Namespaces that are not in this
+    /// map have priority, so that one tenant's repeated searches cannot starve them (F2).
     recent: HashMap<String, Instant>,
-    /// The owners with a large result that no worker has taken yet, by namespace. These namespaces are not searched, so
-    /// that such results cannot pile up (F3).
+    /// The owners with a large result that no worker has taken yet, by namespace. No search starts in a namespace while
+    /// it is in this map, so large results cannot pile up (F3).
     large_results: HashMap<String, Vec<Uid>>,
     /// When a worker last took an owner from the attempt-to-orphan queue.
     taken_at: Option<Instant>,
@@ -136,7 +137,7 @@ pub enum Owner {
 }
 
 impl WaitingOwners {
-    /// The number of owners.
+    /// The number of waiting owners.
     pub fn len(&self) -> usize {
         lock(&self.0).owners.len()
     }
@@ -341,8 +342,8 @@ fn list_all(searches: &Searches, search: &Search) -> Found {
     found
 }
 
-/// Lists `resource`, and adds each dependent to its owner's entry in `found`. The `usize` in `found` is the remaining
-/// budget of dependents.
+/// Lists `resource`, and adds each dependent to its owner's entry in `found`. The `usize` in `found` is how much of
+/// `DEPENDENTS_MAX` is left.
 fn list_one(
     searches: &Searches,
     namespace: &str,
@@ -429,8 +430,8 @@ mod tests {
         attempt
     }
 
-    /// If a tenant deletes huge owners in many namespaces, only some may wait for a search. Small owners must still be
-    /// accepted.
+    /// If a tenant deletes huge owners in many namespaces, the schedule accepts only some of them. It must still accept
+    /// small owners.
     #[test]
     fn f3_waiting_owners_take_limited_memory() {
         let mut schedule = Schedule::default();

@@ -1,9 +1,9 @@
 //! A small HTTP server for health checks, metrics and the debug graph.
 //!
 //! It uses only the standard library, httparse and rustls, because its task is simple: it needs no request bodies, each
-//! page is a string, and each connection is closed after one response. There are two such servers: one without TLS and
-//! authentication, which must only listen on loopback addresses (see
-//! [`flags`](crate::flags::Flags::metrics_bind_address)), and the secure port (R13).
+//! page is a string, and each connection is closed after one response. There are two such servers. The *plain port* has
+//! no TLS and no authentication, and listens only on a loopback address (see
+//! [`flags`](crate::flags::Flags::metrics_bind_address)). The *secure port* has both (R13).
 
 pub mod access;
 pub mod certificate;
@@ -35,13 +35,13 @@ use crate::{config_file, flags};
 use access::{Access, Viewer};
 use certificate::Certificate;
 
-/// The maximum number of open connections, each with a thread. At the limit, the oldest connection that is not being
-/// served is evicted, so that idle clients cannot lock others out.
+/// The connection limit of the plain port. Each connection has a thread. At the limit, a new connection evicts one that
+/// is not being served, so that idle clients cannot lock others out.
 const CONNECTIONS_MAX: usize = 16;
 /// The connection limit of the secure port, which other machines can reach.
 pub const SECURE_CONNECTIONS_MAX: usize = 64;
-/// When the plain (non-TLS) port is at its connection limit, evictions are spaced out so that a new client has about
-/// this long to send its request.
+/// When the plain port is at its connection limit, evictions are spaced out so that a new client has about this long to
+/// send its request.
 const REQUEST_WITHIN: Duration = Duration::from_millis(250);
 /// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
 /// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
@@ -109,7 +109,7 @@ const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
 /// The data sources from which the server renders its pages.
 #[derive(Clone)]
 pub struct Pages {
-    /// The state, the health and the journal.
+    /// The state, the queues, the health and the journal.
     pub sources: Sources,
     /// The metrics that `/metrics` serves.
     pub metrics: Arc<Metrics>,
@@ -152,11 +152,11 @@ struct Shared {
     security: Option<Security>,
     stopping: AtomicBool,
     connections: Mutex<Connections>,
-    /// Notified when a connection is removed, or frees its slot for serving a page.
+    /// Notified when a connection is removed, or when its `has_slot` is cleared.
     changed: Condvar,
 }
 
-/// The open connections by ID, which is the order in which they were accepted.
+/// The open connections by ID. IDs increase in the order in which the connections were accepted.
 type Connections = BTreeMap<u64, Connection>;
 
 struct Connection {
@@ -177,7 +177,7 @@ impl Server {
         // For a wildcard address, try `::` first, because an IPv6 socket also accepts IPv4. Fall back to `0.0.0.0` on
         // systems without IPv6.
         let all = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
-        let listener = TcpListener::bind(specify(address, all).as_slice())?;
+        let listener = TcpListener::bind(expand_wildcard(address, all).as_slice())?;
         let local_addr = listener.local_addr()?;
         let shared = Arc::new(Shared {
             listener,
@@ -207,7 +207,7 @@ impl Drop for Server {
         // blocked anyway.
         let loopback = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
         let connects = |it: &SocketAddr| TcpStream::connect_timeout(it, Duration::from_secs(1)).is_ok();
-        let _ = specify(self.local_addr, loopback).iter().any(connects);
+        let _ = expand_wildcard(self.local_addr, loopback).iter().any(connects);
         // A panic in the thread was already logged.
         let _ = self.acceptor.take().map(JoinHandle::join);
     }
@@ -220,8 +220,8 @@ impl Connection {
     }
 }
 
-/// Picks the connection to evict: the oldest connection of the client with the most connections. Connections that are
-/// being served a page are ignored.
+/// Picks the connection to evict: the oldest connection of the client with the most connections. Connections with
+/// `has_slot` are neither counted nor picked.
 fn oldest_of_largest_client(connections: &Connections) -> Option<(u64, &Connection)> {
     let waiting = || connections.iter().filter(|(_, it)| !it.has_slot);
     let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
@@ -230,7 +230,7 @@ fn oldest_of_largest_client(connections: &Connections) -> Option<(u64, &Connecti
 }
 
 /// Expands a wildcard address (`0.0.0.0` or `::`) to the addresses in `any`, with the same port.
-fn specify(address: SocketAddr, any: [IpAddr; 2]) -> Vec<SocketAddr> {
+fn expand_wildcard(address: SocketAddr, any: [IpAddr; 2]) -> Vec<SocketAddr> {
     let ips = if address.ip().is_unspecified() { any.to_vec() } else { vec![address.ip()] };
     ips.into_iter().map(|ip| SocketAddr::new(ip, address.port())).collect()
 }
@@ -448,8 +448,8 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
     Ok(())
 }
 
-/// Authorizes a request, given its path and its `Authorization` header. It is not called for health checks or for the
-/// static files of the live page.
+/// Authorizes a request, given its path and its `Authorization` header. It is not called for health checks, for the
+/// static files of the live page, or for a PUT to [`VERBOSITY`].
 type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<Viewer<'a>, Answer>;
 
 /// Parses a request's head (the request line and the headers), and returns the response.
@@ -499,7 +499,7 @@ pub fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     if let Some(file) = live_page::file(path) {
         return Answer { head_only: method == "HEAD", ..file };
     }
-    let accepts = |media_type: &str| values("accept").any(|accept| names(accept, media_type));
+    let accepts = |media_type: &str| values("accept").any(|accept| lists_media_type(accept, media_type));
     let authorization = values("authorization").next().unwrap_or_default();
     let admitted = if is_health_check { Ok(Viewer::Unrestricted) } else { admit(path, authorization) };
     let page = || match admitted {
@@ -535,21 +535,20 @@ fn is_local(host: &[u8]) -> bool {
     name.eq_ignore_ascii_case("localhost") || name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
 }
 
-/// Whether an `Accept` header names this media type. `*/*`, which browsers and curl send, does not count.
-fn names(accept: &[u8], media_type: &str) -> bool {
+/// Whether an `Accept` header lists this media type explicitly. `*/*`, which browsers and curl send, does not count.
+fn lists_media_type(accept: &[u8], media_type: &str) -> bool {
     let accept = String::from_utf8_lossy(accept);
     let mut named = accept.split(',').map(|part| part.split(';').next().unwrap_or_default().trim());
     named.any(|named| named.eq_ignore_ascii_case(media_type))
 }
 
-/// Renders `/statusz`, with the same fields as in Kubernetes' own components.
+/// Renders `/statusz`, with some of the fields that Kubernetes' own components show there.
 fn statusz(uptime: Duration) -> String {
     let started = jiff::Timestamp::now().checked_sub(uptime).unwrap_or_default();
     let (seconds, version) = (uptime.as_secs(), env!("CARGO_PKG_VERSION"));
     format!("gc-daemon statusz\n\nStarted: {started:.0}\nUp: {seconds} s\nBinary version: {version}\n")
 }
 
-/// Renders the page at this path.
 fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
     let Pages { sources: Sources { health, journal, .. }, metrics, graph_dot, is_secure, .. } = pages;
     let status = || Status::new(&pages.sources, pages.lease.as_ref());

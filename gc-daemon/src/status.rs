@@ -18,8 +18,8 @@ use crate::threads::lock;
 
 /// The maximum number of items in each section of `/status`. `Failures` also tracks at most this many objects.
 const NAMED_MAX: usize = 100;
-/// After this many failures in a row, `/status` lists an object as failing. Workers also log a warning at each multiple
-/// of this number.
+/// `/status` lists an object as failing once this many retries in a row have failed. Workers also log a warning at each
+/// multiple of this number.
 pub const FAILURES_MIN: u32 = 8;
 
 /// The content of `/status`.
@@ -32,7 +32,7 @@ pub struct Status {
     /// Who the leader is; `None` without leader election.
     pub leader: Option<String>,
     pub failing_kinds: Problems,
-    /// Kinds that appear in owner references but are not served.
+    /// Kinds that objects are waiting for, because the API server does not serve them.
     pub unserved_kinds: Problems,
     pub failing_objects: Problems,
     pub waiting_orphaned_owners: Problems,
@@ -59,7 +59,7 @@ pub struct Problem {
     pub since: String,
     /// What is wrong, and what to do.
     pub message: String,
-    /// The command that `message` suggests, as a separate field. Empty if there is none.
+    /// The command that `message` suggests; empty if there is none.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub command: String,
 }
@@ -75,7 +75,7 @@ pub struct QueueStatus {
     processing: usize,
     /// How long the slowest worker has been processing its object.
     longest_seconds: f64,
-    /// The longest current wait for a worker, among the first objects of each namespace in the queue.
+    /// How long the next object of a namespace has been waiting for a worker: the maximum over all namespaces.
     wait_seconds: f64,
 }
 

@@ -55,7 +55,7 @@ pub(crate) fn wait_for(threads: &[JoinHandle<()>], deadline: Instant) {
     }
 }
 
-/// Waits until the deadline at most, and joins the threads that have ended. The others are detached, with a warning.
+/// Joins the threads that end before the deadline. The others are detached, with a warning.
 pub(crate) fn join_within(threads: Vec<JoinHandle<()>>, deadline: Instant) {
     wait_for(&threads, deadline);
     let (ended, hanging): (Vec<_>, Vec<_>) = threads.into_iter().partition(JoinHandle::is_finished);
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn r8_a_thread_that_panicked_is_found() {
-        let (resume_if_ready, waits) = mpsc::channel::<()>();
+        let (keep_alive, waits) = mpsc::channel::<()>();
         let lives = Builder::new().name("lives".into()).spawn(move || _ = waits.recv()).unwrap();
         let panics = Builder::new().name("discovery".into()).spawn(|| panic!("on purpose")).unwrap();
         while !panics.is_finished() {
@@ -86,6 +86,6 @@ mod tests {
         }
         assert_eq!(first_ended([&lives]), None);
         assert_eq!(first_ended([&lives, &panics]).as_deref(), Some("discovery"));
-        drop(resume_if_ready);
+        drop(keep_alive);
     }
 }

@@ -29,18 +29,17 @@ use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
 use crate::threads::{STACK_BYTES, lock};
 
-/// The number of dependents that are orphaned concurrently. Namespaces divide it among them at the start of each batch.
-/// kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
+/// The number of threads that orphan dependents. The namespaces share them equally, and each batch computes its share
+/// when it starts. kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
 const ORPHAN_TURN: Duration = Duration::from_secs(1);
 
-/// When an owner with many dependents is requeued, its next check is delayed by this value times the number of
-/// references to it. The check scans these references, which takes about 1% of the delay.
+/// The check of an owner scans all references to it. An owner with many references is therefore requeued with this
+/// delay per reference, so that the scans take about 1% of the time at most.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The lower bound for the delay that is computed from [`DELAY_PER_REFERENCE`]. If the references to an owner have more
-/// distinct coordinates than the cache of absent owners holds, the owner is rechecked forever, so these checks must be
-/// infrequent.
+/// The minimum delay for an owner with many references. If they name the owner by more coordinates than the cache of
+/// absent owners holds, the checks never end, so they must be infrequent.
 const RECHECK_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
@@ -54,17 +53,16 @@ const OWNER_READERS: usize = 8;
 /// How long an attempt keeps its slot in `Shared::brief_attempts` if other namespaces wait for one. This is enough to
 /// read hundreds of ordinary owners.
 const BRIEF_TIME_MAX: Duration = Duration::from_secs(1);
-/// After more conflicts than this, a long attempt ends and frees its slot, because each new decision may read all
-/// owners again (F2). One retry is allowed, because it can use the proofs of absence that the first decision has just
-/// cached.
+/// After more conflicts than this, a long attempt frees its slot, and a release gives way to waiting owners, because
+/// each new decision may read all owners again (F2). The first retry is cheap: it uses the cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
 /// An object with more owner references than this is large, and uses the slots in `Shared::large_attempts`. A response
 /// with such an object takes up to 15 MB (F3), and reading its owners can take minutes (F2).
 const REFERENCES_MAX: usize = 1_000;
 
-/// The retry delay for an owner that did not fit into the next search of its namespace.
+/// The retry delay for an orphaning owner if the next search for dependents in its namespace is full.
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
-/// An owner is requeued when its search ends, or after this timeout.
+/// An orphaning owner is requeued when the search for its dependents ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
@@ -87,7 +85,7 @@ pub struct Shared {
     /// Sends findings to the event loop, which applies them to the graph.
     findings: Sender<Finding>,
     owner_reads: Reads,
-    /// Allows one read of each name at a time, because many virtual nodes can have the same name (F2).
+    /// The reads of virtual items in flight: at most one per name, because many virtual nodes can share a name (F2).
     item_reads: Reads,
     pub(crate) searches: Searches,
     /// While this is true, no worker begins an attempt.
@@ -96,7 +94,7 @@ pub struct Shared {
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
     long_attempts: LongAttempts,
-    /// Slots with a time limit, for when all of `long_attempts` are in use. Those can be in use for minutes.
+    /// Slots with a time limit. An attempt takes one if `long_attempts` is full, which can last for minutes.
     brief_attempts: LongAttempts,
     /// Separate slots for large objects, so that other long attempts do not wait for them.
     large_attempts: LongAttempts,
@@ -192,8 +190,8 @@ impl Shared {
         }
     }
 
-    /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so the
-    /// delay grows with the number of references (F2).
+    /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
+    /// the delay grows with the number of references (F2).
     fn queue_rate_limited(&self, owner: Uid, flow: u64) {
         let references =
             lock(&self.sources.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
@@ -210,8 +208,8 @@ impl Shared {
         let state = lock(&self.sources.state);
         let namespace = |uid| {
             let node = state.graph().get(uid)?;
-            // A virtual cluster-scoped owner uses the flow of its first dependent. Any tenant can refer to such owners,
-            // and their retries must not delay real cluster-scoped objects.
+            // A virtual cluster-scoped owner uses the flow of its first dependent. Any tenant can create such nodes
+            // with owner references, and their retries must not delay real cluster-scoped objects.
             let is_only_named = node.is_virtual() && node.namespace().is_empty();
             Some(node.dependents().next().filter(|_| is_only_named).unwrap_or(node).namespace())
         };
@@ -311,7 +309,8 @@ impl Shared {
             Ok(permit) => permit,
             Err(not_sent) => return not_sent,
         };
-        // The workers may have been paused during the wait for the permit. A later attempt then decides again (S7).
+        // The event loop may have paused the workers while this one waited for the permit. Do not send the write,
+        // because the decision behind it may be stale (S7).
         if !matches!(request, Request::Read(_)) && self.is_paused() {
             permit.finish(RequestEnd::NotSent);
             return Reply::Failed("not sent: collection is paused".into());
@@ -365,7 +364,7 @@ fn orphan_worker(shared: &Shared) {
 
 /// The worker loop. `attempt` returns `None` if the program stops before there is an outcome.
 fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Option<Outcome>) {
-    // Workers can be started before the initial lists are complete, so wait until they are resumed.
+    // The event loop starts the workers while collection is still paused.
     shared.wait_while_paused();
     shared.context.run_worker(queue, |item| {
         if shared.is_paused() {
@@ -481,7 +480,8 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         read_ahead.clear();
         let parts = parts_to_read(attempt.needs_owner_references());
         reply = Some(match &request {
-            // Any tenant can name a cluster-scoped object, and must not delay the others who need to read it.
+            // Only namespaced items are limited to one read per name. With that limit on cluster-scoped items, a tenant
+            // could delay other namespaces by referring to the same name.
             Request::Read(item) if attempt.reads_virtual_item() && !item.namespace.is_empty() => {
                 shared.read_item(item, parts)
             }
@@ -503,7 +503,7 @@ fn parts_to_read(needs_owner_references: bool) -> Parts<'static> {
 struct ReadBudget<'s> {
     owner_reads: usize,
     slot: Option<LongAttempt<'s>>,
-    /// When the slot must be given up, if it is one of `Shared::brief_attempts`.
+    /// When the slot expires. Only a slot of `Shared::brief_attempts` has a deadline.
     deadline: Option<Duration>,
     is_large: bool,
 }
@@ -533,7 +533,7 @@ impl<'s> ReadBudget<'s> {
         Ok(())
     }
 
-    /// Takes a long slot, or a brief one if other namespaces have all long slots.
+    /// Takes a slot of `long_attempts`, or of `brief_attempts` if other namespaces occupy all of the former.
     fn take_slot(&mut self, shared: &'s Shared, flow: u64) -> Result<(), Duration> {
         let now = shared.now();
         self.slot = Some(match shared.long_attempts.begin(flow, now) {
@@ -568,8 +568,8 @@ impl<'s> ReadBudget<'s> {
     }
 }
 
-/// Reads the attempt's next owners in parallel, each name once. Each reply comes with the time at which its request was
-/// sent. Skips the remaining owners if the attempt must give up its slot. An error ends the attempt.
+/// Reads the attempt's next owners in parallel, each name once, until the attempt must give up its slot. Returns each
+/// reply with the time at which its request was sent. `Err` is the outcome with which the attempt must end.
 #[expect(clippy::result_large_err, reason = "a network request is slower than any copy")]
 fn prefetch<'s>(
     shared: &'s Shared,
@@ -581,7 +581,7 @@ fn prefetch<'s>(
     }
     budget.extend_if_overdue(shared, attempt.uid()).map_err(wait_for_slot)?;
     let mut owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
-    // Keep the order, so that the replies that are needed first are not skipped.
+    // Deduplicate without reordering, so that the deadline skips only the owners that the attempt needs last.
     let mut seen = HashSet::new();
     owners.retain(|owner| seen.insert(owner.clone()));
     let read = |owner: &Target| {
@@ -629,8 +629,8 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         }
     };
     let turn_ends_at = shared.now() + ORPHAN_TURN;
-    // An attempt that yields its worker forgets which dependents it has orphaned, so with a stale graph it would repeat
-    // that work. To guarantee progress, a few attempts get a slot that lets them run to completion.
+    // An attempt that yields its worker forgets which dependents it has orphaned, and repeats that work if the graph is
+    // stale. To guarantee progress, an attempt with a slot in `long_orphanings` never yields.
     let slot = OnceLock::new();
     let take_slot = || shared.begin_long(&shared.long_orphanings, uid);
     let must_yield = || {
@@ -672,16 +672,16 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
 /// Reads an orphaning owner, or removes its finalizer. Returns the retry delay if a large owner gets no slot (F3).
 fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Reply, Duration> {
     let Request::Read(target) = request else {
-        // The patch takes no slot, because waiting for one would discard the result of the search.
+        // The request is the patch. It takes no slot, because waiting for one would discard the result of the search.
         return Ok(shared.send(request, Reason::DependentsDone, Parts::WithoutOwners));
     };
     let _slot =
         shared.is_large(owner).then(|| shared.begin_long(&shared.large_attempts, owner)).transpose()?;
-    // The owner references are decoded, because a malformed one forbids the patch (S9).
+    // Decode the owner references too: if one is malformed, the object must not be patched (S9).
     Ok(shared.read(target, Parts::Metadata))
 }
 
-/// Requeues an owner that has given up its worker: at once, unless a dependent failed and needs a back-off.
+/// The outcome for an owner that has yielded its worker: an immediate retry, unless a dependent needs a delay.
 fn after_yield(releases: Vec<(Uid, Outcome)>) -> Outcome {
     let mut outcomes = releases.into_iter().map(|(_, outcome)| outcome);
     let failure = outcomes.find(|it| matches!(it, Outcome::Retry(_) | Outcome::RetryAfter(..)));

@@ -20,10 +20,10 @@ fn r6_sigterm_works_while_kubeconfig_is_read() {
     assert_eq!(status.unwrap().code(), Some(0));
 }
 
-/// Waits until `look` returns true. Fails with `what` after 20 s.
-fn eventually(what: &str, mut look: impl FnMut() -> bool) {
+/// Waits until `condition` is true. Panics with the description `what` after 20 s.
+fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let start = Instant::now();
-    while !look() {
+    while !condition() {
         assert!(start.elapsed() < Duration::from_secs(20), "not within 20 s: {what}");
         std::thread::sleep(Duration::from_millis(10));
     }

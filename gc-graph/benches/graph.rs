@@ -1,7 +1,7 @@
 //! Measures changes per second and allocated memory with 100,000 and 1,000,000 nodes: `cargo bench -p gc-graph`.
 //!
-//! The input is created before the measurement and does not count. The row `first list` starts with an empty graph, so
-//! it shows the memory of the whole graph.
+//! The time and memory for creating the input are not included. The row `first list` starts with an empty graph, so it
+//! shows the memory of the whole graph.
 #![allow(clippy::print_stdout, reason = "a benchmark prints its result")]
 
 use std::time::{Duration, Instant};
@@ -44,7 +44,6 @@ fn main() {
     }
 }
 
-/// Creates a graph of these objects.
 fn graph_of(objects: &[Object]) -> Graph {
     let mut graph = Graph::new();
     objects.iter().for_each(|object| object.observe("1000", &mut graph, &mut Vec::new()));

@@ -19,8 +19,8 @@ pub(crate) type TypedName<'a> = [&'a str; 3];
 
 /// The coordinates that identify an object (G1).
 ///
-/// The field order defines the sort order. If references disagree about an unobserved owner, its candidate coordinates
-/// are tried in that order (G9).
+/// The field order defines the sort order. If dependents refer to an unobserved owner by different coordinates, the
+/// garbage collector checks them in this order (G9).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "camelCase"))]
@@ -38,7 +38,7 @@ pub struct Coordinate {
 }
 
 impl Coordinate {
-    /// Whether both coordinates identify the same object, ignoring the version of its API group.
+    /// Whether both coordinates identify the same object. The version in `api_version` may differ.
     pub fn is_same_object(&self, other: &Coordinate) -> bool {
         self.uid == other.uid
             && self.kind == other.kind
@@ -70,7 +70,7 @@ pub struct Unobserved {
     /// The coordinate at which the graph expects the owner. Some dependents may refer to the owner by other
     /// coordinates.
     pub coordinate: Coordinate,
-    /// When the owner was last proved absent; see [`Graph::set_proof_time`](crate::Graph::set_proof_time).
+    /// When the owner was last proved absent, or 0; see [`Graph::set_proof_time`](crate::Graph::set_proof_time).
     pub proof_time: u32,
     /// Whether the proof that the owner is absent is still valid.
     pub is_absent: bool,
@@ -80,8 +80,8 @@ pub struct Unobserved {
 
 /// An owner reference from the `metadata.ownerReferences` of a dependent.
 ///
-/// For `controller` and `block_owner_deletion`, `None` means the same as `Some(false)`. The difference is kept, because
-/// a patch has to write back the original value.
+/// For `controller` and `block_owner_deletion`, `None` means the same as `Some(false)`. The fields are still optional,
+/// because a patch has to write back the original value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(default, rename_all = "camelCase"))]
@@ -155,7 +155,7 @@ impl<T> OwnerReference<T> {
     }
 }
 
-/// An object as reported by a list or watch. All data is borrowed, so a list needs no allocations.
+/// An object as reported by a list or watch. All data is borrowed, so creating an `Observation` allocates nothing.
 #[derive(Clone, Copy, Debug)]
 pub struct Observation<'a> {
     /// The watch that reported the object.

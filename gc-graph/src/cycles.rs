@@ -10,7 +10,7 @@ use crate::store::{ABSENT, NONE, Store};
 pub(crate) fn strong_components(store: &Store) -> Vec<Vec<u32>> {
     let is_present = |index: u32| index != NONE && !store.is(index, ABSENT);
     let mut entered = vec![false; store.nodes.slots.len()];
-    let mut left = Vec::new();
+    let mut post_order = Vec::new();
     // The call stack: each node with the reference to follow next.
     let mut calls: Vec<(u32, u32)> = Vec::new();
     for root in store.indexes().filter(|&index| is_present(index)) {
@@ -19,7 +19,7 @@ pub(crate) fn strong_components(store: &Store) -> Vec<Vec<u32>> {
         }
         while let Some((index, edge)) = calls.last_mut() {
             if *edge == NONE {
-                left.push(*index);
+                post_order.push(*index);
                 calls.pop();
                 continue;
             }
@@ -32,7 +32,7 @@ pub(crate) fn strong_components(store: &Store) -> Vec<Vec<u32>> {
     }
     // The second pass reuses `entered`: true now means that the node has no component yet.
     let mut components = Vec::new();
-    for &root in left.iter().rev() {
+    for &root in post_order.iter().rev() {
         let mut component = Vec::new();
         if std::mem::take(&mut entered[root as usize]) {
             component.push(root);

@@ -115,8 +115,8 @@ impl Graph {
     }
 }
 
-/// Text as a quoted DOT identifier. Control characters, except line breaks, are replaced. Otherwise the name of an
-/// object could send escape sequences to the reader's terminal.
+/// Formats text as a quoted DOT identifier. It escapes newlines and replaces other control characters, so that the name
+/// of an object cannot send escape sequences to the reader's terminal.
 struct Quoted<'a>(&'a str);
 
 impl fmt::Display for Quoted<'_> {

@@ -9,13 +9,13 @@
 //! - The kind is a short name such as `cm`, `pod` or `deploy`, or is written with group and version:
 //!   `deployment.extensions/v1beta1/d`, `secret/v1/s`. [`Fixture::run`] returns an error for an unknown short name.
 //! - `@ns` is the namespace. Without it the object is cluster-scoped.
-//! - `uid=` defaults to the name, `rv=` to 1, and `source=` to a number for each kind.
-//! - After an owner, `!` sets blockOwnerDeletion, `*` sets controller, and `#` is followed by the UID, which comes last
-//!   and may be empty. Without `#`, the UID is that of an object with the same kind and name, in this text or an
-//!   earlier one. Objects in the same namespace are preferred. If there is none, the UID is the name.
-//! - `foreground` is short for `foregroundDeletion`.
+//! - `rv=` defaults to 1, and `source=` to a separate number for each kind. `uid=` has the same default as `#` below.
+//! - After an owner, `!` sets blockOwnerDeletion and `*` sets controller. `#` comes last and introduces the UID, which
+//!   may be empty. The default is the `uid=` of an object with the same kind and name in this text or an earlier one,
+//!   preferably in the same namespace. If there is no such object, the UID is the name.
+//! - `foreground` is short for `foregroundDeletion`, and `deleting` sets the deletion timestamp.
 //!
-//! A change is a verb and its object. Without a verb, the object is observed:
+//! A change is a verb, followed by an object or a kind if the verb needs one. The default verb is `observe`:
 //!
 //! ```text
 //! observe cm/child @ns      an object was added or updated

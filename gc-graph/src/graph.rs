@@ -32,9 +32,9 @@ pub struct Graph {
 /// have longer names.
 const REPORTED_CHARS_MAX: usize = 253;
 
-/// If an owner with more incoming references than this leaves foreground deletion and enters it again, only the owner
-/// is queued, and not all its dependents. This limits the load from a tenant that changes the propagation policy
-/// hundreds of times a second (F2).
+/// If an owner has more incoming references than this and enters foreground deletion a second time, its dependents are
+/// not queued again. This limits the load from a tenant that changes the propagation policy hundreds of times a second
+/// (F2).
 const REQUEUED_REFERENCES_MAX: u32 = 1_000;
 
 /// If [`Graph::queued`] has grown beyond this number of nodes, its memory is freed after the change.
@@ -104,7 +104,8 @@ impl Graph {
         let Some(index) = self.find_present(UidRef::new(seen.uid)) else {
             return;
         };
-        // If the graph has no room for new coordinates, the node is removed with its old ones.
+        // Store the coordinate from the event, because the proof of absence applies to it. If the graph has no room,
+        // the node keeps its old coordinate.
         if self.store.fits(seen) {
             self.update_observed(index, seen, effects);
             self.move_to(index, seen);
@@ -157,8 +158,8 @@ impl Graph {
         }
     }
 
-    /// Treats a virtual node as deleted (G8). Call this after every coordinate in the references to it was found
-    /// absent, so that there is nothing left to read until an owner reference changes.
+    /// Treats a virtual node as deleted (G8). Call this when the object was found absent at every coordinate by which
+    /// dependents refer to it.
     pub fn virtual_delete_all(&mut self, uid: &Uid, effects: &mut Vec<Effect>) {
         if let Some(index) = self.store.find_with(uid, VIRTUAL) {
             self.remove(&[index], true, effects);
@@ -166,8 +167,8 @@ impl Graph {
         }
     }
 
-    /// Sets the time that is stored with each proof of absence from now on. The unit is up to the caller.
-    /// [`Graph::absent_since`] returns the stored time.
+    /// Sets the time that is stored with each proof of absence from now on, and that [`Graph::absent_since`] returns.
+    /// The unit is up to the caller, but 0 is reserved for "no proof".
     pub fn set_proof_time(&mut self, proof_time: u32) {
         self.proof_time = proof_time;
     }
@@ -262,7 +263,6 @@ impl Graph {
         }
     }
 
-    /// Updates the coordinate and the source of an observed node.
     fn move_to(&mut self, index: u32, seen: &Observation<'_>) {
         self.leave_source(index);
         self.join(index, seen.source);
@@ -331,8 +331,8 @@ impl Graph {
         self.store.change_flags(index, METADATA_FLAGS, flags);
         let enters_foreground = flags & !before & IN_FOREGROUND_DELETION != 0;
         if enters_foreground && is_large {
-            // Skip the dependents, because there are too many. The owner's attempt queues those that block it, and the
-            // others are queued when the owner is gone.
+            // The owner enters foreground deletion again, and has too many dependents to queue them all. Its attempt
+            // queues those that block it, and the others are queued when the owner is gone.
             return effects.push(Effect::AttemptToDeleteRateLimited(self.store.to_uid(index)));
         }
         if enters_foreground {
@@ -408,8 +408,8 @@ impl Graph {
     }
 
     /// Replaces the owner references of a node (G3, G4, G6). Returns whether the node must be added to the
-    /// attempt-to-delete queue. If the namespace has changed, all references are checked again. Kubernetes never moves
-    /// an object, but the graph must recover from a faulty observation.
+    /// attempt-to-delete queue. If `moved` is true, the namespace has changed, and all references are checked again.
+    /// Kubernetes never moves an object, but the graph must recover from a faulty observation.
     fn replace_references(
         &mut self,
         index: u32,
@@ -514,7 +514,8 @@ impl Graph {
             Some(owner) if self.store.is(owner, ABSENT) && !known.owners.contains(&owner) => {
                 let namespace = self.store.namespaces.get(namespace).clone();
                 self.store.set_coordinate(owner, reference.typed_name(), &namespace);
-                // The node keeps its proof of absence, which other dependents need if its kind is no longer served.
+                // Unless its coordinate has changed, the node keeps its proof of absence. Other dependents need the
+                // proof if the owner's kind is no longer served.
                 self.store.change_flags(owner, ABSENT, VIRTUAL);
                 (owner, true)
             }
@@ -565,8 +566,8 @@ impl Graph {
 
 /// Removal of objects that were deleted, found absent, or are no longer served.
 impl Graph {
-    /// Removes nodes whose objects were deleted (G8, `is_proved` is true) or whose resource is no longer served (S2). A
-    /// node that has dependents outside `indexes` stays in the graph: as absent if `is_proved`, otherwise as virtual.
+    /// Removes the nodes of deleted objects (G8) if `is_proved` is true, or else the nodes of a resource that is no
+    /// longer served (S2). A node with dependents outside `indexes` stays, as absent or virtual respectively.
     pub(crate) fn remove(&mut self, indexes: &[u32], is_proved: bool, effects: &mut Vec<Effect>) {
         let owners = self.remove_references(indexes);
         for &index in indexes {
@@ -592,7 +593,7 @@ impl Graph {
         self.remove_unreferenced(&owners);
     }
 
-    /// Removes the owner references of these nodes. Returns the owners, in order.
+    /// Removes the owner references of the nodes `indexes`. Returns the owners in order, including duplicates.
     fn remove_references(&mut self, indexes: &[u32]) -> Vec<u32> {
         let mut owners = Vec::new();
         for &index in indexes {

@@ -27,9 +27,9 @@
 //!   [`Node::is_blocked`] takes constant time for an owner in foreground deletion.
 //! - A virtual node is removed together with the last owner reference that names it.
 //! - The node of an absent object stays until no owner reference names it, and [`Node::owner_states`] reports it as
-//!   absent. A separate cache of limited size could evict this proof of absence when thousands of owners are deleted at
-//!   once. If the object appears again, it still has its dependents. [`Graph::len`], [`Graph::nodes`] and
-//!   [`Graph::get`] ignore absent nodes.
+//!   absent. So the proof of absence is not evicted when thousands of owners are deleted at once, as it could be from a
+//!   cache of limited size. If the object appears again, it still has its dependents. [`Graph::len`], [`Graph::nodes`]
+//!   and [`Graph::get`] ignore absent nodes.
 //! - Owners and dependents are always consistent: the dependents of a node are the nodes whose owner references have
 //!   its UID.
 //! - If the apiVersion, kind or name in an owner reference changes but its UID does not, the reference is checked like
@@ -70,8 +70,8 @@
 //!
 //! # Speed
 //!
-//! `cargo bench -p gc-graph` measures the speed. A change allocates memory only for new data, such as a new namespace
-//! or a larger arena, and for effects that contain the coordinate of an absent owner.
+//! `cargo bench -p gc-graph` measures the speed and counts allocations. An update allocates no memory if it changes
+//! only the resourceVersion and has no effects.
 //!
 //! | changes per second, one thread, a shared virtual machine with 2 cores | 100,000 objects | 1,000,000 objects |
 //! |---|---|---|
@@ -83,19 +83,19 @@
 //! | deletions in random order | 2.7 million | 1.1 million |
 //! | deletions in random order, all with one owner | 4 million | 1.4 million |
 //!
-//! With a million objects in random order, memory access is the bottleneck. An update compares an entry of the table,
-//! the node, its name, its owner reference, the owner's node and the owner's name, because any of them may have
-//! changed. These six loads miss the CPU caches, since the graph takes 116 MB, and they take nine tenths of the time.
-//! In the first list, page faults take a seventh of the time. For comparison, a watch sends only a few thousand changes
-//! per second.
+//! With a million objects in random order, memory access is the bottleneck. To find out what has changed, an update
+//! reads an entry of the UID table, the node, its name, its owner reference, the owner's node and the owner's name.
+//! These six loads miss the CPU caches, since the graph takes 116 MB, and they take nine tenths of the time. In the
+//! first list, page faults take a seventh of the time. For comparison, a watch sends only a few thousand changes per
+//! second.
 //!
 //! # Limits
 //!
 //! Indexes have 32 bits. The limits are about 4 billion nodes, 4 billion owner references, 32 GiB of names, and a
 //! billion different coordinates in references that do not match their owners. An object that does not fit is refused
 //! completely: the graph does not change, and [`Graph::refused`] counts the object. The graph never causes the deletion
-//! of an object that it does not contain. No function is recursive, and none takes more than linear time in the size of
-//! its input or of the nodes that it visits.
+//! of an object that it does not contain. No method of the graph is recursive. Apart from sorting, each takes linear
+//! time in the size of its input or of the nodes that it visits.
 //!
 //! # Features
 //!

@@ -41,8 +41,7 @@ pub enum OwnerState<'g> {
     Observed(Node<'g>),
     /// The owner is known only from owner references.
     Virtual(Node<'g>),
-    /// The owner is known not to exist at the coordinate in the reference (D15). The graph keeps this proof as long as
-    /// the reference exists.
+    /// The owner is known not to exist at the coordinate in the reference (D15).
     Absent,
     /// The reference has no UID, or an object with this UID was deleted under another coordinate.
     Unknown,
@@ -72,7 +71,8 @@ impl<'g> Node<'g> {
         &self.graph.store.kind(self.index).kind
     }
 
-    /// The namespace; empty for a cluster-scoped object. A virtual node has the namespace of one of its dependents.
+    /// The namespace; empty for a cluster-scoped object. For a virtual node, it is a guess, usually the namespace of a
+    /// dependent.
     pub fn namespace(self) -> &'g str {
         self.graph.store.namespace(self.index)
     }
@@ -126,7 +126,7 @@ impl<'g> Node<'g> {
     }
 
     /// Whether two watches report the object under two kinds, like an OpenShift Namespace, which is also a Project. The
-    /// node then reflects the most recent event from either watch.
+    /// node keeps the kind that was observed first, and takes its state from the latest event of either watch.
     pub fn has_two_kinds(self) -> bool {
         self.graph.store.is(self.index, TWO_KINDS)
     }
@@ -274,8 +274,8 @@ impl<'g> Node<'g> {
         }
     }
 
-    /// Whether this node is blocked by a dependent that is not terminating yet. For a node in foreground deletion, this
-    /// takes constant time.
+    /// Whether this node is blocked by an *idle* dependent: one that is not being deleted yet. For a node in foreground
+    /// deletion, this takes constant time.
     pub fn has_idle_blocking_dependents(self) -> bool {
         match self.graph.store.reference_counts(self.index) {
             Some(counts) => counts.idle > 0,

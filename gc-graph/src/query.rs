@@ -67,7 +67,7 @@ impl Graph {
         self.store.virtual_len
     }
 
-    /// The node with this UID.
+    /// The observed or virtual node with this UID.
     pub fn get(&self, uid: &Uid) -> Option<Node<'_>> {
         self.find_present(uid.as_ref()).map(|index| Node::new(self, index))
     }
@@ -77,8 +77,8 @@ impl Graph {
         self.store.malformed_len
     }
 
-    /// The time at which exactly this coordinate was proved absent, as set by [`Graph::set_proof_time`]. `None` if
-    /// there is no proof, or if no owner reference names the coordinate any more (D15).
+    /// The time at which exactly this coordinate was proved absent, as set by [`Graph::set_proof_time`] (D15). `None`
+    /// if the node is not absent, or if no owner reference has its UID any more.
     pub fn absent_since(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, ABSENT)?;
         let is_same = self.store.is_at(index, coordinate.typed_name(), &coordinate.namespace);
@@ -172,14 +172,13 @@ impl Graph {
         chain
     }
 
-    /// Calls `visit` for each object in the cascading deletion of `owner`, which is absent or in foreground deletion:
-    /// its dependents, their dependents, and so on, except malformed objects and objects that have another live owner.
-    /// A virtual owner does not count as live. The search does not continue below an object that is being deleted with
-    /// the Orphan policy. Returns false if the search stopped early because it read more than `references_max` owner
-    /// references.
+    /// Calls `visit` for each object in the cascading deletion of `owner`: its dependents, their dependents, and so on.
+    /// `owner` is absent or in foreground deletion. The search skips malformed objects, and objects that have another
+    /// live owner; a virtual owner does not count as live. It does not continue below an object that is being deleted
+    /// with the Orphan policy. Returns false if it stopped early, after more than `references_max` owner references.
     ///
-    /// If `namespace` is not empty, direct dependents in other namespaces are skipped, because their references cannot
-    /// resolve to `owner`.
+    /// If the owner's `namespace` is not empty, direct dependents outside it are skipped, because their references
+    /// cannot resolve to `owner`.
     pub fn cascade<'g>(
         &'g self,
         owner: &Uid,
@@ -293,8 +292,8 @@ impl Graph {
         cycles
     }
 
-    /// An estimate of the memory that the graph uses, in bytes. It includes everything that grows with the number of
-    /// objects.
+    /// An estimate of the memory that the graph uses, in bytes. It omits the text of interned strings: namespaces,
+    /// kinds, and the names in owner references that do not match their owners.
     pub fn memory_bytes(&self) -> usize {
         self.store.memory_bytes()
     }

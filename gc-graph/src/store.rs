@@ -29,8 +29,7 @@ pub(crate) const PARITY: u16 = 1 << 5;
 const UID_IS_TEXT: u16 = 1 << 6;
 /// The object has the finalizer `orphan` or `foregroundDeletion`, but is not being deleted.
 pub(crate) const HAS_POLICY_FINALIZER: u16 = 1 << 8;
-/// Another watch reports the object as another kind, perhaps in another state. Later observations do not clear this
-/// flag.
+/// A second watch reports the object under another kind. Later observations do not clear this flag.
 pub(crate) const TWO_KINDS: u16 = 1 << 9;
 /// Some of the metadata could not be read at the last observation (S9).
 pub(crate) const MALFORMED: u16 = 1 << 10;
@@ -51,8 +50,8 @@ pub(crate) const OBSERVED: u16 = BEING_DELETED
 pub(crate) struct NodeSlot {
     uid: [u8; 16],
     /// For an observed node: the two halves of the resourceVersion, or 0 if it is not a number. A virtual or absent
-    /// node has no version and reuses the field: `[0]` is the flag of [`Store::set_ambiguous`], and `[1]` is the time
-    /// of the last proof of absence.
+    /// node has no version and reuses the field: `[0]` is set by [`Store::set_ambiguous`], and `[1]` is the time of the
+    /// last proof of absence.
     version: [u32; 2],
     pub(crate) name: TextRef,
     pub(crate) namespace: u32,
@@ -139,11 +138,11 @@ pub(crate) struct ReferenceCounts {
     /// Blocking references of dependents that are not being deleted.
     pub(crate) idle: u32,
     /// Number of changes to the node or its dependents since `should_queue_owner` last returned true.
-    pub(crate) gone: u32,
+    pub(crate) changes: u32,
 }
 
 impl ReferenceCounts {
-    /// Returns each counter, and whether a reference with these properties counts towards it.
+    /// Returns the three reference counters, each with whether it includes the given reference.
     fn of(&mut self, blocks: bool, is_idle: bool) -> [(&mut u32, bool); 3] {
         [(&mut self.references, true), (&mut self.blocking, blocks), (&mut self.idle, blocks && is_idle)]
     }
@@ -283,7 +282,7 @@ impl Default for Store {
     }
 }
 
-/// Read access.
+/// Lookups.
 impl Store {
     pub(crate) fn node(&self, index: u32) -> &NodeSlot {
         &self.nodes.slots[index as usize]
@@ -360,7 +359,7 @@ impl Store {
         self.table.find(self.hash_uid(uid), |&index| self.has_uid(index, uid)).copied()
     }
 
-    /// Finds a node, provided that it has any of these flags.
+    /// Finds a node by its UID, but only if the node has at least one of `flags`.
     pub(crate) fn find_with(&self, uid: &Uid, flags: u16) -> Option<u32> {
         self.find(uid.as_ref()).filter(|&index| self.is(index, flags))
     }
@@ -531,8 +530,7 @@ impl Store {
         self.node_mut(index).version = halves;
     }
 
-    /// Zeroes the `version` field. For a virtual or absent node, this clears the proof time and the flag of
-    /// [`Store::set_ambiguous`].
+    /// For a virtual or absent node, this clears the proof time and undoes [`Store::set_ambiguous`].
     pub(crate) fn clear_version(&mut self, index: u32) {
         self.node_mut(index).version = [0; 2];
     }
@@ -555,8 +553,8 @@ impl Store {
         self.node(index).version[1]
     }
 
-    /// Changes the coordinates of a node. The owner references of its dependents still report the apiVersion, kind and
-    /// name that they were observed with.
+    /// Changes the coordinates of a node. The owner references to the node keep the apiVersion, kind and name that they
+    /// were observed with.
     pub(crate) fn set_coordinate(&mut self, index: u32, name: TypedName<'_>, namespace: &str) {
         let is_named = self.is_named(index, name);
         if is_named && self.namespace(index) == namespace {
@@ -618,7 +616,7 @@ impl Store {
     }
 
     fn intern_alias(&mut self, [api_version, kind, name]: TypedName<'_>) -> u32 {
-        // An alias holds one reference count on its kind, however many edges use the alias.
+        // An alias counts as one use of its kind, however many edges use the alias.
         let kind = self.intern_kind(api_version, kind);
         let hash = || self.hasher.hash_one((kind, name));
         let is = |held: &Alias| held.kind == kind && *held.name == *name;
@@ -719,8 +717,8 @@ impl Store {
 
 /// Counts of references to nodes in foreground deletion.
 impl Store {
-    /// Whether an edge blocks the deletion of its owner. A reference from another namespace is invalid and never does,
-    /// so that no tenant can block the objects of others (D3).
+    /// Whether an edge blocks the deletion of its owner. A reference from another namespace is invalid and never
+    /// blocks, so that no tenant can block the objects of other tenants (D3).
     pub(crate) fn blocks(&self, edge: &Edge) -> bool {
         let [dependent, owner] = [edge.dependent, edge.owner].map(|index| self.node(index).namespace);
         // The namespace of an unobserved owner is only a guess, so a mismatch does not invalidate the reference.
@@ -752,8 +750,8 @@ impl Store {
         counts
     }
 
-    /// Discards the node's [`ReferenceCounts`], if any. Call this before clearing [`BEING_DELETED`]: without that flag,
-    /// the map is not searched.
+    /// Discards the node's [`ReferenceCounts`], if any. Does nothing unless the node has the flag [`BEING_DELETED`], so
+    /// call this before clearing the flag.
     pub(crate) fn stop_counting(&mut self, index: u32) {
         if self.is(index, BEING_DELETED) {
             self.reference_counts.remove(&index);
@@ -798,10 +796,10 @@ impl Store {
     /// to it, so all attempts together take linear time.
     pub(crate) fn should_queue_owner(&mut self, owner: u32) -> bool {
         let Some(counts) = self.reference_counts.get_mut(&owner) else { return true };
-        counts.gone += 1;
-        let should_queue = counts.idle == 0 || counts.references / 8 < counts.gone;
+        counts.changes += 1;
+        let should_queue = counts.idle == 0 || counts.references / 8 < counts.changes;
         if should_queue {
-            counts.gone = 0;
+            counts.changes = 0;
         }
         should_queue
     }
@@ -838,9 +836,8 @@ impl Store {
             + self.reference_counts.allocation_size()
     }
 
-    /// Compacts the store when less than half of its memory is in use, unless it is smaller than 256 KiB. The amortized
-    /// cost per change is constant. Interned values are not counted, because nodes and edges are at least as numerous
-    /// and take more memory.
+    /// Compacts the store when less than half of its memory is in use, unless it is smaller than 256 KiB. Only nodes,
+    /// edges and texts count towards these sizes. The amortized cost per change is constant.
     pub(crate) fn shrink_if_sparse(&mut self) {
         const SMALL_BYTES: usize = 256 << 10;
         let (node, edge) = (size_of::<NodeSlot>(), size_of::<Edge>());

@@ -14,7 +14,7 @@ pub(crate) const DEFAULT: u64 = 0;
 const FLOWS_KEPT: usize = 64;
 
 /// The maximum number of flows that are compared to choose the next item. The comparison ends at the first flow that
-/// occupies no worker, so this limit only matters with more workers than this.
+/// occupies no worker, so the limit matters only if at least this many workers are busy.
 const FLOWS_COMPARED_MAX: usize = 128;
 
 #[derive(Debug, Default)]
@@ -25,8 +25,8 @@ pub(crate) struct Flows {
     by_key: HashMap<u64, u32>,
     /// The flows with ready items, in round-robin order.
     turns: VecDeque<u32>,
-    /// For each ready slot, the sum of its index in `Flow::ready` and `Flow::popped`. This lets `remove` find an item
-    /// without a search.
+    /// Lets `remove` find a ready item without a search. `positions[slot] - Flow::popped` is the item's index in
+    /// `Flow::ready`.
     positions: Vec<u32>,
     len: usize,
     /// The rate limiter that each new flow copies, so that the failures of one flow do not delay the retries of others.
@@ -36,7 +36,7 @@ pub(crate) struct Flows {
 #[derive(Debug)]
 struct Flow {
     key: u64,
-    /// The slots of the flow's ready items.
+    /// The slots (indices into `WorkQueue::entries`) of the flow's ready items.
     ready: VecDeque<u32>,
     /// How many items were removed from the front of `ready`. It wraps around.
     popped: u32,
@@ -133,7 +133,7 @@ impl Flows {
         self.len -= 1;
     }
 
-    /// The next item to process: its flow's index in `turns`, for [`Flows::start`], and its slot.
+    /// Chooses the next item to process. Returns its flow's index in `turns` (for [`Flows::start`]) and its slot.
     ///
     /// Plain round-robin order would be unfair, because a flow with slow items would soon occupy all workers.
     pub(crate) fn next(&self) -> Option<(usize, u32)> {
@@ -166,7 +166,7 @@ impl Flows {
         ready.pop_front();
         *popped = popped.wrapping_add(1);
         *processing += 1;
-        // `VecDeque::remove` is slow compared with the rest, and a queue with one flow does not need it.
+        // If only one flow has ready items, avoid `VecDeque::remove`, the slowest step of this function.
         match (self.turns.len(), ready.is_empty()) {
             (1, true) => self.turns.clear(),
             (1, false) => {}

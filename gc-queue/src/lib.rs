@@ -1,7 +1,8 @@
 //! A work queue that behaves like client-go's: deduplication, delays, rate limits and draining.
 //!
-//! The queue holds *items that need to be processed*, not events about them. An item is a small key, and is handed out
-//! once, however often it was added. The worker then processes the current state of the object that the key identifies.
+//! The queue holds *items that need to be processed*, not events about them. An item is a small key. The queue hands it
+//! out to a worker once, no matter how often it was added, and the worker processes the current state of the object
+//! that the key identifies.
 //!
 //! # Hello, world
 //!
@@ -19,7 +20,7 @@
 //!
 //! # The contract
 //!
-//! - Items are handed out first in, first out, and each item once. Items can belong to [flows](#flows), which take
+//! - Items are handed out first in, first out, without duplicates. Items can belong to [flows](#flows), which take
 //!   turns. With flows, the order is kept within each flow, unless an item moves to another flow.
 //! - Two workers never process the same item at once. If an item is added while it is being processed, it is handed out
 //!   again after it is done.
@@ -29,7 +30,7 @@
 //!   dropped.
 //!
 //! If an item is added after it was handed out, it is handed out again, unless the queue is shut down or
-//! [`retain`](Queue::retain) drops the item. The queue makes no other promise about how often an item is handed out.
+//! [`retain`](Queue::retain) drops the item. Do not rely on the exact number of times that an item is handed out.
 //!
 //! # Delays
 //!
@@ -73,8 +74,8 @@
 //! assert_eq!(queue.num_requeues(&"flaky"), 0);
 //! ```
 //!
-//! Requeue counts use bounded memory. An item in the queue stores its own count. If an item leaves the queue without
-//! being forgotten, its count is kept for at least an hour, for up to [`MAX_REMEMBERED_ITEMS`] items.
+//! Failure counts (*requeue counts*) use bounded memory. If an item leaves the queue and its count was not reset, the
+//! queue keeps the count for at least an hour, unless [`MAX_REMEMBERED_ITEMS`] forces it out earlier.
 //!
 //! # Flows
 //!
@@ -187,14 +188,14 @@
 //! `cargo run --release -p gc-queue --example speed` measures the speed. `cargo xtask bench --rows queue` compares it
 //! with client-go's queue, which runs the same workloads on the same machine, in alternating runs.
 //!
-//! - This queue takes a third to half of the time of client-go's, both without metrics and with the metrics that the
-//!   garbage collectors use. For delayed items it takes as little as a sixth.
-//! - The advantage over client-go is smallest for items that are added many times before they are handed out. Each add
-//!   checks whether the item is already in the queue, and reads the clock only if it is not.
+//! - This queue is two to three times as fast as client-go's, with or without metrics. For delayed items, it is up to
+//!   six times as fast.
+//! - The advantage over client-go is smallest for items that are added many times before they are handed out. Such a
+//!   duplicate add does not read the clock.
 //! - With metrics, half of the time for an item is spent on reading the clock: when the item is added, handed out, and
 //!   done.
-//! - Threads back off exponentially when the lock is contended. With many threads, an item therefore takes only a
-//!   quarter more time than with one.
+//! - Threads back off exponentially when the lock is contended. An item therefore takes only 25% longer with many
+//!   threads than with one.
 //!
 //! # Differences from client-go
 //!

@@ -29,7 +29,7 @@ pub struct Snapshot {
     /// Number of adds, excluding those that were deduplicated because the item was already pending. A delayed add is
     /// counted when it is due.
     pub adds_total: u64,
-    /// Number of requested delays (`add_after`, `add_rate_limited`, `reschedule_after`).
+    /// Number of adds with a delay (`add_after`, `add_rate_limited`, `reschedule_after`), even if they change nothing.
     pub retries_total: u64,
     /// How long items waited for a worker, in seconds, measured from when they were added or became due.
     pub queue_duration_seconds: Histogram,

@@ -8,10 +8,9 @@
 //! a due item wakes only one thread. If no getter is idle, nothing has to be woken, because each call of `get` first
 //! checks for due items.
 //!
-//! A thread that changes the queue calls [`State::wake`] once before unlocking. It chooses a sleeping getter to wake if
-//! an item is ready, if the earliest due time is now sooner, or if the timekeeper has left and needs a successor. A
-//! getter that leaves with an item does the same. So each change wakes at most one thread, and that thread wakes the
-//! next one.
+//! A thread that changes the queue calls [`State::wake`] once before unlocking. `wake` chooses a sleeping getter if an
+//! item is ready, if the earliest due time is now sooner, or if the timekeeper has left and needs a successor. A getter
+//! that leaves with an item does the same. So each change wakes at most one thread, and that thread wakes the next one.
 
 use std::fmt;
 use std::hash::Hash;
@@ -26,8 +25,8 @@ use crate::metrics::Snapshot;
 use crate::rate_limiter::RateLimiter;
 use crate::work_queue::{Hash32, LastStep, WorkQueue};
 
-/// The longest sleep of the timekeeper. As in client-go, this is a safeguard in case the system's timeouts and its
-/// clock ever disagree. An item is then late by this time at most.
+/// The longest sleep of the timekeeper. As in client-go, this limits how late an item can be if the system's timers and
+/// its clock ever disagree.
 const LONGEST_SLEEP: Duration = Duration::from_secs(10);
 
 /// The clock of a [`Queue`].
@@ -95,15 +94,15 @@ pub struct Guard<'queue, T: Eq + Hash + Clone> {
     last_step: LastStep,
 }
 
-/// How many times a thread retries a contended lock before it blocks. Between tries it yields, with exponential
-/// back-off: frequent lock handovers move cache lines between CPUs, and blocking needs a wake-up. With 20 threads on
-/// two CPUs, this is twice as fast as a constant back-off.
-const TRIES: u32 = 4;
+/// How many times a thread retries a contended lock before it blocks. The number of yields between retries doubles
+/// each time, because frequent lock handovers move cache lines between CPUs. With 20 threads on two CPUs, this is twice
+/// as fast as a constant back-off.
+const LOCK_RETRIES: u32 = 4;
 
 /// The longest time that a thread spends retrying a contended lock before it blocks. The lock is held for about 50
 /// nanoseconds, so this limit is reached only if a yield gave the CPU to a thread with other work. After such a pause,
 /// the lock is probably free.
-const LONGEST_WAIT: Duration = Duration::from_millis(1);
+const LOCK_RETRY_TIME_MAX: Duration = Duration::from_millis(1);
 
 struct Shared<T> {
     state: Mutex<State<T>>,
@@ -367,8 +366,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.shared.timekeeper.notify_all();
     }
 
-    /// Applies `change` under the lock, then wakes a waiting getter if the new state requires it. The result of
-    /// `change` is ignored.
+    /// Applies `change` under the lock, then wakes a sleeping getter if there is work for it.
     fn change<R>(&self, needs_time: bool, change: impl FnOnce(&mut WorkQueue<T>, Duration) -> R) {
         let (mut state, now) = self.lock_at(needs_time);
         change(&mut state.queue, now);
@@ -415,8 +413,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         }
         state.sleeping_followers += 1;
         state = wait(&self.shared.followers, state, None);
-        // After a spurious wake-up, this follower may decrement the wrong counter. The follower that was notified then
-        // decrements the other one, so both counters end up correct.
+        // After a spurious wake-up, this follower may decrement `waking_followers` in place of a follower that was
+        // notified. That follower then decrements `sleeping_followers`, so both counters end up correct.
         if state.waking_followers > 0 {
             state.waking_followers -= 1;
         } else {
@@ -451,17 +449,17 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         // A poisoned lock is safe to use. Workers run, and panic, outside the lock. The only caller-supplied code that
         // runs under the lock is the item's `Eq`, `Hash`, `Clone` and `Drop` and the predicate of `retain`, and these
         // run while the queue is consistent.
-        self.try_lock().unwrap_or_else(|| self.lock_taken())
+        self.try_lock().unwrap_or_else(|| self.lock_contended())
     }
 
-    /// The slow path for a contended lock: retries with back-off, then blocks.
+    /// Retries the lock with back-off, then blocks.
     #[cold]
-    fn lock_taken(&self) -> MutexGuard<'_, State<T>> {
+    fn lock_contended(&self) -> MutexGuard<'_, State<T>> {
         let begun = Instant::now();
-        'tries: for turns in (1..=TRIES).map(|again| 1 << again) {
+        'tries: for turns in (1..=LOCK_RETRIES).map(|again| 1 << again) {
             for _ in 0..turns {
                 std::thread::yield_now();
-                if begun.elapsed() >= LONGEST_WAIT {
+                if begun.elapsed() >= LOCK_RETRY_TIME_MAX {
                     break 'tries;
                 }
             }

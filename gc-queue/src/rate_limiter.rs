@@ -104,7 +104,7 @@ impl RateLimiter {
         Self { limit, max_delay: Duration::MAX, jitter: None, ignores_early_retries: false }
     }
 
-    /// Sets the longest delay (before jitter), whatever the limit returns.
+    /// Caps the delay that the [`Limit`] returns. Jitter is added after the cap.
     #[must_use]
     pub fn with_max_delay(mut self, max_delay: Duration) -> Self {
         self.max_delay = max_delay;
@@ -112,7 +112,7 @@ impl RateLimiter {
     }
 
     /// Makes an item's delay grow only after the item has waited for its previous delay. By default, as in client-go,
-    /// every requeue counts: an item that is added 18 times during a short outage then waits for 1000 s.
+    /// every requeue counts: after 18 failures during a short outage, an item waits for 11 minutes.
     ///
     /// ```
     /// use gc_queue::{RateLimiter, WorkQueue};
@@ -367,7 +367,7 @@ mod tests {
     }
 
     proptest! {
-        /// In any interval, the bucket allows at most the burst and the tokens that were refilled during the interval.
+        /// In any interval, the bucket grants at most `burst` tokens plus those that were refilled during the interval.
         #[test]
         fn q2_token_bucket_never_exceeds_burst_and_rate(
             burst in 1u32..20,

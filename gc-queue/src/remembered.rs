@@ -1,4 +1,4 @@
-//! The requeue counts of items that have left the queue without being forgotten.
+//! The requeue counts of items that have left the queue without a call of `forget`.
 
 use hashbrown::HashMap;
 use std::hash::Hash;
@@ -9,8 +9,8 @@ use crate::time::{Nanos, to_nanos};
 /// The maximum number of items outside the queue whose requeue count is stored.
 ///
 /// Items in the queue (ready, delayed, or being processed) store their own count, so no item that will be retried can
-/// lose it. This limit is for callers that stop retrying without forgetting the item. 131,072 entries for 16-byte items
-/// take about 4 MB.
+/// lose it. This limit is for callers that stop retrying without forgetting the item. With 16-byte items, the stored
+/// counts take up to about 6 MB.
 pub const MAX_REMEMBERED_ITEMS: usize = 131_072;
 
 /// The minimum time for which the requeue count of an item outside the queue is kept, unless [`MAX_REMEMBERED_ITEMS`]

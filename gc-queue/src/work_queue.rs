@@ -47,7 +47,7 @@ use crate::timers::Timers;
 /// # Limits
 ///
 /// The number of items is not limited, because a refused item would be lost. (There can be 2³² − 1 entries, and further
-/// adds are ignored.) Data about items outside the queue is limited: see
+/// adds are ignored.) The number of requeue counts for items outside the queue is limited: see
 /// [`MAX_REMEMBERED_ITEMS`](crate::MAX_REMEMBERED_ITEMS). After a burst, memory is freed when most of the items have
 /// left the queue and none is being processed.
 #[derive(Debug)]
@@ -71,8 +71,8 @@ pub struct WorkQueue<T> {
     now: Nanos,
 }
 
-/// The position of an item's entry. The hash is stored with it, so that the table can grow, and rule out most other
-/// items, without reading the entries from memory.
+/// An element of `WorkQueue::table`. `slot` is an index into `WorkQueue::entries`. Storing the hash here lets the table
+/// grow, and reject most mismatches, without reading the entries.
 #[derive(Clone, Copy, Debug)]
 struct Place {
     hash: Hash32,
@@ -98,12 +98,12 @@ struct Entry<T> {
     /// The number of rate-limited adds since the item was last forgotten. It saturates at 16 bits, which keeps the
     /// entry small.
     requeues: u16,
-    /// How many of these adds were followed by their full delay.
+    /// The number of rate-limited delays that have expired, instead of being cancelled by another add.
     elapsed_delays: u16,
     /// The item is ready, or is being processed and becomes ready when it is done.
     pending: bool,
-    /// Whether the item is delayed by the rate limiter and holds a token.
-    reserved: bool,
+    /// Set while the item waits for a rate-limited delay.
+    holds_token: bool,
 }
 
 impl<T> Entry<T> {
@@ -123,8 +123,8 @@ pub(crate) enum LastStep {
 
 const NOT_PROCESSING: u32 = u32::MAX;
 
-/// The queue does not shrink while its capacity is at most this many entries. A healthy queue is often empty, and
-/// repeated reallocation would cost more than it saves.
+/// The queue shrinks only if its capacity exceeds this many entries. A healthy queue is often empty, and repeated
+/// reallocation would cost more than it saves.
 const ENTRIES_KEPT: usize = 1024;
 
 impl<T: Eq + Hash + Clone> Default for WorkQueue<T> {
@@ -154,14 +154,14 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     /// Turns off the measurement of waiting and processing times. The histograms and the gauges in seconds stay zero,
-    /// and the counters still work. Without delays, such a queue does not need correct values of `now`.
+    /// and the counters still work. The queue then needs correct values of `now` only for delays.
     #[must_use]
     pub fn without_timing(mut self) -> Self {
         self.timing = false;
         self
     }
 
-    /// Adds an item, to be processed as soon as possible. It is handed out once, however often it was added.
+    /// Adds an item, to be processed as soon as possible. It is handed out once, no matter how often it was added.
     ///
     /// If the item was delayed, the delay is cancelled, and its rate-limit token is given back. If the item is being
     /// processed, it becomes ready when it is done. The call is ignored if the queue is shutting down.
@@ -220,9 +220,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flows::DEFAULT).is_some_and(|slot| self.reschedule_slot(slot, delay))
     }
 
-    /// Returns the item that has been ready for longest in the next [flow](crate#flows). It is not handed out again before
-    /// [`done`](Self::done). Returns `None` if no item is ready. If [`is_shutting_down`](Self::is_shutting_down) is
-    /// also true, later calls can return only items that were re-added while being processed.
+    /// Returns the first ready item of the [flow](crate#flows) whose turn it is. The item is not handed out again
+    /// before [`done`](Self::done). Returns `None` if no item is ready. If [`is_shutting_down`](Self::is_shutting_down)
+    /// is also true, later calls can return only items that were re-added while being processed.
     pub fn get(&mut self, now: Duration) -> Option<T> {
         self.get_slot(now).map(|(_, item)| item)
     }
@@ -302,22 +302,21 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         to_duration(self.now)
     }
 
-    /// Moves the queue's time forward to `now`, and makes due items ready. Every method that takes `now` does this
-    /// first.
+    /// Moves the queue's time forward to `now`, and makes due items ready. The other methods that take `now` do this
+    /// too, unless they ignore the call.
     pub fn advance(&mut self, now: Duration) {
         self.now = self.now.max(to_nanos(now));
         while let Some((slot, at)) = self.waiting.pop_due(self.now) {
             let entry = &mut self.entries[slot as usize];
-            if std::mem::take(&mut entry.reserved) {
+            if std::mem::take(&mut entry.holds_token) {
                 entry.elapsed_delays = entry.elapsed_delays.saturating_add(1);
             }
             self.make_pending(slot, at);
         }
     }
 
-    /// The time at which [`get`](Self::get) will return an item if nothing is added: now if an item is ready, otherwise
-    /// the earliest due time, or `None` if no item is delayed. So the caller needs only one timer for all delayed
-    /// items.
+    /// Returns when [`get`](Self::get) will next return an item: `now` if an item is ready, otherwise the earliest due
+    /// time. Returns `None` if no item is ready or delayed. The caller needs only one timer, set to this time.
     pub fn next_ready(&mut self, now: Duration) -> Option<Duration> {
         self.advance(now);
         if !self.ready.is_empty() {
@@ -334,7 +333,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.shutting_down = true;
         for slot in self.waiting.drain() {
             let entry = &mut self.entries[slot as usize];
-            entry.reserved = false;
+            entry.holds_token = false;
             if !entry.pending && entry.processing_at == NOT_PROCESSING {
                 // The item will not be retried, so its requeue count is not needed.
                 entry.requeues = 0;
@@ -386,7 +385,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flow).is_some_and(|slot| self.make_pending(slot, self.now))
     }
 
-    /// Whether adding the item to `flow` is a no-op, because it is ready there or was re-added while being processed.
+    /// Whether adding the item to `flow` would change nothing: the item is already pending, and would keep its flow.
     pub(crate) fn is_pending(&self, item: &T, hash: Hash32, flow: u64) -> bool {
         let entry = self.find_hashed(item, hash).map(|slot| &self.entries[slot as usize]);
         entry.is_some_and(|entry| entry.pending && self.ready.stays(entry.flow, flow))
@@ -471,7 +470,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if !earlier {
             self.waiting.set(slot, at);
         }
-        self.entries[slot as usize].reserved = true;
+        self.entries[slot as usize].holds_token = true;
         false
     }
 
@@ -534,7 +533,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             started_at: 0,
             processing_at: NOT_PROCESSING,
             pending: false,
-            reserved: false,
+            holds_token: false,
         };
         match self.entries.get_mut(slot as usize) {
             Some(free) => *free = entry,
@@ -584,7 +583,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Gives the item's rate-limit token back to its flow's limiter. Returns whether the item held a token.
     fn release_token(&mut self, slot: u32) -> bool {
         let entry = &mut self.entries[slot as usize];
-        let held = std::mem::take(&mut entry.reserved);
+        let held = std::mem::take(&mut entry.holds_token);
         if held {
             self.ready.rate_limiter(entry.flow).give_back();
         }

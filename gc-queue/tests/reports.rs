@@ -1,4 +1,4 @@
-//! Regression tests for public bug reports about work queues, and related edge cases. If a test has a report, its name
+//! Regression tests for public bug reports about work queues, and related edge cases. The name of a regression test
 //! starts with the project and the issue number.
 
 use std::time::Duration;

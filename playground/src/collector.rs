@@ -1,4 +1,4 @@
-//! Runs gc-daemon as a child process, beside a simulated API server.
+//! Runs gc-daemon as a child process that connects to a simulated API server.
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -81,7 +81,7 @@ impl Collector {
         }
     }
 
-    /// Closes the standard input of gc-daemon, as the end of this process would, and waits until gc-daemon has exited.
+    /// Closes gc-daemon's standard input, as if this process had been killed, and waits until gc-daemon has exited.
     pub fn stop(&mut self) -> Result<(), Box<dyn Error>> {
         drop(self.child.stdin.take());
         let deadline = Instant::now() + STOP_DEADLINE;
@@ -102,7 +102,7 @@ impl Collector {
 
 impl Drop for Collector {
     fn drop(&mut self) {
-        // Ignore errors: `kill` and `wait` fail only if the process has already exited.
+        // Ignore errors, because `drop` cannot return them.
         self.child.kill().ok();
         self.child.wait().ok();
     }

@@ -1,5 +1,4 @@
-//! `cargo xtask demo` and `cargo xtask play`: gc-daemon beside a simulated API server. Nothing else needs to be
-//! installed.
+//! `cargo xtask demo` and `cargo xtask play`: run gc-daemon against a simulated API server, without a cluster.
 
 #![forbid(unsafe_code)]
 

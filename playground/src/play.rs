@@ -1,7 +1,8 @@
 //! `cargo xtask play`: runs a simulated API server and gc-daemon, so that users can try them with kubectl.
 //!
-//! The directory `target/play` exists while the playground runs. Its file `kubeconfig` is written when both servers are
-//! ready. Deleting this file stops the playground, so `--stop` needs no PIDs, which might have been reused.
+//! The directory `target/play` exists while the playground runs. The playground writes `kubeconfig` there when it is
+//! ready, and stops when this file is deleted. So `--stop` does not need a PID, which another process might have
+//! reused.
 
 use std::error::Error;
 use std::fs::{self, File};

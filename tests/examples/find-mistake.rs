@@ -1,6 +1,6 @@
 //! Checks that the tests detect a deliberately injected bug (a "mistake"). `cargo xtask simulate --mistakes` runs this
-//! program in a copy of the workspace with the bug enabled. It prints one line, and the exit code says whether the bug
-//! was found.
+//! program in a copy of the workspace with the bug enabled. The program prints one line, and exits with 0 if the tests
+//! found the bug.
 
 use std::process::ExitCode;
 

@@ -1,9 +1,9 @@
 //! Recorded requests to a real kube-apiserver 1.36.3, with its responses. The simulator must give the same responses.
 //!
-//! Each file in `tests/wire/` is a conversation. Lines with `>` are requests, lines with `<` are responses. UIDs,
-//! resourceVersions and times differ between runs, so they are replaced by placeholders, numbered in the order in which
-//! they appear (`uid-1`, `rv-1`). A request can use these placeholders (`$uid-1`), and `$uid`, `$rv` and `$token` for
-//! the most recently received values. `managedFields` and error messages are left out.
+//! Each file in `tests/tests/wire/` is a conversation. Lines with `>` are requests, lines with `<` are responses.
+//! Placeholders replace the values that differ between runs: `uid-1`, `rv-1` (both numbered in order of appearance),
+//! `TIME` and `TOKEN`. A request can use `$uid-1` and `$rv-1`, or `$uid`, `$rv` and `$token` for the most recently
+//! received UID, resourceVersion and continue token. `managedFields` and error messages are left out.
 //!
 //! `cargo test` replays the conversations against the simulator, and the end-to-end tests replay them against a real
 //! server.
@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 
 use crate::sim::{ApiServer, Body, Method, Request, Timestamp};
 
-/// The name and content of each file in `tests/wire/`, in the order in which the conversations are replayed.
+/// The name and content of each file in `tests/tests/wire/`, in the order in which the conversations are replayed.
 pub const RECORDED: &[(&str, &str)] = &[
     ("cluster-custom", include_str!("../tests/wire/cluster-custom.txt")),
     ("create", include_str!("../tests/wire/create.txt")),
@@ -50,7 +50,7 @@ pub const RECORDED: &[(&str, &str)] = &[
 ];
 
 /// The maximum number of attempts for a request with `until=CODE`. A real server needs time to establish a CRD.
-const ASKED_AGAIN_MAX: u32 = 100;
+const ATTEMPTS_MAX: u32 = 100;
 
 /// An API server, simulated or real.
 pub trait Server {
@@ -65,8 +65,8 @@ pub trait Server {
     fn wait(&mut self);
 
     /// Handles the line `! compact` in a conversation: compacts the history, so that earlier changes can no longer be
-    /// watched. The default does nothing. A real server needs no compaction, because its history of a new custom
-    /// resource only begins when the CRD is created.
+    /// watched. The default does nothing. That is enough for a real server, because the conversation watches a new
+    /// custom resource from a version before its CRD existed.
     fn forget_history(&mut self) {}
 }
 
@@ -155,8 +155,8 @@ impl Server for Real {
     }
 }
 
-/// Replays all conversations, and returns the lines that differ from the recordings. Each conversation runs against the
-/// server that a new call of `connect` returns.
+/// Replays all conversations, and returns the lines that differ from the recordings. Calls `connect` once for each
+/// conversation.
 pub fn differences<S: Server>(connect: impl Fn() -> S) -> String {
     let mut all = String::new();
     for (name, recorded) in RECORDED {
@@ -201,7 +201,7 @@ fn difference(recorded: &str, now: &str) -> String {
 ///
 /// If a line is invalid, or a request got no response.
 pub fn converse(script: &str, server: &mut dyn Server) -> Result<String, String> {
-    let mut names = Names::default();
+    let mut placeholders = Placeholders::default();
     let mut out = String::new();
     let mut lines = script.lines().filter(|l| !l.starts_with('<')).peekable();
     while let Some(line) = lines.next() {
@@ -215,7 +215,7 @@ pub fn converse(script: &str, server: &mut dyn Server) -> Result<String, String>
             let _ = writeln!(out, "{more}");
             body.push_str(more.get(2..).unwrap_or_default());
         }
-        let step = Step::parse(&names.fill_in(head)?, &names.fill_in(&body)?)?;
+        let step = Step::parse(&placeholders.fill_in(head)?, &placeholders.fill_in(&body)?)?;
         let answer = step.ask(server).map_err(|why| format!("{head}: {why}"))?;
         let _ = writeln!(out, "< {} {}", answer.code, answer.content_type);
         let body = if answer.content_type.starts_with("application/vnd.kubernetes.protobuf") {
@@ -230,9 +230,9 @@ pub fn converse(script: &str, server: &mut dyn Server) -> Result<String, String>
                 Ok(mut value) if value["type"] == "BOOKMARK" => {
                     // Blank the bookmark's resourceVersion, because it varies with writes to other resources.
                     value["object"]["metadata"]["resourceVersion"] = "".into();
-                    names.normalize(&value)
+                    placeholders.normalize(&value)
                 }
-                Ok(value) => names.normalize(&step.pick(value)),
+                Ok(value) => placeholders.normalize(&step.pick(value)),
                 Err(_) => line.into(),
             };
             let _ = writeln!(out, "< {shown}");
@@ -331,7 +331,7 @@ impl Step {
     }
 
     fn ask(&self, server: &mut dyn Server) -> Result<Answer, String> {
-        for _ in 0..ASKED_AGAIN_MAX {
+        for _ in 0..ATTEMPTS_MAX {
             let answer = server.ask(&self.request)?;
             if self.until.is_none_or(|code| code == answer.code) {
                 return Ok(answer);
@@ -354,14 +354,14 @@ impl Step {
 
 /// Assigns placeholders to the values that differ between runs.
 #[derive(Default)]
-struct Names {
+struct Placeholders {
     uids: Vec<String>,
     versions: Vec<String>,
     /// The last UID, resourceVersion and continue token: `$uid`, `$rv`, `$token`.
     last: [String; 3],
 }
 
-impl Names {
+impl Placeholders {
     /// Replaces placeholders with the values of this run. Higher numbers are replaced first, because `$uid-1` is a
     /// prefix of `$uid-10`.
     fn fill_in(&self, text: &str) -> Result<String, String> {
@@ -391,9 +391,9 @@ impl Names {
             }
         }
         let mut value = value.clone();
-        leave_out(&mut value);
+        remove_ignored_fields(&mut value);
         if is_list(&value) {
-            self.settle_version(&mut value["metadata"]["resourceVersion"]);
+            self.round_down_version(&mut value["metadata"]["resourceVersion"]);
         }
         self.collect(&value);
         self.replace(&value).to_string()
@@ -401,7 +401,7 @@ impl Names {
 
     /// Rounds the resourceVersion of a list down to a version that this conversation has already seen. On a real
     /// server, unrelated writes also advance the list's version, so it would differ between runs.
-    fn settle_version(&self, version: &mut Value) {
+    fn round_down_version(&self, version: &mut Value) {
         let number = |text: &str| text.parse::<u64>().unwrap_or(0);
         let Some(listed) = version.as_str().map(number) else { return };
         let seen = self.versions.iter().filter(|seen| number(seen) <= listed).max_by_key(|seen| number(seen));
@@ -471,14 +471,14 @@ impl Names {
 
 /// Removes the fields that are not compared: `managedFields`, which the simulator does not have, and the `message` and
 /// `causes` of errors.
-fn leave_out(value: &mut Value) {
+fn remove_ignored_fields(value: &mut Value) {
     match value {
         Value::Object(map) => {
             let is_error = map.get("status").is_some_and(|status| status == "Failure");
             map.retain(|key, _| key != "managedFields" && key != "causes" && !(is_error && key == "message"));
-            map.values_mut().for_each(leave_out);
+            map.values_mut().for_each(remove_ignored_fields);
         }
-        Value::Array(list) => list.iter_mut().for_each(leave_out),
+        Value::Array(list) => list.iter_mut().for_each(remove_ignored_fields),
         _ => {}
     }
 }

@@ -1,7 +1,6 @@
 //! Encodes objects, lists and watch events in protobuf, for test servers and for requests to a real one.
 //!
-//! The output is identical to that of kube-apiserver 1.36, with the same order of fields and with empty strings written
-//! out.
+//! Like kube-apiserver 1.36, the encoder writes fields in the order of their numbers and does not omit empty strings.
 //!
 //! gc-client's own tests include this file, since a dependency on this package would be circular.
 //!
@@ -40,7 +39,7 @@ pub struct EncodeMeta<'a> {
     pub resource_version: &'a str,
     /// `generation`, which counts the changes of `spec`. It is 0 for kinds that do not track it.
     pub generation: i64,
-    /// `creationTimestamp` in Unix seconds; 0 for the zero time, which bookmarks have.
+    /// `creationTimestamp` in Unix seconds. 0 encodes an empty timestamp, as in a bookmark.
     pub creation_unix_s: i64,
     /// `deletionTimestamp` in Unix seconds.
     pub deletion_unix_s: Option<i64>,
@@ -65,7 +64,7 @@ pub struct EncodeManagedFields<'a> {
     pub manager: &'a str,
     /// `Apply` or `Update`.
     pub operation: &'a str,
-    /// The API version of the field names.
+    /// The API version that the field names in `fields_v1` belong to.
     pub api_version: &'a str,
     /// The time of the operation, in Unix seconds.
     pub time_unix_s: i64,
@@ -172,7 +171,7 @@ fn envelope(api_version: &str, kind: &str, raw: impl FnOnce(&mut Writer)) -> Vec
     w.0
 }
 
-/// Appends protobuf to a buffer.
+/// Appends protobuf fields to a buffer.
 struct Writer(Vec<u8>);
 
 impl Writer {

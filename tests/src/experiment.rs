@@ -1,9 +1,9 @@
 //! A scenario that deletes three owners, each with a different propagation policy, and checks what happens to their
 //! dependents.
 //!
-//! For each policy there are two ConfigMaps, an owner and a child. The child blocks the deletion of its owner and has
-//! the finalizer `article.example/hold`. The scenario runs against any API server with a garbage collector, simulated
-//! or real. If everything is correct, it prints six lines:
+//! For each policy there are two ConfigMaps, an owner and a child. The child has `blockOwnerDeletion: true` and the
+//! finalizer `article.example/hold`. The scenario runs against any API server with a garbage collector, simulated or
+//! real. If all checks pass, it prints six lines:
 //!
 //! ```text
 //! foreground: child terminating
@@ -54,11 +54,10 @@ impl From<io::Error> for ExperimentError {
     }
 }
 
-/// Runs the scenario. The namespace is created if necessary. The six ConfigMaps must not exist before, and are deleted
-/// at the end.
+/// Runs the whole scenario within `timeout`. Creates the namespace if necessary. The six ConfigMaps must not exist yet,
+/// and are deleted at the end.
 ///
-/// `deadline` is the timeout for the whole scenario. Each of the six lines in the module's documentation is written to
-/// `out` as soon as its check has passed.
+/// Writes each of the six lines in the module's documentation to `out` as soon as its check has passed.
 ///
 /// # Errors
 ///
@@ -66,12 +65,12 @@ impl From<io::Error> for ExperimentError {
 pub fn run(
     client: &Client,
     namespace: &str,
-    deadline: Duration,
+    timeout: Duration,
     out: &mut dyn Write,
 ) -> Result<(), ExperimentError> {
     let writer = Writer::new(client.clone());
     let world =
-        World { client, writer, namespace, config_maps: config_maps(), deadline: Instant::now() + deadline };
+        World { client, writer, namespace, config_maps: config_maps(), deadline: Instant::now() + timeout };
     world.create_namespace()?;
     for policy in ["foreground", "background", "orphan"] {
         world.create_pair(policy)?;

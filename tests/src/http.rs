@@ -36,8 +36,8 @@ const MAX_HEAD_BYTES: usize = 64 * 1024;
 const MAX_BODY_BYTES: usize = 3 * 1024 * 1024;
 /// The maximum number of headers. kubectl sends about ten.
 const MAX_HEADERS: usize = 64;
-/// How often the thread of an idle watch wakes up to send a due bookmark, to end the watch after its timeout, and to
-/// check whether the client has disconnected.
+/// How often the thread of an idle watch wakes up. It then checks whether a bookmark is due, the watch has timed out,
+/// or the client has disconnected.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The stack size of each connection's thread. It can be small, because serde_json accepts at most 128 levels of
 /// nesting.
@@ -107,7 +107,7 @@ impl Front {
         result
     }
 
-    /// Closes all connections, including watches, like a restart of the server. New connections are accepted.
+    /// Closes all connections, including watches, like a restart of the server. Clients can reconnect at once.
     pub fn cut_connections(&self) {
         let mut inner = self.shared.lock();
         inner.server.close_all_watches();
@@ -351,8 +351,8 @@ impl Connection<'_> {
         }
     }
 
-    /// Waits for the next bytes of a watch, and returns them with whether the watch has ended. The bytes are empty if
-    /// no event arrived within `POLL_INTERVAL`. Returns `None` if the server is stopping.
+    /// Waits up to `POLL_INTERVAL` for events of a watch. Returns the encoded events, if any, and whether the watch has
+    /// ended. Returns `None` if the server is stopping.
     fn next_chunk(&self, id: WatchId) -> Option<(Vec<u8>, bool)> {
         let until = Instant::now() + POLL_INTERVAL;
         let mut inner = self.shared.lock();

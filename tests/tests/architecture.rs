@@ -88,7 +88,7 @@ fn gc_client_uses_only_api_types() {
 
 #[test]
 fn x6_only_one_cli_module_can_write() {
-    // Only `change.rs` may modify objects: without a `Writer`, gc-client sends only GET requests and empty dry runs.
+    // gc-client cannot change an object without a `Writer`.
     let files = rust_files("gc-cli/src").into_iter().filter(|(_, source)| source.contains("Writer"));
     assert_eq!(files.map(|(file, _)| file).collect::<Vec<_>>(), ["gc-cli/src/change.rs"]);
 }
@@ -325,7 +325,7 @@ fn each_assumption_about_servers_has_a_check() {
         let of_row: Vec<&str> = quoted(cells.last().unwrap()).collect();
         assert!(!of_row.is_empty(), "no check tries to break this: {row}");
         named.extend(of_row);
-        // Only the first table, which has three columns, refers to code. The references are in its second column.
+        // Only the first table refers to code, in the second of its three columns.
         let places = if cells.len() == 3 { cells[1] } else { "" };
         for place in quoted(places) {
             assert!(exists(place, &sources), "docs/assumptions.md: there is no {place}");

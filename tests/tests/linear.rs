@@ -6,7 +6,7 @@ mod world;
 use self::world::{Object, Work, World};
 use gc_core::Propagation;
 
-/// The two cascade sizes. Both leave the hash tables almost full, so the memory limits can be tight.
+/// The two cascade sizes. `MANY` leaves the hash tables almost full, so the memory limits can be tight.
 const FEW: usize = 2_500;
 const MANY: usize = 25_000;
 
@@ -86,8 +86,8 @@ fn d3_foreground_with_one_blocking_dependent_is_linear() {
     is_linear(run, 60, 200, 1.1);
 }
 
-/// Each dependent has a second, live owner, so it only loses its reference to the deleted owner. Each patch needs a
-/// read of the dependent and of both owners.
+/// Each dependent has a second, live owner, so it only loses its reference to the deleted owner. Each patch may
+/// need a read of the dependent and of both owners.
 #[test]
 fn d8_releasing_dependents_of_a_waiting_owner_is_linear() {
     let dependent = Object { owners: vec![(0, true), (1, true)], ..Object::default() };
@@ -145,7 +145,7 @@ fn g8_background_deletion_is_linear() {
 }
 
 /// A relist reveals that `n` owners were deleted, each with one dependent. The collector accepts the list as proof of
-/// their absence for only five seconds, so it must read most owners again.
+/// their absence for only five seconds, so in the large run it must still read most owners.
 #[test]
 fn s5_relist_with_many_deleted_owners_is_linear() {
     let run = |n: usize| {

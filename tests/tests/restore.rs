@@ -89,7 +89,7 @@ impl World {
         acted
     }
 
-    /// Runs the reader until its next request. All waits end immediately.
+    /// Runs the reader until its next request, and logs that request. Skips the reader's waits.
     fn ask(&mut self) {
         loop {
             match self.reader(ListWatch::next_call) {
@@ -107,7 +107,7 @@ impl World {
         }
     }
 
-    /// Sends a response to the reader, which then sends its next request.
+    /// Passes one response of a script to the reader. If the response ends a request, the reader sends the next one.
     fn answer(&mut self, line: &str) {
         self.log.clear();
         match line.split_once(' ') {
@@ -217,7 +217,7 @@ fn s7_page_or_bookmark_reveals_a_restore() {
     "#]]);
 }
 
-/// Found by simulation (seed 11,165). Pages from before and after a restore must not count as one list. Such a list
+/// Found by simulation. Pages from before and after a restore must not count as one list. Such a list
 /// would contain the object `gone`, which the restored server does not have.
 #[test]
 fn s7_list_never_spans_a_restore() {
@@ -234,9 +234,9 @@ fn s7_list_never_spans_a_restore() {
     "#]]);
 }
 
-/// Found by simulation (seed 5,562). The owner reference of `child` has a wrong name, so a worker removed the
-/// reference. A restore undid this patch before its watch event arrived. In the relist, `child` looks unchanged, so the
-/// restore itself must requeue it.
+/// Found by simulation. The owner reference of `child` has a wrong name, so a worker removes the reference (not shown
+/// in the script). A restore undoes this patch before its watch event arrives. In the relist, `child` looks unchanged,
+/// so the graph builder must requeue it when it detects the restore.
 #[test]
 fn s7_restore_rechecks_objects_changed_by_workers() {
     check(&expect![[r#"

@@ -36,8 +36,8 @@ fn same_seed_repeats_the_same_run() {
     }
 }
 
-/// Covers only the bugs that are injected into the simulation's client. The other bugs need changes to the source of
-/// gc-core, and `cargo xtask simulate --mistakes` covers them.
+/// Covers only the bugs that are injected into the simulation's client. `cargo xtask simulate --mistakes` covers the
+/// other bugs, which are injected by editing the source of gc-core.
 #[test]
 fn historical_mistakes_are_found() {
     let soon = KNOWN.iter().filter(|known| known.edits.is_empty());

@@ -1,5 +1,5 @@
-//! Tests features of the simulated API server that a real server does not have, or that depend on time. `wire.rs`
-//! compares the simulator's other responses with those of a real server.
+//! Tests features of the simulated API server, such as fault injection, watch timeouts and support for kubectl.
+//! `wire.rs` compares the simulator's responses with those of a real server.
 
 use std::fmt::Write as _;
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! Checks that the simulated API server gives the same responses as a real kube-apiserver, by replaying the recorded
-//! requests in `tests/wire/`. The end-to-end tests replay the same requests against a real server.
+//! requests in `tests/tests/wire/`. The end-to-end tests replay the same requests against a real server.
 //! `gc_tests::conversation` describes the format of the recordings.
 //!
 //! To record the responses again, start an API server without controllers (`cargo xtask rig --run`), and run

@@ -1,4 +1,4 @@
-//! A client for whole objects as JSON, on top of `gc_client`, which decodes only metadata.
+//! A client that reads and writes whole objects as JSON. It wraps `gc_client`, which decodes only metadata.
 
 use std::time::Duration;
 
@@ -57,8 +57,7 @@ impl Api {
         self.call(&Method::GET, path, "", None)
     }
 
-    /// Checks once whether an object is deleted, for use in a polling loop. Returns `Done` if the object no longer
-    /// exists.
+    /// One step of a polling loop: returns `Done` if the object no longer exists.
     pub fn is_gone(&self, path: &str) -> Result<Poll<()>, Failure> {
         Ok(self.get(path)?.map_or(Poll::Done(()), |object| Poll::NotYet(object["metadata"].to_string())))
     }

@@ -34,8 +34,8 @@ pub fn run(mut command: Command) -> Result<ExitStatus, Failure> {
     command.status().doing(|| "cannot start cargo".into())
 }
 
-/// Replaces this process with an optimized build of the same program. The profile `simulation` builds faster than
-/// `release`. This function returns only if cargo cannot be started.
+/// Replaces this process with a build of xtask in the profile `simulation`, which optimizes the crates under test and
+/// builds faster than `release`. This function returns only if cargo cannot be started.
 pub fn run_optimized() -> Failure {
     eprintln!("building xtask with the profile simulation");
     let mut command = cargo(&["run", "--quiet", "--profile", "simulation", "--package", "xtask", "--"]);

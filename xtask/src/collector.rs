@@ -14,12 +14,12 @@ use crate::poll::{Poll, eventually, eventually_to};
 use crate::process::{Process, tied};
 use crate::rig::free_ports;
 
-/// The readiness timeout, with a margin for slow machines. A collector starts collecting after at most 30 s, even if
-/// some of its initial lists are incomplete.
+/// How long a collector may take to become ready. It waits up to 30 s for its initial lists (S4), and the rest is a
+/// margin for slow machines.
 const READY_DEADLINE: Duration = Duration::from_secs(75);
 /// The longest interval between readiness checks. It is short, because the benchmark measures the startup time.
 const READY_PRECISION: Duration = Duration::from_millis(10);
-/// The default number of workers of a launched collector. It is also the default of both programs.
+/// The value of `--concurrent-gc-syncs`, unless a test sets another one. Both programs have this default.
 pub const WORKERS: u32 = 20;
 
 /// Starts collectors with the same settings.
@@ -113,11 +113,11 @@ pub enum Program {
 /// The files that kube-controller-manager needs. Its health and metrics endpoints require HTTPS, so it reuses the API
 /// server's certificate, which is valid for 127.0.0.1.
 pub struct Reference {
-    /// The program kube-controller-manager.
+    /// The path of the kube-controller-manager binary.
     pub binary: PathBuf,
-    /// The certificate and its CA, in PEM.
+    /// A PEM file with the certificate and its CA.
     pub certificate: PathBuf,
-    /// The key of the certificate, in PEM.
+    /// A PEM file with the key of the certificate.
     pub private_key: PathBuf,
     /// The kubeconfig for delegated authentication and authorization. The controllers use another kubeconfig, so that
     /// they have the same permissions as gc-daemon.
@@ -299,8 +299,7 @@ impl Collector {
         self.api.text(path)
     }
 
-    /// The sum of all samples of a metric whose labels contain `label`, for example `name="x"`. It is 0 if there are
-    /// none.
+    /// Sums the samples of the metric `name` that have `label`, such as `code="429"`. Returns 0 if there are none.
     pub fn metric(&self, name: &str, label: &str) -> Result<f64, Failure> {
         Ok(sum_of_samples(&self.api.text("/metrics")?, name, label))
     }
@@ -323,7 +322,7 @@ impl Collector {
     }
 }
 
-/// Polls until a condition is true. Fails if the collector exits first.
+/// Polls until `look` returns `Done`. Fails if the collector exits or the deadline passes first.
 pub fn eventually_while_running<T>(
     collector: &mut Option<Collector>,
     what: &str,

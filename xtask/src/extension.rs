@@ -31,7 +31,7 @@ pub struct Request<'r> {
 pub struct Response {
     pub code: u16,
     pub body: String,
-    /// The header `Date`. If it is `None`, kube-apiserver fills in its own time.
+    /// The value of the `Date` header. With `None`, kube-apiserver fills in its own time.
     pub date: Option<&'static str>,
     /// How long the connection stays open after the body is sent, to imitate a watch.
     pub open_for: Duration,
@@ -85,8 +85,8 @@ pub fn register(api: &Api, group: &str, namespace: &str, port: u16) -> Result<St
     Ok(kinds::api_service().path("", &name))
 }
 
-/// The discovery document of an API version whose resources all have the kind of `resource`. Each entry of `resources`
-/// is a name and its verbs.
+/// A discovery response that lists `resources`, each given as a name and its verbs. They all get the API version and
+/// the kind of `resource`.
 pub fn discovery(resource: &ApiResource, resources: &[(&str, &[&str])]) -> Response {
     let described = resources.iter().map(|(name, verbs)| {
         json!({ "name": name, "singularName": "", "kind": resource.kind, "namespaced": true, "verbs": verbs })

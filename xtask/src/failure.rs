@@ -43,7 +43,7 @@ impl From<gc_client::ConfigError> for Failure {
 
 /// An extension trait that adds context to the error of a `Result`.
 pub trait Doing<T> {
-    /// Converts any error into a [`Failure`], prefixed with a description of what failed.
+    /// Converts the error into a [`Failure`] whose message starts with `words`, which say what failed.
     fn doing(self, words: impl FnOnce() -> String) -> Result<T, Failure>;
 }
 

@@ -51,8 +51,8 @@ pub enum Command {
     Dist(Dist),
     /// Test the Helm chart, the Kustomize base and the image on a real API server, and test the alert rules
     Deploy(Deploy),
-    /// Change the code of gc-queue, gc-core and gc-graph in a thousand small ways, and check that the tests notice;
-    /// takes an hour or more
+    /// Change the code of gc-queue, gc-core and gc-graph in thousands of small ways, and check that the tests notice;
+    /// takes hours
     Mutants(Mutants),
 }
 
@@ -163,7 +163,7 @@ pub struct Simulate {
 pub enum SmallWorlds {
     /// About 1.7 million states
     Quick,
-    /// Another 50 million states
+    /// Another 74 million states
     All,
 }
 

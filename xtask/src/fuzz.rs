@@ -13,7 +13,7 @@ use crate::random::Random;
 
 /// The tests of the client's parsers, as arguments of `cargo test`.
 const CLIENT: &[&str] = &["--package", "gc-tests", "--test", "suite", "fuzz::"];
-/// The tests of gc-daemon's parsers, for flags and HTTP requests.
+/// The tests of gc-daemon's parsers, which read flags, the TTL configuration and HTTP requests.
 const DAEMON: &[&str] = &["--package", "gc-daemon", "--lib", "fuzz::"];
 
 /// Runs the fuzz tests.

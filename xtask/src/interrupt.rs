@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM set a flag that every wait loop checks, so that servers and clusters are cleaned up normally.
+//! Handles Ctrl-C and SIGTERM. Waiting loops return an error after a signal, so that destructors stop the servers.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -16,8 +16,8 @@ static INTERRUPTED: OnceLock<Arc<AtomicBool>> = OnceLock::new();
 pub fn install() -> Result<(), Failure> {
     let flag = INTERRUPTED.get_or_init(Arc::default);
     for signal in [signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM] {
-        // Register the shutdown handler first. It exits if the flag is set, so in the opposite order the first signal
-        // would already end the process.
+        // Handlers run in the order of registration. The shutdown handler exits if the flag is set, so it must run
+        // before the handler that sets the flag.
         signal_hook::flag::register_conditional_shutdown(signal, 130, Arc::clone(flag))
             .doing(|| "cannot install a signal handler".into())?;
         signal_hook::flag::register(signal, Arc::clone(flag))

@@ -80,7 +80,7 @@ pub fn owner_reference(resource: &ApiResource, name: &str, uid: &str, blocks: bo
     })
 }
 
-/// An owner reference to an object that the server has created.
+/// An owner reference to `owner`, which is an object as the API server returned it.
 pub fn reference_to(resource: &ApiResource, owner: &Value, blocks: bool) -> Value {
     let text = |field: &str| owner["metadata"][field].as_str().unwrap_or_default();
     owner_reference(resource, text("name"), text("uid"), blocks)

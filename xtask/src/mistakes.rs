@@ -1,8 +1,8 @@
 //! `cargo xtask simulate --mistakes`: checks that the simulation finds each known *mistake*, a bug that is injected on
 //! purpose.
 //!
-//! All mistakes are injected into a copy of the workspace, which is built once. Each mistake is then tested in a
-//! separate process, where an environment variable enables only that mistake.
+//! Most mistakes are edits to the source code. This command applies all edits to a copy of the workspace and builds it
+//! once. It then tests each mistake in a separate process, where an environment variable enables only that mistake.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,9 +1,8 @@
 //! `cargo xtask mutants`: runs cargo-mutants on the crates that decide what is deleted, and compares the surviving
 //! mutants with the list in `tests/mutants.md`.
 //!
-//! Each mutant is first tested with the fast tests of its own crate, built without optimization
-//! (`.cargo/mutants.toml`), which takes a second or two. The surviving mutants are tested again with all tests of the
-//! crate and of gc-tests, which include the simulation.
+//! Each mutant is first tested with the fast tests of its own crate, which `.cargo/mutants.toml` selects. The surviving
+//! mutants are tested again with all tests of the crate and of gc-tests, including the simulation.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,7 +14,7 @@ use crate::dirs;
 use crate::failure::{Doing, Failure};
 use crate::flags::Mutants;
 
-/// The crates in which a mistake can delete a wrong object, or leave garbage.
+/// The crates in which a bug can delete the wrong object or leave garbage behind.
 const CRATES: [&str; 3] = ["gc-queue", "gc-core", "gc-graph"];
 /// The file that lists the known surviving mutants, each with a reason.
 const LIST: &str = "tests/mutants.md";
@@ -120,8 +119,8 @@ fn lines(path: &Path) -> Result<Vec<String>, Failure> {
     Ok(text.lines().map(Into::into).collect())
 }
 
-/// Parses a Markdown list into the number of mutants per description. An item is ``- `FILE: DESCRIPTION`: reason``,
-/// or ``- 2 × `…`: reason``. Items have no line numbers, so they stay valid when other code in the file changes.
+/// Parses `tests/mutants.md` into the number of mutants per description. An item is ``- `FILE: DESCRIPTION`: reason``,
+/// or ``- 2 × `…`: reason``. Items have no line numbers, so they stay valid when the code moves.
 fn listed(lines: &[String]) -> BTreeMap<String, usize> {
     let item = |line: &String| {
         let (count, rest) = line.strip_prefix("- ")?.split_once('`')?;
@@ -137,7 +136,7 @@ fn without_place(mutant: &str) -> String {
     format!("{}: {what}", place.split(':').next().unwrap_or(place))
 }
 
-/// Escapes `text` for a regular expression. Only metacharacters may be escaped: `\<` would match the start of a word.
+/// Escapes the regex metacharacters in `text`. Escaping all punctuation would be wrong: `\<` means the start of a word.
 fn escaped(text: &str) -> String {
     let mut escaped = String::new();
     for character in text.chars() {

@@ -15,7 +15,7 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 pub enum Poll<T> {
     /// The condition is true.
     Done(T),
-    /// The condition is not true yet. The text describes the current state, for the error after the deadline.
+    /// The condition is not true yet. The text describes the current state, and appears in the timeout error.
     NotYet(String),
 }
 
@@ -29,7 +29,7 @@ pub fn eventually<T>(
     eventually_to(LONGEST_PAUSE, what, deadline, look)
 }
 
-/// Like [`eventually`], but caps the poll interval at `longest_pause`, so that the caller can time the wait precisely.
+/// Like [`eventually`], but pauses at most `longest_pause` between checks, for callers that measure the waiting time.
 pub fn eventually_to<T>(
     longest_pause: Duration,
     what: &str,

@@ -1,7 +1,7 @@
 //! Child processes that do not outlive this process.
 //!
-//! Dropping a [`Process`] kills the child, also after Ctrl-C and SIGTERM (see [`crate::interrupt`]). In case xtask gets
-//! SIGKILL, children are started with util-linux's `setpriv --pdeathsig`, if it is installed. The kernel then kills a
+//! Dropping a [`Process`] kills the child, also after Ctrl-C and SIGTERM (see [`crate::interrupt`]). SIGKILL runs no
+//! destructors, so [`tied`] also uses util-linux's `setpriv --pdeathsig`, if it is installed. The kernel then kills a
 //! child when the *thread* that started it exits, so servers must be started on the main thread.
 
 use std::ffi::{OsStr, OsString};
@@ -152,7 +152,7 @@ pub fn output(name: &str, mut command: Command) -> Result<String, Failure> {
     Err(Failure::new(format!("{name} ended with {}: {}", output.status, stderr.trim())))
 }
 
-/// Returns an error if a log shows that a thread has panicked.
+/// Returns an error if the log file at `path` shows that a thread has panicked.
 pub fn check_log(path: &Path) -> Result<(), Failure> {
     // Decode lossily, because a killed process may have written an incomplete UTF-8 sequence.
     let log = std::fs::read(path).doing(|| format!("cannot read {}", path.display()))?;

@@ -18,9 +18,8 @@ use crate::{interrupt, mistakes};
 
 /// The time between two progress lines.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
-/// The maximum number of seeds that run in a debug build. For more seeds, xtask reruns itself as an optimized build,
-/// which is faster even with the time to compile.
-const FEW: u64 = 500;
+/// For more seeds than this, xtask reruns itself as an optimized build, which is faster despite the compile time.
+const DEBUG_BUILD_SEEDS_MAX: u64 = 500;
 
 /// Runs the simulation in the mode that `flags` selects, and returns whether it passed. By default, stops at the first
 /// seed that fails, and prints the command that reproduces the failure.
@@ -31,7 +30,7 @@ pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     if flags.previews {
         return previews();
     }
-    if cfg!(debug_assertions) && (FEW < flags.seeds || flags.small_worlds.is_some()) {
+    if cfg!(debug_assertions) && (DEBUG_BUILD_SEEDS_MAX < flags.seeds || flags.small_worlds.is_some()) {
         return Err(run_optimized());
     }
     if let Some(size) = flags.small_worlds {

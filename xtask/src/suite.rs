@@ -36,8 +36,8 @@ impl Tally {
     }
 }
 
-/// Runs a test and prints its result. A test that passes returns a remark to print, which may be empty. Returns whether
-/// the test passed.
+/// Runs `test`, prints its result, and returns whether it passed. On success, `test` returns a remark to print after
+/// the result, or an empty string.
 pub fn run(name: &str, test: impl FnOnce() -> Result<String, Failure>) -> bool {
     let start = Instant::now();
     let result = test();

@@ -11,9 +11,8 @@ use crate::kinds;
 /// An abridged CRD of Volcano's Job.
 const VOLCANO: &str = include_str!("e2e/volcano-job.yaml");
 
-/// The TTL profile of [`TtlKind::custom_kind`], whose CRD is created after the collector has started. The profile uses
-/// every option that is off by default: a minimum TTL, a default TTL for failed objects, the Background policy, and an
-/// annotation that protects objects from deletion.
+/// The `--ttl-config` file with the profile of [`TtlKind::custom_kind`]. The profile sets a minimum TTL, a default TTL
+/// for failed objects, the Background policy, and an annotation that protects objects from deletion.
 pub const TTL_CONFIG: &str = include_str!("e2e/ttl-config.yaml");
 
 /// The annotation that protects an object from deletion after its TTL, as configured in [`TTL_CONFIG`].
@@ -29,10 +28,10 @@ pub enum End {
 /// A Job-like kind, whose objects finish and then expire after a TTL.
 pub struct TtlKind {
     pub resource: ApiResource,
-    /// The field of the spec that contains the TTL.
-    ttl: &'static str,
-    /// The other fields that the server requires in a spec.
-    rest: fn() -> Value,
+    /// The name of the TTL field in the spec.
+    ttl_field: &'static str,
+    /// Returns a spec with only the fields that the API server requires.
+    minimal_spec: fn() -> Value,
     status: fn(End, &str) -> Value,
 }
 
@@ -40,9 +39,9 @@ impl TtlKind {
     /// `batch/v1` Job. The tests write the status themselves, because the rig has no Job controller.
     pub fn batch() -> TtlKind {
         let resource = kinds::job();
-        let rest =
+        let minimal_spec =
             || json!({ "template": { "spec": { "restartPolicy": "Never", "containers": [container()] } } });
-        TtlKind { resource, ttl: "ttlSecondsAfterFinished", rest, status: batch_status }
+        TtlKind { resource, ttl_field: "ttlSecondsAfterFinished", minimal_spec, status: batch_status }
     }
 
     /// Volcano's Job.
@@ -52,7 +51,7 @@ impl TtlKind {
             let phase = if end == End::Success { "Completed" } else { "Terminated" };
             json!({ "state": { "phase": phase, "lastTransitionTime": at } })
         };
-        TtlKind { resource, ttl: "ttlSecondsAfterFinished", rest: || json!({}), status }
+        TtlKind { resource, ttl_field: "ttlSecondsAfterFinished", minimal_spec: || json!({}), status }
     }
 
     /// The custom resource of the end-to-end tests, see [`TTL_CONFIG`].
@@ -62,19 +61,19 @@ impl TtlKind {
             let outcome = if end == End::Success { "Rendered" } else { "Broken" };
             json!({ "outcome": outcome, "endedAt": at })
         };
-        TtlKind { resource, ttl: "keepSeconds", rest: || json!({}), status }
+        TtlKind { resource, ttl_field: "keepSeconds", minimal_spec: || json!({}), status }
     }
 
     /// A patch that sets the TTL.
     pub fn ttl(&self, ttl_s: i64) -> Value {
-        json!({ "spec": { self.ttl: ttl_s } })
+        json!({ "spec": { self.ttl_field: ttl_s } })
     }
 
     /// The body of a job that has not finished yet: only its spec, with the TTL `ttl_s` if there is one.
     pub fn body(&self, ttl_s: Option<i64>) -> Value {
-        let mut spec = (self.rest)();
+        let mut spec = (self.minimal_spec)();
         if let Some(ttl_s) = ttl_s {
-            spec[self.ttl] = json!(ttl_s);
+            spec[self.ttl_field] = json!(ttl_s);
         }
         json!({ "spec": spec })
     }
@@ -85,13 +84,13 @@ impl TtlKind {
         Ok(json!({ "status": (self.status)(end, &at.to_string()) }))
     }
 
-    /// The CustomResourceDefinition of the end-to-end tests' own kind.
+    /// The CustomResourceDefinition for [`TtlKind::custom_kind`]. Its schema does not fit the other kinds.
     pub fn definition(&self) -> Value {
         let text = json!({ "type": "string" });
         let mut version = kinds::version(&self.resource.version, true);
         version["subresources"] = json!({ "status": {} });
         version["schema"]["openAPIV3Schema"] = json!({ "type": "object", "properties": {
-            "spec": { "type": "object", "properties": { self.ttl: { "type": "integer", "format": "int64" } } },
+            "spec": { "type": "object", "properties": { self.ttl_field: { "type": "integer", "format": "int64" } } },
             "status": { "type": "object", "properties": { "outcome": text, "endedAt": text } },
         } });
         kinds::definition(&self.resource, &[version])
@@ -107,8 +106,8 @@ fn container() -> Value {
     json!({ "name": "c", "image": "example.invalid/none" })
 }
 
-/// The status of a finished Job. Since 1.32, API servers require a start time, a completion time if the Job succeeded,
-/// and the interim condition that precedes `Complete` or `Failed`.
+/// The status of a finished Job. Since Kubernetes 1.32, API servers require a start time, a completion time if the Job
+/// succeeded, and the interim condition that precedes `Complete` or `Failed`.
 fn batch_status(end: End, at: &str) -> Value {
     const START: &str = "2026-01-01T00:00:00Z";
     let condition = |kind: &str| json!({ "type": kind, "status": "True", "lastTransitionTime": at });

@@ -26,7 +26,7 @@ impl Random {
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
     }
 
-    /// Returns a number in the range, or the start of an empty range.
+    /// Returns a number in `range`. If the range is empty, returns its start.
     pub fn within(&mut self, range: &RangeInclusive<u64>) -> u64 {
         let span = range.end().saturating_sub(*range.start()).saturating_add(1);
         range.start() + self.next() % span

@@ -1,12 +1,12 @@
 //! Back-off for namespaces whose lists are slow, while a resource is listed one namespace at a time (S11).
 //!
-//! A tenant can store objects that take the API server seconds to read. Without a back-off, each round would wait for
-//! each of the tenant's namespaces.
+//! A tenant can store objects that take the API server seconds to read. Without a back-off, each of the tenant's
+//! namespaces would delay every round (one pass over all namespaces).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-/// A list that takes this long is slow. This is also the normal timeout.
+/// A list that takes at least this long counts as slow. This is also the normal timeout of a list.
 const SLOW_AFTER: Duration = Duration::from_secs(2);
 /// The timeout for a namespace that has been slow repeatedly, for example because it has very many objects.
 const LONG_TIMEOUT: Duration = Duration::from_secs(15);
@@ -14,13 +14,13 @@ const LONG_TIMEOUT: Duration = Duration::from_secs(15);
 /// back-off, because a busy server may have caused it.
 const BACK_OFF_MIN: Duration = Duration::from_secs(20);
 const BACK_OFF_MAX: Duration = Duration::from_secs(320);
-/// After a list with the long timeout, no other such list is sent for this many times its duration.
+/// The pause between two lists with `LONG_TIMEOUT`, as a multiple of how long the first list took.
 const LONG_LIST_PAUSE_FACTOR: u32 = 4;
 
 /// Decides which namespaces a round lists, and with which timeout.
 #[derive(Debug, Default)]
 pub(super) struct SlowNamespaces {
-    /// Limited by the number of namespaces in the cluster.
+    /// The namespaces whose last list was slow. Bounded by the number of namespaces in the cluster.
     slow: BTreeMap<String, Slow>,
     /// The one namespace that gets [`LONG_TIMEOUT`] in this round, even during its back-off.
     long_timeout_namespace: Option<String>,
@@ -79,8 +79,8 @@ impl SlowNamespaces {
 mod tests {
     use super::*;
 
-    /// Runs a round every two seconds. Each namespace has the seconds that its list takes. Returns the lists that were
-    /// slow, as `namespace@start+seconds`.
+    /// Simulates rounds with a pause of two seconds between them. `namespaces` has each name and how many seconds its
+    /// list takes. Returns the slow lists as `namespace@start+seconds`.
     fn slow_lists(namespaces: &[(&str, u64)], seconds: u64) -> String {
         let names = namespaces.iter().map(|(name, _)| (*name).to_owned()).collect();
         let (mut slow, start, mut lists) = (SlowNamespaces::default(), Instant::now(), Vec::new());

@@ -11,7 +11,7 @@ pub(super) fn is_stopped(stop: &Receiver<()>) -> bool {
     matches!(stop.try_recv(), Err(TryRecvError::Disconnected))
 }
 
-/// Retries reads of the inner stream that time out, until the idle or total timeout expires or the caller asks to stop.
+/// If a read times out, this reader retries it until the idle or total timeout expires or the caller asks to stop.
 ///
 /// Only the time spent in reads counts towards the timeouts. A slow consumer, such as a sink that blocks on a full
 /// channel, therefore causes no timeout.
@@ -19,11 +19,11 @@ pub(super) fn is_stopped(stop: &Receiver<()>) -> bool {
 pub(crate) struct TimeoutReader<'s, R> {
     reader: R,
     stop: &'s Receiver<()>,
-    /// The remaining time for all reads together.
+    /// What remains of the total timeout.
     left: Duration,
     /// The time spent waiting for data since the last successful read.
     silence: Duration,
-    /// The limit for `silence`, which the caller may change between two reads.
+    /// The idle timeout, which limits `silence`. The caller may change it between two reads.
     silence_max: &'s Cell<Duration>,
 }
 
@@ -75,7 +75,7 @@ mod tests {
 
     use super::*;
 
-    /// A reader that times out `ticks` times, each after a millisecond, and then returns the bytes of `then`.
+    /// A reader that times out `ticks` times and then returns the bytes of `then`. Each read takes a millisecond.
     struct Quiet {
         ticks: u32,
         then: &'static [u8],

@@ -171,7 +171,6 @@ fn read_fields(object: &str, paths: &[Vec<String>]) -> serde_json::Result<Vec<Fi
         .collect())
 }
 
-/// Reads the value at a path inside another value.
 fn read_field(value: Raw<'_>, path: &[String]) -> Field {
     let Some(json) = value.map(RawValue::get) else { return Field::Absent };
     match path {
@@ -248,8 +247,8 @@ fn parse_owner_reference(json: &RawValue, buffer: &mut MetaBuffer) {
     buffer.push_owner(owner, start);
 }
 
-/// Reads `controller` or `blockOwnerDeletion`. A non-boolean value counts as true, so that in doubt the dependent
-/// blocks its owner's deletion.
+/// Reads `controller` or `blockOwnerDeletion`. A non-boolean value counts as true, because blocking the owner's
+/// deletion is the safer choice.
 fn read_bool(json: Raw<'_>, buffer: &mut MetaBuffer) -> Option<bool> {
     let json = json?.get();
     if !matches!(json, "true" | "false") {

@@ -8,9 +8,8 @@ use gc_core::api::{NAME_BYTES_MAX, append};
 use super::{ItemSink, WireError};
 use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status};
 
-/// The size limit for the metadata of one object, in bytes: its text, and `ENTRY_BYTES` for each finalizer and owner
-/// reference. Even an object within etcd's default limit of 1.5 MiB can exceed it, with half a million short
-/// finalizers.
+/// The size limit for the metadata of one object, in bytes. The size is the length of all strings, plus `ENTRY_BYTES`
+/// for each finalizer and owner reference.
 pub const METADATA_BYTES_MAX: usize = 10 << 20;
 
 // Finalizers and owner references are cut off at lower limits, so that a huge number of them cannot use up the space
@@ -24,8 +23,8 @@ const OWNERS_LIMIT: usize = 4 << 20;
 /// cannot reach this limit in an object that fits into etcd.
 const UUID_OWNERS_LIMIT: usize = 6 << 20;
 
-/// The length limit for a UID, kind or apiVersion in an owner reference; real values have at most 317 bytes. This
-/// bounds the memory of the queues and caches that store these strings, which limit only their number of entries.
+/// The length limit for a UID, kind or apiVersion in an owner reference; real values have at most 317 bytes. Queues and
+/// caches store these strings and limit only their number of entries, so this limit bounds their memory.
 const IDENTIFIER_BYTES_MAX: usize = 512;
 /// An overlong name is truncated to this length, which is enough to recognize the object.
 const NAME_PREFIX_BYTES: usize = 100;
@@ -36,7 +35,7 @@ const ENTRY_BYTES: usize = 64;
 /// The capacity to which the buffers shrink after a large object.
 const IDLE_BYTES: usize = 16 * 1024;
 
-/// The length of a UUID as text. API servers give every object a UUID as its UID.
+/// The length of a UUID as text. kube-apiserver gives every stored object a UUID as its UID.
 const UUID_LENGTH: u32 = 36;
 
 /// A string in `MetaBuffer::text`.
@@ -99,7 +98,7 @@ impl MetaBuffer {
         MetaBuffer { skips_owners: true, ..MetaBuffer::default() }
     }
 
-    /// Prepares for the next object.
+    /// Empties the buffer for the next object, but keeps a small allocation.
     pub(super) fn clear(&mut self) {
         let MetaBuffer { mut text, mut finalizers, mut owners, skips_owners, .. } = std::mem::take(self);
         text.clear();
@@ -148,8 +147,8 @@ impl MetaBuffer {
         if self.size() <= OWNERS_LIMIT && !self.has_too_many_owners {
             return self.owners.push(owner);
         }
-        // Above the limit, keep only references that can point to a real object, whose UID is a UUID. The UID is enough
-        // to find the owner, so the other strings are dropped.
+        // Above the limit, keep a reference only if its UID may be a UUID; other UIDs match no real object. The UID is
+        // enough to find the owner, so drop the other strings.
         let may_exist = |owner: &OwnerSpans| owner.uid.length == UUID_LENGTH;
         if !std::mem::replace(&mut self.has_too_many_owners, true) {
             self.malformed = Some(Malformed::TooLarge);
@@ -203,7 +202,7 @@ impl MetaBuffer {
         length <= METADATA_BYTES_MAX as u64 && self.size() + length as usize <= METADATA_BYTES_MAX
     }
 
-    /// The size of the buffered metadata, as `METADATA_BYTES_MAX` and the limits for finalizers and owners count it.
+    /// The size that counts towards `METADATA_BYTES_MAX` and the limits for finalizers and owners.
     fn size(&self) -> usize {
         self.text.len() + (self.finalizers.len() + self.owners.len()) * ENTRY_BYTES
     }
@@ -290,8 +289,8 @@ impl MetaBuffer {
         if is_valid { call(meta) } else { self.with_safe_identity(meta, call) }
     }
 
-    /// Passes a malformed object to `call`. Invalid bytes in the object's name, namespace, UID and resourceVersion are
-    /// escaped instead of dropped, so that it cannot be confused with another object. An overlong name is truncated.
+    /// Passes a malformed object to `call`. Escapes invalid bytes in its name, namespace, UID and resourceVersion, so
+    /// that the object cannot be confused with another one. Truncates an overlong name.
     #[cold]
     fn with_safe_identity<T>(&self, mut meta: MetaRef<'_>, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
         let spans = [self.name, self.namespace, self.uid, self.resource_version];

@@ -1,12 +1,11 @@
 //! Reads objects, lists and watches from a stream, in protobuf and in JSON.
 //!
 //! The decoders keep only the metadata and any requested fields, even if the server sends full objects. Protobuf is
-//! read field by field, and skipped fields take no memory. JSON is buffered one object at a time, and an object may
-//! have up to 64 MiB.
+//! read field by field, and skipped fields take no memory. JSON is buffered one object at a time, up to 64 MiB each.
 //!
-//! No input causes a panic, or takes more memory than one JSON object plus a few times [`METADATA_BYTES_MAX`]. A body
-//! that ends early, continues after its end, or is not a list where one was requested is an error: if half of a list
-//! went missing unnoticed, the missing objects would look deleted.
+//! No input causes a panic or unbounded memory use. A body is rejected if it ends early, continues after its end, or is
+//! not a list although a list was requested. If half of a list went missing unnoticed, the missing objects would look
+//! deleted.
 //!
 //! # Malformed objects
 //!
@@ -18,17 +17,17 @@
 //! Corruption that a tenant cannot cause fails the whole response. It comes from a broken server or a damaged
 //! connection and may hide an object, which would then look deleted. So these rules are strict:
 //!
-//! - A list in protobuf may contain only metadata and items. If a newer server adds a field to its lists, they are
-//!   refused with an error that gives the field's number.
-//! - An item in protobuf must have metadata. In a metadata-only list, it must have nothing else. Unknown fields inside
+//! - A list in protobuf may contain only metadata and items. If a newer server adds a field to its lists, the decoder
+//!   rejects them with an error that gives the field's number.
+//! - Each item must have metadata. In a metadata-only protobuf list, it must have nothing else. Unknown fields inside
 //!   the metadata are skipped, since newer servers add some.
 //! - The UID of each object must be readable. An empty UID is accepted unless corruption could be the cause, because
 //!   aggregated API servers return some objects without a UID.
 //!
 //! # Fields
 //!
-//! A caller can request a few fields besides the metadata ([`Fields`]). This needs full objects in JSON. Each value is
-//! read within the limits of [`Fields`], and everything else is skipped.
+//! A caller can request a few fields besides the metadata ([`Fields`]). This needs full objects in JSON. A value over
+//! 64 KiB is returned as [`Field::TooLarge`].
 //!
 //! # Example
 //!
@@ -70,7 +69,7 @@ const OVER_LIMIT: &str = "more metadata than any server stores";
 
 /// The error if the server sends metadata only, although fields were requested.
 const NO_FIELDS: &str = "metadata only, but fields were requested";
-/// The error if fields were requested and the server sends protobuf, in which fields have numbers and no names.
+/// The error if fields were requested and the server sends protobuf. Protobuf has no field names to match a path with.
 const NOT_JSON: &str = "protobuf, but fields were requested, which need JSON";
 
 /// Receives the objects of a list. `Break` stops the list.
@@ -146,7 +145,8 @@ pub enum WireEvent<'a> {
 ///
 /// # Errors
 ///
-/// [`WireError::Status`] if the body is a Status, and the other errors of [`WireError`].
+/// [`WireError::Status`] if the body is a Status, [`WireError::Malformed`] if it is invalid, and [`WireError::Io`] if
+/// reading fails.
 pub fn read_object<R: Read>(format: Format, reader: R) -> Result<ObjectMeta, WireError> {
     Ok(read_object_fields(format, reader, None)?.0)
 }
@@ -182,7 +182,7 @@ pub fn read_object_fields<R: Read>(
 pub enum Parts<'f> {
     /// The metadata.
     Metadata,
-    /// The metadata without the owner references, which can take 20 MB of memory (F3).
+    /// The metadata without the owner references. In a large object, they can take 20 MB of memory (F3).
     WithoutOwners,
     /// The metadata and these fields.
     Fields(&'f Fields),
@@ -220,9 +220,9 @@ pub(crate) fn read_object_parts<R: Read>(
 ///
 /// # Errors
 ///
-/// As [`read_object`]. A body without a `resourceVersion` or `items`, or of a kind that is not a list, is
-/// [`WireError::Malformed`]. If `fields` are requested for [`MetaRef::fields`], protobuf and metadata-only lists are
-/// malformed too. Returns [`WireError::Stopped`] if the sink returns `Break`.
+/// As [`read_object`]. The body is [`WireError::Malformed`] if it is not a list, has no `resourceVersion`, or is JSON
+/// without `items`. If `fields` are requested, protobuf and metadata-only lists are malformed too. Returns
+/// [`WireError::Stopped`] if the sink returns `Break`.
 pub fn read_list<R: Read>(
     format: Format,
     reader: R,
@@ -270,7 +270,7 @@ pub struct WatchReader<R> {
 }
 
 impl<R: Read> WatchReader<R> {
-    /// Reads a watch from its beginning. Each object has the requested `fields` in [`MetaRef::fields`].
+    /// Creates a reader for the body of a watch. The values of `fields` are returned in [`MetaRef::fields`].
     pub fn new(format: Format, reader: R, fields: Option<Fields>) -> WatchReader<R> {
         WatchReader { format, source: Source::of_watch(reader), buffer: MetaBuffer::default(), fields }
     }

@@ -16,7 +16,7 @@ use crate::{Malformed, Status};
 /// See apimachinery `pkg/runtime/serializer/protobuf`.
 const MAGIC: [u8; 4] = *b"k8s\0";
 
-/// The end offset of a message that extends to the end of the stream.
+/// Stands for the end offset of a message that has no length and extends to the end of the stream.
 const OPEN_END: u64 = u64::MAX;
 
 /// Lengths above 1 TiB are treated as corruption. The limit also keeps offsets from overflowing.
@@ -152,7 +152,7 @@ impl<R: Read> Decoder<'_, R> {
     }
 
     /// Reads an object of any kind; its metadata is field 1. In a metadata-only list (`is_partial`), any other field is
-    /// an error, because a corrupted length may have swallowed the next item.
+    /// an error: it could be the next item, included in this one by a corrupted length.
     fn object(&mut self, message: Value, is_partial: bool) -> Result<(), WireError> {
         let end = self.end(message)?;
         while let Some((field, value)) = self.field(end)? {
@@ -361,8 +361,8 @@ impl<R: Read> Decoder<'_, R> {
         Err(self.source.malformed("a number of more than ten bytes"))
     }
 
-    /// Reads a string into the buffer. If the value is too large or not a string, skips it and marks the object as
-    /// malformed.
+    /// Reads a string into the buffer. If the value does not fit or is not a string, skips it and marks the object as
+    /// malformed. A string of [`METADATA_BYTES_MAX`] or more is an error.
     fn text(&mut self, value: Value) -> Result<Span, WireError> {
         let Value::Bytes(length) = value else {
             self.skip_wrong_type(value)?;

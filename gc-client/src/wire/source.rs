@@ -6,8 +6,8 @@ use gc_core::api::append;
 
 use super::WireError;
 
-/// The buffer size for a list or a single object. It holds a whole TLS record, which is affordable because few of these
-/// responses are read at once.
+/// The buffer size for a list or a single object: one full TLS record. Few of these responses are read at once, so
+/// their buffers use little memory.
 const LIST_BYTES: usize = 16 << 10;
 /// The buffer size for a watch. It is small, since there is one watch for each resource, and most are idle.
 const WATCH_BYTES: usize = 1 << 10;
@@ -17,9 +17,8 @@ const WATCH_BYTES: usize = 1 << 10;
 pub(super) struct Source<R> {
     reader: R,
     buffer: Vec<u8>,
-    /// The normal size of `buffer`. The buffer grows for a larger JSON value, and shrinks back to this size once it is
-    /// empty.
-    buffer_bytes: usize,
+    /// `buffer` grows for a larger JSON value, and shrinks back to this size once it is empty.
+    normal_size: usize,
     start: usize,
     end: usize,
     /// How many bytes of the body come before `buffer[start]`.
@@ -35,8 +34,8 @@ impl<R: Read> Source<R> {
         Source::new(reader, WATCH_BYTES)
     }
 
-    fn new(reader: R, buffer_bytes: usize) -> Source<R> {
-        Source { reader, buffer: vec![0; buffer_bytes], buffer_bytes, start: 0, end: 0, offset: 0 }
+    fn new(reader: R, normal_size: usize) -> Source<R> {
+        Source { reader, buffer: vec![0; normal_size], normal_size, start: 0, end: 0, offset: 0 }
     }
 
     /// How many bytes have been consumed.
@@ -129,8 +128,8 @@ impl<R: Read> Source<R> {
     /// The buffered bytes; waits for some if there are none. Empty at the end of the stream.
     fn available(&mut self) -> io::Result<&[u8]> {
         if self.start == self.end {
-            if self.buffer_bytes < self.buffer.len() {
-                self.buffer = vec![0; self.buffer_bytes];
+            if self.normal_size < self.buffer.len() {
+                self.buffer = vec![0; self.normal_size];
             }
             (self.start, self.end) = (0, 0);
             self.read()?;

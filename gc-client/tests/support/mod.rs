@@ -33,7 +33,7 @@ pub fn config_maps() -> ApiResource {
     }
 }
 
-/// Reads the server's version, as an example of a request.
+/// Reads the server's version. Tests call this when any request will do.
 pub fn server_version(client: &Client) -> Result<String, Error> {
     let response = client.send_ok(&Request::get("/version", "application/json"))?;
     let version: serde_json::Value = serde_json::from_slice(&response.body).unwrap_or_default();
@@ -69,7 +69,7 @@ impl Seen {
         values.collect::<Vec<_>>().join(", ")
     }
 
-    /// The request as text, with the named headers only.
+    /// Formats the request as text. Omits all headers except `headers`.
     pub fn text(&self, headers: &[&str]) -> String {
         let mut text = format!("{}\n", self.line);
         for name in headers {

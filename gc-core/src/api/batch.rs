@@ -127,7 +127,6 @@ impl MetaBatch {
 }
 
 impl From<&MetaRef<'_>> for MetaBatch {
-    /// Creates a batch with one object.
     fn from(meta: &MetaRef<'_>) -> MetaBatch {
         let mut batch = MetaBatch::default();
         batch.push(meta);

@@ -27,8 +27,8 @@ pub enum WatchEvent<O> {
     NamespacesListed(BTreeSet<String>),
     /// Objects were created or changed.
     Applied(O),
-    /// Objects were deleted. The metadata is the last stored state, so it still has the last finalizer. The
-    /// resourceVersion is that of the deletion.
+    /// Objects were deleted. The metadata is the last stored state, so it still contains the finalizer whose removal
+    /// completed the deletion. The resourceVersion is that of the deletion.
     Deleted(O),
     /// All changes up to this resourceVersion have been delivered. The value is never empty.
     Bookmark(String),
@@ -44,7 +44,8 @@ pub enum WatchEvent<O> {
     Probing,
     /// The watch is open. It first replays the changes since the list or since the previous watch.
     Watching,
-    /// A probe found that the server's resourceVersion has not decreased, so the watch resumes without a relist.
+    /// The check that `Probing` announced is complete: the server's resourceVersion has not decreased. The watch
+    /// resumes without a relist, unless several watches in a row have failed to open or have ended early.
     Resumed,
     /// A list or a watch has failed and will be tried again. A failure does not show whether any object exists. If the
     /// resource is no longer served, the error is a 404.

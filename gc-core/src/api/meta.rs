@@ -10,8 +10,8 @@ use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 
 /// Why an object is malformed (S9): some of its metadata could not be read.
 ///
-/// The rest of the metadata is available, including every owner reference with a plausible UID. Never delete or change
-/// such an object, because the missing metadata may forbid it.
+/// The rest of the metadata is available, including every owner reference with a plausible UID. Never change such an
+/// object or delete it as garbage, because the missing metadata may forbid that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Malformed {
     /// The metadata exceeds a size limit.
@@ -55,7 +55,7 @@ impl Field {
     }
 }
 
-/// An owned copy of the metadata that garbage collection needs. Reads and patches return this type.
+/// An owned copy of the metadata that garbage collection needs. gc-client returns it after a read or a patch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ObjectMeta {

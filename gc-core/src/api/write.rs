@@ -11,7 +11,7 @@ pub enum Propagation {
     Background,
     /// The object stays until its blocking dependents are gone.
     Foreground,
-    /// The dependents stay and lose their owner references.
+    /// The dependents stay, and their references to the object are removed.
     Orphan,
 }
 

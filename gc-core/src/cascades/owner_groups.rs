@@ -14,7 +14,7 @@ use crate::State;
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
-/// A deleted CRD is remembered for at least this long. By then, discovery no longer returns its kind.
+/// The minimum time for which a deleted CRD is remembered. After that time, discovery no longer returns its kind.
 const DEFINITION_LASTS: Duration = Duration::from_secs(600);
 
 /// A kind, in all versions of its API group.
@@ -45,7 +45,7 @@ impl fmt::Display for GroupKind {
 pub(super) struct OwnerGroups {
     #[serde(with = "crate::recording::pairs")]
     groups: HashMap<GroupKind, Group>,
-    /// The UID of each deleted CustomResourceDefinition, and the time of its last event, by name.
+    /// Maps the name of each deleted CustomResourceDefinition to its UID and the time of its last watch event.
     deleted_definitions: HashMap<String, (Uid, Duration)>,
 }
 
@@ -66,7 +66,7 @@ impl OwnerGroups {
 }
 
 impl State {
-    /// Records whether a CustomResourceDefinition is deleted. Other objects are ignored.
+    /// Records whether a CustomResourceDefinition is being deleted or gone. Ignores objects of other kinds.
     pub(crate) fn observe_definition(&mut self, seen: &Observation<'_>, is_deleted: bool) {
         if seen.kind != "CustomResourceDefinition" || group_of(seen.api_version) != "apiextensions.k8s.io" {
             return;

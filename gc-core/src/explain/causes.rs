@@ -11,15 +11,15 @@ use super::{CLAIM_FINALIZER, Inventory, NAMESPACE_FINALIZER, VOLUME_FINALIZER};
 /// Why an object still exists, although it is being deleted or blocks another deletion.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
-    /// The object is not being deleted, but uses a terminating object, as a pod uses a PersistentVolumeClaim. This
-    /// finalizer protects the terminating object while it is in use.
+    /// The object is not being deleted, but uses a terminating object, as a pod uses a PersistentVolumeClaim. The value
+    /// is the finalizer that protects the terminating object while it is in use.
     InUse(&'static str),
     /// The object waits until a controller removes this finalizer.
     Finalizer(String),
     /// The object is not terminating yet, but its owner, namespace or CRD is. The value is the finalizer on that
     /// parent. The controller for that finalizer has to delete the object first.
     NotDeleted(&'static str),
-    /// The object is a pod without finalizers whose containers have not stopped yet.
+    /// The object is a pod whose containers have not stopped yet. It has no finalizers.
     Containers,
     /// Nothing blocks the deletion any more, so the API server is about to remove the object.
     Nothing,
@@ -36,7 +36,7 @@ pub struct FoundCause {
     pub path: Vec<Uid>,
 }
 
-/// An object that blocks the target's deletion, directly or transitively.
+/// A target, or an object that blocks a target's deletion directly or transitively.
 pub(crate) struct Step {
     pub(crate) object: Uid,
     /// The index of the step that this object blocks, and the finalizer on the blocked object. `None` for a target.

@@ -3,7 +3,7 @@
 /// The table of well-known finalizers, one per line. `*` in a name matches any text.
 const TABLE: &str = include_str!("finalizers.tsv");
 
-/// What is known about a finalizer. The texts are parts of sentences, without a full stop.
+/// What is known about a finalizer. The texts are sentence fragments without a full stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownFinalizer {
     /// The name, in which `*` matches any text.
@@ -16,7 +16,7 @@ pub struct KnownFinalizer {
     pub loss: &'static str,
     /// Advice on how to unblock the controller.
     pub fix: &'static str,
-    /// Whether the facts come from the controller's code or documentation. Otherwise they are inferred from the name.
+    /// True if this entry is based on the controller's code or documentation, false if only on the finalizer's name.
     pub is_certain: bool,
 }
 

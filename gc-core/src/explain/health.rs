@@ -7,7 +7,7 @@ use super::{FoundBy, KnownFinalizer};
 
 /// A controller counts as working on a terminating object if it has changed the object within this many seconds.
 const RECENT_S: i64 = 10 * 60;
-/// A deletion is in progress if one of its objects was removed within this time.
+/// A deletion is in progress if an object that blocked it was removed within this many seconds.
 const PROGRESS_S: u64 = 2 * 60;
 /// A Lease that was not renewed for this long counts as expired. Leases last only seconds; the margin allows
 /// for clock skew.
@@ -33,11 +33,11 @@ pub enum Health {
 pub enum Outlook {
     /// Some of the objects that block the deletion were removed within the last two minutes, or none are left.
     InProgress,
-    /// The controller runs, and has changed the object a short time ago.
+    /// The controller has changed the object within the last ten minutes, or a pod's grace period has not ended.
     Waiting,
     /// There is no evidence of whether a controller is working on the object. A long wait alone proves nothing.
     Unknown,
-    /// The controller that has to remove the finalizer is not running.
+    /// A user has to act, for example because the controller is not running or a pod still uses a terminating claim.
     Stuck,
 }
 
@@ -165,8 +165,8 @@ impl ControllerEvidence {
         }
     }
 
-    /// The most recently renewed matching Lease, preferring Leases that are held. Otherwise anybody could make a
-    /// controller seem dead by creating a Lease with the same name in another namespace.
+    /// The most recently renewed matching Lease, preferring Leases that are held. Without this preference, anybody
+    /// could make a controller seem dead by creating a Lease with the same name in another namespace.
     fn newest(&self, belongs: impl Fn(&&Lease) -> bool) -> Option<&Lease> {
         let is_held = |lease: &Lease| matches!(self.holder_of(lease), Health::Running(_));
         self.leases.iter().filter(belongs).max_by_key(|lease| (is_held(lease), lease.renewed_s))
@@ -215,7 +215,7 @@ pub struct FieldManager {
 }
 
 impl ObjectHistory {
-    /// Reads the history from a complete object. Fields that are missing or invalid are ignored.
+    /// Reads the history from the object's full JSON. Fields that are missing or invalid are ignored.
     pub fn new(object: &Value) -> ObjectHistory {
         let metadata = object.get("metadata").unwrap_or(&Value::Null);
         let grace = metadata["deletionGracePeriodSeconds"].as_i64().unwrap_or(0);
@@ -241,7 +241,6 @@ impl ObjectHistory {
     }
 }
 
-/// The messages of conditions that have changed since the deletion began, and the error of a VolumeAttachment.
 fn messages(object: &Value, deleted_s: Option<i64>) -> Vec<String> {
     let conditions = object.pointer("/status/conditions").and_then(Value::as_array);
     let is_new = |it: &&Value| deleted_s.is_some() && deleted_s <= seconds(&it["lastTransitionTime"]);

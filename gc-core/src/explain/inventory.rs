@@ -1,4 +1,4 @@
-//! The inventory of listed objects on which explanations and previews are based.
+//! The objects that the caller has listed. Explanations and previews are computed from them.
 
 use gc_graph::{Coordinate, Graph, Node, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
@@ -7,8 +7,8 @@ use super::{CLAIM_FINALIZER, DEFINITION_FINALIZER, NAMESPACE_FINALIZER, VOLUME_F
 use crate::api::{ApiResource, MetaRef};
 use crate::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 
-/// The objects that were listed, with their owners and finalizers. It can be incomplete, because the caller may not be
-/// allowed to list everything.
+/// The objects that were listed, with their owners and finalizers. The inventory can be incomplete, because the caller
+/// may not be allowed to list everything.
 #[derive(Debug, Default)]
 pub struct Inventory {
     graph: Graph,
@@ -27,7 +27,7 @@ pub enum Scope {
     Cluster,
     /// Everything in this namespace.
     Namespace(String),
-    /// All objects of this resource, which has the form `widgets.example.com`.
+    /// All objects of this resource, for example `widgets.example.com`.
     Resource(String),
 }
 
@@ -42,8 +42,8 @@ impl Inventory {
         Some(SourceId(index))
     }
 
-    /// Adds an object, or replaces its earlier state. If two resources have the object, such as `namespaces` and
-    /// OpenShift's `projects`, it belongs to the resource that was added first.
+    /// Adds an object, or replaces its earlier state. If two resources serve the same object, such as `namespaces` and
+    /// OpenShift's `projects`, the resource that was registered first takes precedence.
     pub fn observe(&mut self, source: SourceId, meta: &MetaRef<'_>) {
         let Some(resource) = self.resources.get(usize::from(source.0)) else { return };
         let known = self.graph.get(&Uid::new(meta.uid)).and_then(|node| node.source());

@@ -2,8 +2,8 @@
 //! controller is running. Also previews deletions, and finds an object's owners and dependents.
 //!
 //! [`Inventory::scopes`] says which objects are relevant, and the caller lists them into the [`Inventory`]. Then
-//! [`Inventory::causes`] finds the objects that block the target, and [`ControllerEvidence::health`] assesses the
-//! controllers. Nothing here sends requests, and nothing depends on which garbage collector runs in the cluster.
+//! [`Inventory::causes`] finds the objects that block the target, and [`ControllerEvidence::health`] checks whether
+//! their controllers are running. This module sends no requests, and works with any garbage collector.
 //!
 //! ```
 //! use gc_core::api::{ApiResource, MetaRef};

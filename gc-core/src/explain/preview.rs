@@ -1,4 +1,4 @@
-//! Predicts which other objects are deleted with an object.
+//! Predicts the cascade that deleting an object would cause.
 
 use std::collections::VecDeque;
 
@@ -9,7 +9,7 @@ use super::Inventory;
 use super::inventory::is_namespace;
 use crate::{Class, Facts, Kinds, Propagation, Verdict, policy_of_finalizers, verdict};
 
-/// What happens if objects are deleted, after all controllers have removed their finalizers.
+/// The predicted result of a deletion, assuming that all controllers remove their finalizers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Preview {
     /// The deleted objects, starting with the targets. Every other object comes after the object that causes
@@ -27,7 +27,7 @@ pub struct Preview {
 
 impl Inventory {
     /// Predicts the result of deleting `targets`, by applying the garbage collector's rules until nothing changes.
-    /// `kinds` are all kinds that are served. An owner that was not listed is unknown, unless
+    /// `kinds` are all kinds that are served. If an owner was not listed, its existence is unknown, unless
     /// [`Inventory::record_absent`] was called for it.
     pub fn preview(&self, kinds: &Kinds, targets: &[Uid], policy: Propagation) -> Preview {
         let mut cascade = Cascade {
@@ -106,7 +106,7 @@ impl<'a> Cascade<'a> {
         preview
     }
 
-    /// Whether the object's survival depends only on owners that could not be looked up.
+    /// Whether the object stays only because of owners whose existence is unknown.
     fn is_unknown(&self, uid: &Uid) -> bool {
         let Some(item) = self.node(uid).filter(|item| !item.is_malformed()) else { return false };
         let mut is_unknown = false;
@@ -123,8 +123,8 @@ impl<'a> Cascade<'a> {
         is_unknown
     }
 
-    /// The item's owners, except those deleted with the Orphan policy. Orphaning removes references by UID, even if
-    /// they cannot be resolved.
+    /// The item's owners, except those deleted with the Orphan policy. Orphaning removes a reference by UID, even if
+    /// the reference cannot be resolved.
     fn remaining_owners(&self, item: Node<'a>) -> impl Iterator<Item = (OwnerReference, OwnerState<'a>)> {
         let is_orphaned = |it: &OwnerReference| self.stages.get(&Uid::new(&it.uid)) == Some(&Stage::Orphaned);
         item.owner_states().filter(move |(reference, _)| !is_orphaned(reference))

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 /// The maximum number of objects that are shown. A larger diagram would be hard to read.
 const OBJECTS_MAX: usize = 50;
-/// The maximum number of owners that are shown. Only a hostile object has more.
+/// The maximum number of transitive owners that are shown. Only a hostile object has more.
 const OWNERS_MAX: usize = 20;
 /// The maximum number of dependents that are shown per owner. The rest are only counted.
 const DEPENDENTS_MAX: usize = 10;
@@ -26,7 +26,7 @@ const WORDS_MAX: usize = 5;
 pub struct Relatives {
     /// Up to 50 objects, starting with the requested object.
     pub objects: Vec<Relative>,
-    /// Whether all owner references were read. Otherwise, the counts of hidden objects are lower bounds.
+    /// Whether all owner references were read. If not, `hidden_owners` and `hidden_dependents` are lower bounds.
     pub is_complete: bool,
 }
 
@@ -96,7 +96,7 @@ impl Relatives {
         let Some(node) = graph.get(uid) else {
             return Relatives { is_complete: true, ..Relatives::default() };
         };
-        let mut search = Search { graph, objects: Vec::new(), indexes: HashMap::new(), references: 0 };
+        let mut search = Search { graph, objects: Vec::new(), indexes: HashMap::new(), references_read: 0 };
         search.add(node.coordinate(), state_of(node), 0);
         search.add_owners();
         let owners = search.objects.len();
@@ -106,7 +106,7 @@ impl Relatives {
             search.add_dependents(at);
             at += 1;
         }
-        Relatives { is_complete: search.references < REFERENCES_MAX, objects: search.objects }
+        Relatives { is_complete: search.references_read < REFERENCES_MAX, objects: search.objects }
     }
 }
 
@@ -114,8 +114,7 @@ struct Search<'g> {
     graph: &'g Graph,
     objects: Vec<Relative>,
     indexes: HashMap<Uid, usize>,
-    /// The number of owner references that were read.
-    references: usize,
+    references_read: usize,
 }
 
 impl<'g> Search<'g> {
@@ -138,10 +137,10 @@ impl<'g> Search<'g> {
             let (mut owners, mut hidden) = (Vec::new(), 0);
             let level = self.objects[at].level - 1;
             for (reference, state) in self.node(at).into_iter().flat_map(Node::owner_states) {
-                if REFERENCES_MAX <= self.references {
+                if REFERENCES_MAX <= self.references_read {
                     break;
                 }
-                self.references += 1;
+                self.references_read += 1;
                 match self.indexes.get(&Uid::new(&reference.uid)).copied() {
                     Some(known) if owners.contains(&known) => {}
                     Some(known) => owners.push(known),
@@ -160,10 +159,10 @@ impl<'g> Search<'g> {
     fn add_dependents(&mut self, of: usize) {
         let (level, mut added) = (self.objects[of].level + 1, 0);
         for dependent in self.node(of).into_iter().flat_map(Node::dependents) {
-            if REFERENCES_MAX <= self.references {
+            if REFERENCES_MAX <= self.references_read {
                 return;
             }
-            self.references += 1;
+            self.references_read += 1;
             let index = match self.indexes.get(&dependent.uid()).copied() {
                 Some(known) => known,
                 None if added < DEPENDENTS_MAX && self.objects.len() < OBJECTS_MAX => {
@@ -191,7 +190,7 @@ fn state_of(node: Node<'_>) -> RelativeState {
     }
 }
 
-/// An owner, as far as the graph knows it.
+/// The coordinate and the state of an owner. If the owner has no node, its namespace is left empty.
 fn describe(reference: &OwnerReference, state: OwnerState<'_>) -> (Coordinate, RelativeState) {
     let state = match state {
         OwnerState::Observed(owner) | OwnerState::Virtual(owner) => {

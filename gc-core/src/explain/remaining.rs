@@ -1,5 +1,5 @@
-//! Finds the objects that block a deletion in gc-daemon's graph, so that `kubectl gc why` need not list them from the
-//! API server (X1c).
+//! Searches gc-daemon's graph for the objects that block a deletion, so that `kubectl gc why` need not list them from
+//! the API server (X1c).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::{DEFINITION_FINALIZER, NAMESPACE_FINALIZER};
 use crate::api::ObjectMeta;
 use crate::{FOREGROUND_FINALIZER, State};
 
-/// The maximum number of objects that a search copies while it holds the state lock.
+/// The maximum number of terminating objects that a search copies while it holds the state lock.
 const OBJECTS_MAX: usize = 10_000;
 /// The maximum number of namespaces and CRDs in one search, because each needs a scan of the whole graph.
 const SCANS_MAX: usize = 10;
@@ -29,14 +29,14 @@ pub struct Remaining {
     pub watched: BTreeSet<String>,
     /// The blocking objects by resource: all that are being deleted, and a few examples of those that are not.
     pub objects: BTreeMap<String, Vec<ObjectMeta>>,
-    /// The number of objects that are not being deleted yet, by the finalizer that waits for them.
+    /// The number of blocking objects that are not being deleted yet, grouped by the finalizer that waits for them.
     pub not_deleted: BTreeMap<String, usize>,
     /// Seconds since a blocking object was last removed, if the journal has such an entry.
     pub last_gone_seconds: Option<u64>,
 }
 
 impl Remaining {
-    /// Finds the objects that block `target`. `None` if the graph does not have `target` as terminating, or if the
+    /// Finds the objects that block `target`. `None` if `target` is not a terminating object in the graph, or if the
     /// result would be incomplete.
     pub fn new(state: &State, target: &Uid, now: Duration) -> Option<Remaining> {
         let graph = state.graph();

@@ -36,14 +36,14 @@ const OWNERS_MAX: usize = 8;
 const TEXT_BYTES_MAX: usize = 253;
 /// The assumed maximum lag between watches: an owner's deletion may be observed this long after its dependents'.
 const WATCH_LAG_MAX: Duration = Duration::from_secs(2);
-/// The maximum cascade depth that the journal follows. Cascades of built-in kinds have at most four levels.
+/// The maximum cascade depth that the journal follows. Cascades of built-in kinds have only a few levels.
 const LEVELS_MAX: usize = 32;
 /// Longer UIDs in owner references are not stored. Real UIDs have 36 bytes.
 const UID_BYTES_MAX: usize = 64;
 /// The approximate overhead of the allocator and the hash tables for each entry or owner.
 const OVERHEAD_BYTES: usize = 100;
 
-/// The source and time of an attempt's knowledge about whether an owner exists.
+/// How and when an attempt learned the state of an owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OwnerFact {
     /// Where the fact comes from.
@@ -138,7 +138,7 @@ struct Owner {
     was_observed: bool,
     /// The chain of deletions that caused the owner's deletion, ending with the root of the cascade.
     causes: Box<[Deletion]>,
-    /// The number of references from entries. The summary is dropped when this reaches zero.
+    /// How many times entries refer to this owner. The summary is dropped when this reaches zero.
     uses: usize,
 }
 
@@ -157,15 +157,14 @@ struct Deletion {
     object: Name,
     uid: Uid,
     at: Duration,
-    /// Whether the deletion was observed. Otherwise the object may never have existed.
+    /// Whether the deletion was observed. If not, the object may never have existed.
     was_observed: bool,
 }
 
 /// A log of the most recent deletions and patches, with bounded memory.
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
-    /// The first part of each audit ID.
-    instance: String,
+    audit_id_prefix: String,
     /// The wall-clock time from which the times of entries are measured.
     started: Timestamp,
     bytes_max: usize,
@@ -173,7 +172,7 @@ pub struct Journal {
     entries: VecDeque<Entry>,
     /// The sequence number of the oldest entry.
     first: u64,
-    /// The sequence number of the latest deletion entry for each object.
+    /// The sequence number of each object's deletion entry: the latest request, unless another client deleted it.
     deletions: HashMap<Uid, u64>,
     /// The deleted namespaces, by name.
     namespaces: HashMap<Box<str>, Uid>,
@@ -185,9 +184,9 @@ pub struct Journal {
 /// Adds entries.
 impl Journal {
     /// An empty journal, which allocates nothing before the first entry. `instance` must be different for each process,
-    /// so that audit IDs are unique. `started` is the wall-clock time at which `now` was zero.
+    /// so that audit IDs are unique. `started` is the wall-clock time that corresponds to a `now` of zero.
     pub fn new(instance: String, started: Timestamp, bytes_max: usize) -> Journal {
-        Journal { instance, started, bytes_max, first: 1, ..Journal::default() }
+        Journal { audit_id_prefix: instance, started, bytes_max, first: 1, ..Journal::default() }
     }
 
     /// Corrects the wall-clock times of all entries if the system clock was changed, for example by NTP after a boot.
@@ -276,7 +275,7 @@ impl Journal {
         };
         let after = entry.bytes();
         // If the object is gone although this request had no effect, another client has deleted it, for example another
-        // garbage collector. That deletion was attributed to this request, so it now needs its own entry.
+        // garbage collector. The journal attributed that deletion to this request, so add a separate entry for it.
         let lost_race =
             ((entry.is_refused || *reply == Reply::DryRun) && entry.gone_at.is_some()).then(|| entry.clone());
         self.bytes = self.bytes + after - before;
@@ -370,8 +369,7 @@ impl Journal {
 
     fn push(&mut self, entry: Entry) -> u64 {
         let number = self.next_number();
-        // If another client's deletion of this object is already recorded, `deletions` keeps pointing to that earlier
-        // entry.
+        // If the journal already has an entry for a deletion by another client, `deletions` keeps pointing to it.
         let is_observed = |it: &Entry| it.action == ActionName::ObservedDeletion;
         if entry.is_deletion() && !self.deletion_entry(&entry.uid).is_some_and(is_observed) {
             self.deletions.insert(entry.uid.clone(), number);
@@ -541,7 +539,7 @@ impl Journal {
         last.map(|(_, uid)| uid).or_else(|| self.deleted_namespace(entry))
     }
 
-    /// Whether the deleted object `uid` was owned by `owner`. Used to detect two objects that own each other.
+    /// Whether the deletion entry of `uid` names `owner` as an owner. Used to detect two objects that own each other.
     fn has_owner(&self, uid: &Uid, owner: &Uid) -> bool {
         self.deletion_entry(uid).is_some_and(|entry| entry.owners.iter().any(|it| it.uid == *owner))
     }
@@ -556,7 +554,7 @@ impl Journal {
 }
 
 impl Entry {
-    /// Whether the object was deleted, as far as is known.
+    /// Whether the entry is an observed deletion, or a delete request that was not refused. Dry runs count too.
     fn is_deletion(&self) -> bool {
         let is_patch = matches!(self.action, ActionName::PatchOwnerReferences | ActionName::PatchFinalizers);
         !is_patch && !self.is_refused
@@ -605,7 +603,7 @@ impl Name {
     }
 }
 
-/// The class of an owner, as far as the graph knows it.
+/// The class of an owner according to the graph. `None` if it is unknown whether the owner exists.
 fn class_of(state: OwnerState<'_>) -> Option<Class> {
     match state {
         OwnerState::Observed(owner) if owner.is_in_foreground_deletion() => Some(Class::Waiting),

@@ -92,7 +92,7 @@ pub struct OwnerRecord {
     pub api_version: String,
     /// The owner's kind.
     pub kind: String,
-    /// The owner's name. Empty if references give this UID different names.
+    /// The owner's name. Empty if it is not verified and the owner references with this UID disagree about it.
     pub name: String,
     /// The owner's UID.
     pub uid: String,
@@ -118,7 +118,7 @@ pub struct DeletionRecord {
     pub uid: String,
     /// When the object was deleted, or when it was first known to be absent.
     pub time: String,
-    /// Whether the deletion was observed. Otherwise the object may never have existed.
+    /// Whether the deletion was observed. If not, the object may never have existed.
     pub was_observed: bool,
 }
 
@@ -126,10 +126,10 @@ impl Journal {
     /// The `Audit-ID` header for the request of entry `number`. It identifies the request in the API server's audit
     /// log.
     pub fn audit_id(&self, number: u64) -> String {
-        format!("{}-{number}", self.instance)
+        format!("{}-{number}", self.audit_id_prefix)
     }
 
-    /// The entries that a query selects, the newest first.
+    /// The entries that a query selects, newest first, and at most [`RECORDS_MAX`].
     pub fn find(&self, query: &Query) -> Vec<Record> {
         let uid = Uid::new(&query.uid);
         let number = query.audit_id.rsplit_once('-').and_then(|(_, number)| number.parse().ok());

@@ -1,4 +1,4 @@
-//! The sizes of the largest cascades of the last week (R5h). They show how often a limit would have held a deletion.
+//! The sizes of the largest cascades of the last week (R5h). They show which cascades a limit would have held.
 //!
 //! Objects are counted when a watch shows that they are gone, so it does not matter which garbage collector runs.
 
@@ -35,7 +35,7 @@ pub(super) struct Size {
 }
 
 impl Journal {
-    /// The cascades that deleted an object during the last `within`, largest first.
+    /// The cascades that deleted an object no longer than `within` ago, largest first.
     pub fn cascades(&self, now: Duration, within: Duration) -> Vec<PastCascade> {
         let recent = self.sizes.values().filter(|size| now.saturating_sub(size.last_at) <= within);
         let mut recent: Vec<&Size> = recent.collect();
@@ -48,7 +48,7 @@ impl Journal {
         recent.into_iter().map(describe).collect()
     }
 
-    /// Adds an object that is gone to the size of its cascade.
+    /// Counts a removed object towards the size of its cascade.
     pub(super) fn count_in_cascade(&mut self, now: Duration, uid: &Uid) {
         let Some(root) = self.deletion_entry(uid).and_then(|entry| self.causes(entry).pop()) else { return };
         if let Some(size) = self.sizes.get_mut(&root.uid) {

@@ -40,7 +40,7 @@ pub struct RootCause {
     pub time: String,
     /// Why the object was deleted.
     pub reason: ReasonName,
-    /// Whether the deletion was observed. Otherwise the object may never have existed.
+    /// Whether the deletion was observed. If not, the object may never have existed.
     pub was_observed: bool,
     /// The number of deleted objects, including the root.
     pub count: usize,
@@ -52,7 +52,7 @@ pub struct RootCause {
 #[derive(Default)]
 struct Group<'a> {
     example: Option<&'a Entry>,
-    /// The minute of each deletion.
+    /// For each deletion, its index in [`Summary::minutes`].
     minutes: Vec<usize>,
 }
 
@@ -101,8 +101,8 @@ impl Journal {
         }
     }
 
-    /// When an object that belongs to `target` was last removed. Depending on `target`, these are the contents of a
-    /// namespace, the instances of a CRD, or the transitive dependents of an owner.
+    /// The last time that one of `target`'s transitive dependents was removed. The contents of a namespace and the
+    /// instances of a CRD count too.
     pub fn last_gone(&self, target: &Coordinate) -> Option<Duration> {
         let is_content = |entry: &Entry| match target.kind.as_str() {
             "Namespace" => *entry.namespace == target.name,

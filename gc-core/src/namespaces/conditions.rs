@@ -94,7 +94,7 @@ pub(crate) fn conditions(
     ]
 }
 
-/// Replaces the conditions that have changed, and keeps conditions of other types. Returns `None` if nothing has
+/// Merges `new` into the conditions in `old`, and keeps conditions of other types. Returns `None` if nothing has
 /// changed. `now` is the time since the Unix epoch.
 pub(crate) fn merge(old: &[Value], new: &[Condition], now: Duration) -> Option<Vec<Value>> {
     let mut merged = old.to_vec();

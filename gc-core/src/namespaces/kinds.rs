@@ -64,8 +64,8 @@ impl NamespacedKinds {
     }
 }
 
-/// The group versions that are missing from discovery, each with the reason. Aggregated APIs without stored objects,
-/// such as metrics, are left out, so they never block the deletion of a namespace.
+/// The group versions that are missing from discovery, each with the reason. The metrics APIs are left out: they store
+/// no objects, so they must not block the deletion of a namespace.
 fn missing_versions(discovery: &Discovery, expected: &ExpectedKinds) -> Vec<(String, String)> {
     let mut missing = discovery.failed.clone();
     let mut known: HashSet<String> = missing.iter().map(|(version, _)| version.clone()).collect();

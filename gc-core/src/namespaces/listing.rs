@@ -12,7 +12,7 @@ use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target
 
 /// The maximum number of requests that are created from one list. The remaining objects are deleted after a later list.
 const DELETIONS_MAX: usize = 10_000;
-/// No more patches are created from a list once they have this size in all, because one patch can have a megabyte (F3).
+/// The total size of patches after which no more are created from one list. A single patch can take a megabyte (F3).
 const PATCH_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of distinct finalizers that are counted, since users can create any number of them.
 const FINALIZERS_MAX: usize = 50;
@@ -28,7 +28,6 @@ pub struct Listing {
     /// The requests to send: deletions, and patches that remove `orphan` or `foregroundDeletion` from a terminating
     /// object.
     pub(crate) deletions: Vec<Request>,
-    /// The size of the patches in `deletions`.
     #[serde(skip)]
     patch_bytes: usize,
     /// Why the list is incomplete, or why an object cannot be deleted.

@@ -38,7 +38,7 @@ impl Namespace {
         self.0["metadata"][key].as_str().unwrap_or_default()
     }
 
-    /// Whether the namespace was deleted and waits for its contents.
+    /// Whether the namespace is being deleted and still has the finalizer `kubernetes`.
     pub(crate) fn is_terminating(&self) -> bool {
         !self.text("deletionTimestamp").is_empty() && self.finalizers().any(|it| it == NAMESPACE_FINALIZER)
     }

@@ -11,8 +11,8 @@ use super::conditions::{conditions, merge};
 use super::{Listing, Namespace, NamespacedKinds};
 use crate::{ApiResource, Request};
 
-/// The maximum age of the last read of the namespace when its objects are deleted or it is finalized. Restoring a
-/// backup, which could undo the deletion of the namespace, takes longer than this (S7).
+/// Objects are deleted, and the namespace is finalized, only within this time after a read of the namespace. A restore
+/// from a backup, which could undo the deletion of the namespace, takes longer than this (S7).
 const READ_AGE_MAX: Duration = Duration::from_secs(5);
 /// The namespace is read again before more deletions if the last read is older than this.
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
@@ -74,7 +74,7 @@ pub enum Reply {
 pub enum Outcome {
     /// The namespace was empty, and its finalizer is removed.
     Finalized,
-    /// The namespace is gone, is not terminating, or no longer has the finalizer `kubernetes`.
+    /// The namespace is gone, was recreated, is not terminating, or no longer has the finalizer `kubernetes`.
     NotTerminating,
     /// Begin the next attempt after this delay, for this reason.
     Wait(Duration, String),
@@ -93,7 +93,7 @@ enum Stage {
     #[default]
     Start,
     Read(AfterRead),
-    /// Only the resources that had objects after the last attempt are listed.
+    /// Lists only the resources that still had objects after the last attempt.
     ListLeftover,
     FindKinds,
     List,
@@ -112,8 +112,8 @@ pub struct Termination {
     finalize_delay: Duration,
     /// When the namespace was first read as terminating.
     since: Option<Duration>,
-    /// The lists of the last attempt that still had objects, if only these objects block the deletion. The next
-    /// attempts usually relist only these resources, because new objects are rare in a terminating namespace.
+    /// The non-empty lists of the last attempt, if nothing else blocks the deletion. Later attempts usually relist only
+    /// these resources, because new objects are rare in a terminating namespace.
     leftover: Vec<Listing>,
     /// When [`Step::FindKinds`] was last returned. The lists that allow finalizing the namespace all began after this
     /// time.
@@ -136,7 +136,7 @@ pub struct Termination {
 #[derive(Clone, Debug, Default)]
 struct Attempt {
     kinds: NamespacedKinds,
-    /// The last list of each resource, by its name.
+    /// The latest list of each resource, by the resource's name.
     listings: BTreeMap<String, Listing>,
     deletions: Vec<Request>,
     rounds: u32,
@@ -157,7 +157,7 @@ impl Termination {
     }
 
     /// Processes the reply to the last step and returns the next step. `now` is the time since the Unix epoch, and must
-    /// be monotonic.
+    /// never decrease.
     pub fn step(&mut self, now: Duration, reply: Option<Reply>) -> Step {
         let stage = std::mem::take(&mut self.stage);
         let step = match (stage, reply) {
@@ -232,15 +232,15 @@ impl Termination {
         }
     }
 
-    /// The earliest time to finalize the namespace. By then, all API servers should have seen its deletion.
-    fn may_go_at(&self, now: Duration) -> Duration {
+    /// The time by which all API servers should have seen the deletion. The final lists must not begin earlier (N5).
+    fn finalize_at(&self, now: Duration) -> Duration {
         self.since.unwrap_or(now) + self.finalize_delay
     }
 
     fn must_list_all(&self, now: Duration) -> bool {
-        let may_go_at = self.may_go_at(now);
+        let finalize_at = self.finalize_at(now);
         let pause = (self.age(now) / 8).max(LIST_ALL_AFTER);
-        may_go_at <= now && (self.began_at < may_go_at || self.began_at + pause <= now)
+        finalize_at <= now && (self.began_at < finalize_at || self.began_at + pause <= now)
     }
 
     fn find_kinds(&mut self, now: Duration) -> Step {
@@ -298,7 +298,7 @@ impl Termination {
         self.read_again(AfterRead::Report)
     }
 
-    /// Returns the next batch of deletions. No other code deletes the contents of a namespace (N3).
+    /// Returns the next batch of deletions, unless the last read of the namespace is too old (N3).
     fn delete(&mut self, now: Duration) -> Step {
         let read_at = self.read_at();
         if READ_AGE_MAX <= now.saturating_sub(read_at) {
@@ -370,10 +370,10 @@ impl Termination {
         if !self.attempt.is_empty(|_| true) {
             return self.wait(now, "not all kinds were listed".into());
         }
-        let may_go_at = self.may_go_at(now);
-        if self.began_at < may_go_at {
+        let finalize_at = self.finalize_at(now);
+        if self.began_at < finalize_at {
             let reason = "other API servers may not have seen its deletion yet".into();
-            return Step::Done(Outcome::Wait(may_go_at.saturating_sub(now), reason));
+            return Step::Done(Outcome::Wait(finalize_at.saturating_sub(now), reason));
         }
         match &self.read {
             Some((namespace, read_at)) if now.saturating_sub(*read_at) < READ_AGE_MAX => {

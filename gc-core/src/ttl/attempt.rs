@@ -1,5 +1,5 @@
-//! One attempt to delete a job. It checks the TTL as last observed, reads the job and checks again, and then deletes
-//! exactly what was read (T2).
+//! Deletes a job whose TTL has expired. An attempt checks the due time from the watch, reads the job and checks again,
+//! and then deletes exactly the version that it read (T2).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +10,9 @@ use crate::api::{ApiResource, ObjectFields, ObjectMeta, Propagation};
 use crate::ttl::{Job, Profile, Verdict};
 use crate::{Reply, Request, Step, Target, policy_of_finalizers};
 
-/// The maximum number of reads in one attempt. The job is read again if the DELETE gets a 409 or a 404, or if a read
-/// took too long. At the limit, the attempt fails and is repeated after a back-off.
-const DECISIONS_MAX: u32 = 4;
+/// An attempt reads the job again if the DELETE gets a 409 or a 404, or if a read took too long. After this many reads,
+/// the attempt fails and the engine retries the job after a back-off.
+const READS_MAX: u32 = 4;
 /// A read that took longer than this is repeated, because the server may have been restored from a backup during the
 /// read. A restored server can reuse a resourceVersion for a different state of the object (S7).
 const READ_AGE_MAX_MS: i64 = crate::evidence::PROOF_AGE_MAX.as_secs().cast_signed() * 1_000;
@@ -30,7 +30,7 @@ pub struct Attempt {
     target: Target,
     job: Job,
     stage: Stage,
-    decisions: u32,
+    reads: u32,
     /// When the request in flight was created, in Unix milliseconds.
     requested_ms: i64,
 }
@@ -118,7 +118,7 @@ impl Attempt {
     /// Creates an attempt for a job that is due. `resource` is the resource that serves the profile's kind.
     pub fn new(profile: Arc<Profile>, resource: Arc<ApiResource>, job: Job) -> Attempt {
         let target = Target { resource, namespace: job.namespace.clone(), name: job.name.clone() };
-        Attempt { profile, target, job, stage: Stage::Start, decisions: 0, requested_ms: 0 }
+        Attempt { profile, target, job, stage: Stage::Start, reads: 0, requested_ms: 0 }
     }
 
     /// The job of this attempt.
@@ -149,8 +149,8 @@ impl Attempt {
         step
     }
 
-    /// First stage: checks the due time as last observed. The clock may have been set back since the engine returned
-    /// the job.
+    /// First stage: checks the due time again, because the clock may have been set back since the engine returned the
+    /// job.
     fn start(&mut self, now_ms: i64) -> Step<Outcome> {
         match self.job.due_ms {
             Some(due_ms) if now_ms < due_ms => {
@@ -161,8 +161,8 @@ impl Attempt {
     }
 
     fn read_object(&mut self) -> Step<Outcome> {
-        self.decisions += 1;
-        if DECISIONS_MAX < self.decisions {
+        self.reads += 1;
+        if READS_MAX < self.reads {
             let why = "another client keeps changing it, or answers take too long";
             return Step::Done(Outcome::Failed(why.into()));
         }
@@ -214,8 +214,8 @@ impl Attempt {
                 "it was read without a resourceVersion, so it is not deleted".into(),
             ));
         }
-        // If the job has the finalizer `orphan` or `foregroundDeletion`, use the matching policy instead of Background.
-        // The server might otherwise refuse every retry of the deletion.
+        // The server may refuse a Background deletion for ever if the job has the finalizer `orphan` or
+        // `foregroundDeletion`. So use the policy that matches the finalizer.
         let policy = match self.profile.propagation() {
             Propagation::Background => policy_of_finalizers(|finalizer| live.has_finalizer(finalizer)),
             policy => policy,

@@ -15,7 +15,7 @@ use crate::ttl::report::ReportHistory;
 use crate::ttl::schedule::Schedule;
 use crate::ttl::{Profile, Reason, Report, Verdict};
 
-/// The initial back-off after a failure. It is short, but outlasts a transient error.
+/// The initial back-off after transient errors, such as a timeout.
 const RETRY_FIRST_MS: i64 = 200;
 /// The maximum back-off after transient errors. Even after a long outage, a job is retried within a minute.
 const RETRY_MAX_MS: i64 = 60_000;
@@ -44,8 +44,8 @@ pub struct Limits {
     /// The maximum number of jobs. The default is five million, which takes a gigabyte of memory and is more than etcd
     /// can store.
     pub jobs_max: usize,
-    /// The maximum number of concurrent attempts, including those that still wait for a worker. Each stores a name and
-    /// a UID. The default is a thousand.
+    /// The maximum number of concurrent attempts, including those that still wait for a worker. The default is a
+    /// thousand.
     pub in_flight_max: usize,
 }
 
@@ -89,7 +89,7 @@ pub enum Stage {
     Waiting,
     /// The job is backing off after an error, or is due by our clock but not yet by the server's.
     Retrying,
-    /// An attempt is running.
+    /// An attempt is running, or waits for a worker.
     InFlight,
     /// The server has accepted the deletion or answered 404. Unless a watch event confirms the deletion, the job is
     /// checked again.
@@ -126,7 +126,7 @@ struct Entry {
     key: Box<str>,
     /// Never zero, because finish times are after 1970. `NonZero` halves the size of the `Option`.
     due_ms: Option<NonZero<i64>>,
-    /// When the job is processed next. [`Engine::schedule`] stores the job under this time.
+    /// When the job is processed next. This is also the job's key in the [`Schedule`].
     at_ms: i64,
     /// When the job finished, in Unix seconds, or 0 if this is unknown. Seconds are precise enough to detect a changed
     /// finish time.
@@ -135,12 +135,10 @@ struct Entry {
     /// Whether a watch event for the job arrived during its attempt. The event may be older or newer than the attempt's
     /// read.
     was_observed: bool,
-    /// Number of errors in a row.
-    tries: u8,
+    consecutive_errors: u8,
     /// The number of accepted deletions and 404s that no watch event has confirmed.
     unconfirmed: u8,
-    /// The number of consecutive 404s.
-    not_found: u8,
+    consecutive_404s: u8,
     /// Whether the job has been observed since the current list began.
     is_listed: bool,
 }
@@ -168,11 +166,11 @@ impl Entry {
     /// Counts a failure, and returns the job's next stage and retry time. If the job is not due until after the
     /// back-off, the failure count is reset and the job waits for its due time.
     fn back_off(&mut self, now_ms: i64, (first_ms, max_ms): (i64, i64)) -> (Stage, i64) {
-        let at_ms = now_ms.saturating_add(doubled(first_ms, self.tries, max_ms));
-        self.tries = self.tries.saturating_add(1);
+        let at_ms = now_ms.saturating_add(doubled(first_ms, self.consecutive_errors, max_ms));
+        self.consecutive_errors = self.consecutive_errors.saturating_add(1);
         match self.due_ms.map(NonZero::get) {
             Some(due_ms) if at_ms < due_ms => {
-                self.tries = 0;
+                self.consecutive_errors = 0;
                 (Stage::Waiting, due_ms)
             }
             _ => (Stage::Retrying, at_ms),
@@ -259,7 +257,7 @@ impl Engine {
         match job.stage {
             Stage::InFlight => job.was_observed = true,
             Stage::Waiting | Stage::Retrying if has_changed => {
-                job.tries = 0;
+                job.consecutive_errors = 0;
                 job.schedule(&uid, stage, at_ms, &mut self.schedule);
             }
             Stage::Waiting | Stage::Retrying | Stage::Confirming => {}
@@ -321,8 +319,8 @@ impl Engine {
         self.schedule.next_ms().map(|at_ms| at_ms.max(self.paused_until_ms))
     }
 
-    /// Appends up to `max` due jobs to `due`, within the limit on concurrent attempts. Namespaces are served
-    /// round-robin, earliest job first. Pass each job to [`Engine::finish`] afterwards, even if its attempt has failed
+    /// Appends up to `max` due jobs to `due`, within the limit on concurrent attempts. Namespaces take turns, and each
+    /// returns its earliest job first. Pass each job to [`Engine::finish`] afterwards, even if its attempt has failed
     /// ([`Outcome::Failed`]); until then, the job is not returned again.
     pub fn take_due(&mut self, now_ms: i64, max: usize, due: &mut Vec<Job>) {
         self.set_now(now_ms);
@@ -405,7 +403,7 @@ impl Engine {
             }
             Outcome::NoFinishTime(why) => (Reason::NoFinishTime, no_finish_time(why)),
             Outcome::NotWaiting(Verdict::Invalid(why)) => (Reason::InvalidTtl, invalid(why)),
-            // The server's time has a resolution of one second.
+            // Allow one more second, because the server reports its time in whole seconds.
             Outcome::NotDue { ahead_ms: Some(ahead_ms), .. } if SKEW_MS + 1_000 < *ahead_ms => {
                 let seconds = ahead_ms / 1_000;
                 let message = format!(
@@ -428,23 +426,23 @@ impl Engine {
 }
 
 /// Returns a job's stage after an attempt and when to process it next, or `None` to remove the job. A watch event that
-/// arrived during the attempt may be newer or older than the attempt's read. If their due times differ, the earlier
-/// time is used, which costs at most one extra read.
+/// arrived during the attempt may be newer or older than the attempt's read. If the event and the read give different
+/// due times, the earlier one applies, which costs at most one extra read.
 fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Stage, i64)> {
     let is_not_found = matches!(outcome, Outcome::Gone(Gone::NotFound));
-    job.not_found = if is_not_found { job.not_found.saturating_add(1) } else { 0 };
+    job.consecutive_404s = if is_not_found { job.consecutive_404s.saturating_add(1) } else { 0 };
     match outcome {
         Outcome::Gone(Gone::Replaced) | Outcome::BeingDeleted => None,
-        Outcome::Gone(Gone::NotFound) if NOT_FOUND_MAX <= job.not_found => None,
+        Outcome::Gone(Gone::NotFound) if NOT_FOUND_MAX <= job.consecutive_404s => None,
         Outcome::NotWaiting(_) if !job.was_observed => None,
         Outcome::Deleted { .. } | Outcome::Gone(Gone::NotFound) => {
             let wait_ms = doubled(CONFIRM_FIRST_MS, job.unconfirmed, REFUSED_MAX_MS);
             job.unconfirmed = job.unconfirmed.saturating_add(1);
-            job.tries = 0;
+            job.consecutive_errors = 0;
             Some((Stage::Confirming, now_ms.saturating_add(wait_ms)))
         }
         Outcome::NotDue { due_ms, again_ms, .. } => {
-            job.tries = 0;
+            job.consecutive_errors = 0;
             let observed = job.due_ms.filter(|_| job.was_observed);
             let due_ms = observed.map_or(*due_ms, |observed| observed.get().min(*due_ms));
             job.due_ms = NonZero::new(due_ms);

@@ -1,6 +1,6 @@
 //! The TTL-after-finished controller (T1 to T5): deletes objects some time after they have finished.
 //!
-//! The parts are plain data structures that the caller drives:
+//! This module calls such objects *jobs*, whatever their kind. Its parts are plain data structures without I/O:
 //!
 //! - A [`Profile`] describes for one kind when an object has finished, and where its finish time and its TTL are
 //!   stored. Two profiles are built in, for Jobs of `batch/v1` and of Volcano. [`Profile::new`] creates others from a
@@ -11,7 +11,7 @@
 //!   [`Engine::take_due`] returns the jobs that are due.
 //! - An [`Attempt`] reads a due job again, decides again, and deletes the job with the UID and the resourceVersion of
 //!   that read. If the TTL is raised in the meantime, the job stays (T2). The [`Outcome`] goes back to the engine.
-//! - A [`Report`] is a message to the user about one object. Each is sent once.
+//! - A [`Report`] is a warning for the user about one object. The engine suppresses duplicates.
 //!
 //! Times are Unix milliseconds of the wall clock, because finish times are wall-clock times. The clock may jump. Due
 //! times then stay the same, and back-offs do not get longer.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::api::{ApiResource, Propagation};
 use crate::ttl::spec::{ProfileSpec, propagation};
 
-/// A kind whose objects are deleted some time after they have finished (T1).
+/// The rules for deleting the finished objects of one kind (T1).
 ///
 /// ```
 /// use gc_core::ttl::{Profile, ProfileSpec, SecondsSpec};
@@ -69,8 +69,8 @@ impl Profile {
         }
     }
 
-    /// A copy of the profile without the default TTLs of namespaces other than `namespace`. A profile can have
-    /// thousands of them, and a recording stores the profile with each decision.
+    /// A copy of the profile that keeps only the default TTLs that can apply in `namespace`. This keeps recordings
+    /// small: they store the profile with each decision, and a profile can have thousands of default TTLs.
     #[must_use]
     pub fn for_namespace(&self, namespace: &str) -> Profile {
         let spec = &self.spec;
@@ -105,7 +105,7 @@ impl Profile {
     }
 
     /// The fields to read besides the metadata, as lists of keys. [`Profile::verdict`] needs their values in the same
-    /// order. There are at most five paths, and none is a prefix of another.
+    /// order. There are at most four paths, and none is a prefix of another.
     pub fn paths(&self) -> &[Vec<String>] {
         &self.paths
     }

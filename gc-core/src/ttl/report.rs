@@ -1,4 +1,4 @@
-//! Messages to the user as plain data. The caller creates events and log lines from them.
+//! Warnings for the user, as plain data. The caller turns them into Kubernetes Events and log lines.
 
 use std::hash::BuildHasher as _;
 
@@ -55,8 +55,7 @@ impl Reason {
         }
     }
 
-    /// Whether the problem concerns the whole cluster, so that one report is enough for all objects.
-    fn is_general(self) -> bool {
+    fn is_cluster_wide(self) -> bool {
         matches!(self, Reason::ClockSkew | Reason::TooManyJobs)
     }
 }
@@ -69,14 +68,14 @@ pub(crate) struct ReportHistory {
 }
 
 impl ReportHistory {
-    /// Records a report, and returns true unless it is a duplicate. Messages are compared only for `InvalidTtl`,
-    /// because a server may word the same refusal differently each time.
+    /// Records a report, and returns true unless it is a duplicate. Only `InvalidTtl` reports are also compared by
+    /// their message. Other messages, such as a server's refusal, can vary although the problem stays the same.
     pub(crate) fn add(&mut self, Report { job, reason, message }: &Report) -> bool {
         if REMEMBERED_MAX <= self.known.len() {
             self.known.clear();
         }
         let detail = (*reason == Reason::InvalidTtl).then_some(message);
-        let uid = (!reason.is_general()).then_some(&job.uid);
+        let uid = (!reason.is_cluster_wide()).then_some(&job.uid);
         self.known.insert(self.hasher.hash_one((uid, reason, detail)))
     }
 }

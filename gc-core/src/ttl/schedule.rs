@@ -1,4 +1,4 @@
-//! Schedules when each job is processed next. Namespaces are served round-robin (F2).
+//! Decides which job is processed next. Namespaces take turns (F2).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +7,8 @@ use hashbrown::HashMap;
 
 /// The jobs that wait, each with the time at which it is processed next, in Unix milliseconds.
 ///
-/// A namespace with many due jobs cannot starve the others: after each of its jobs, it moves behind all namespaces that
-/// are already due.
+/// A namespace with many due jobs cannot starve the others: each time one of its jobs is taken, the namespace moves
+/// behind all other namespaces that have a due job.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Schedule {
     namespaces: HashMap<String, Namespace>,
@@ -16,8 +16,7 @@ pub(crate) struct Schedule {
     turns: BTreeMap<Turn, String>,
     /// The sequence number of the most recently created turn.
     turns_given: u64,
-    /// When `take` last returned a job.
-    last_job_ms: Option<i64>,
+    last_taken_ms: Option<i64>,
 }
 
 /// The earliest time at which `take` returns a namespace's next job, and a sequence number that breaks ties.
@@ -28,15 +27,15 @@ struct Namespace {
     jobs: BTreeSet<(i64, Uid)>,
     /// The namespace's key in `turns`. `None` only during an update.
     next_turn: Option<Turn>,
-    /// When `take` last returned a job of this namespace.
-    last_job_ms: i64,
+    last_taken_ms: i64,
 }
 
 impl Schedule {
     pub(crate) fn insert(&mut self, namespace: &str, at_ms: i64, uid: Uid) {
-        // Queue a new namespace behind those that are already due, even if its job has been due for longer.
-        let last_job_ms = self.last_job_ms.unwrap_or(i64::MIN);
-        let new = || Namespace { jobs: BTreeSet::new(), next_turn: None, last_job_ms };
+        // A new namespace goes behind the namespaces that are already waiting for their turn, even if its job has been
+        // due for longer than theirs.
+        let last_taken_ms = self.last_taken_ms.unwrap_or(i64::MIN);
+        let new = || Namespace { jobs: BTreeSet::new(), next_turn: None, last_taken_ms };
         self.namespaces.entry_ref(namespace).or_insert_with(new).jobs.insert((at_ms, uid));
         self.update_turn(namespace);
     }
@@ -58,9 +57,9 @@ impl Schedule {
     pub(crate) fn take(&mut self, now_ms: i64) -> Option<Uid> {
         let first = self.turns.first_entry().filter(|turn| turn.key().0 <= now_ms)?;
         let namespace = first.remove();
-        self.last_job_ms = Some(now_ms);
+        self.last_taken_ms = Some(now_ms);
         let in_namespace = self.namespaces.get_mut(&namespace)?;
-        (in_namespace.next_turn, in_namespace.last_job_ms) = (None, now_ms);
+        (in_namespace.next_turn, in_namespace.last_taken_ms) = (None, now_ms);
         let (_, uid) = in_namespace.jobs.pop_first()?;
         self.update_turn(&namespace);
         Some(uid)
@@ -68,15 +67,15 @@ impl Schedule {
 
     /// Forgets when each namespace last had a turn. These times are invalid after the clock was set back.
     pub(crate) fn forget_turns(&mut self) {
-        self.last_job_ms = None;
-        self.namespaces.values_mut().for_each(|namespace| namespace.last_job_ms = i64::MIN);
+        self.last_taken_ms = None;
+        self.namespaces.values_mut().for_each(|namespace| namespace.last_taken_ms = i64::MIN);
         let namespaces: Vec<String> = self.namespaces.keys().cloned().collect();
         namespaces.iter().for_each(|namespace| self.update_turn(namespace));
     }
 
     fn update_turn(&mut self, namespace: &str) {
         let Some(in_namespace) = self.namespaces.get_mut(namespace) else { return };
-        let at_ms = in_namespace.jobs.first().map(|(at_ms, _)| (*at_ms).max(in_namespace.last_job_ms));
+        let at_ms = in_namespace.jobs.first().map(|(at_ms, _)| (*at_ms).max(in_namespace.last_taken_ms));
         if at_ms.is_some() && at_ms == in_namespace.next_turn.map(|(at_ms, _)| at_ms) {
             return;
         }

@@ -7,8 +7,7 @@ use crate::ttl::End;
 
 /// The longest TTL that a profile may set. It is the maximum of Kubernetes' `ttlSecondsAfterFinished`, 68 years.
 const SECONDS_MAX: i64 = i32::MAX as i64;
-/// The maximum number of keys in a path. No Kubernetes object is nested deeper, and the decoder needs memory for each
-/// key.
+/// The maximum number of keys in a path. Real paths are much shorter, and the decoder needs memory for each key.
 const PATH_KEYS_MAX: usize = 16;
 /// The longest name that Kubernetes allows.
 const NAME_BYTES_MAX: usize = 253;
@@ -63,7 +62,7 @@ pub struct ProfileSpec {
     /// precedence over one without a namespace.
     pub defaults: Vec<DefaultSpec>,
     /// The minimum time for which a finished object is kept, whatever its TTL is, so that clients can read the result.
-    /// There is none by default.
+    /// There is none by default, but gc-daemon sets 60 seconds for configured kinds (T7).
     pub min: SecondsSpec,
     /// The propagation policy for deleting expired objects: `Foreground` (the default), `Background` or `Orphan`.
     pub propagation: Option<String>,

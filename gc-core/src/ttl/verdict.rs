@@ -174,7 +174,7 @@ impl Profile {
         }
     }
 
-    /// Any value of the annotation protects the object, except `false`.
+    /// The annotation protects the object unless its value is `false`. A value that could not be read protects it too.
     fn is_protected(&self, meta: &MetaRef<'_>) -> bool {
         let Some(index) = self.protection_field else { return false };
         self.field(meta, index).map_or(true, |value| value.is_some_and(|value| value != "false"))

@@ -41,21 +41,21 @@ impl Defines {
     }
 }
 
-/// The existing objects that define kinds, by name.
+/// The CRDs and APIServices that exist, by name.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ExpectedKinds {
     definitions: BTreeMap<String, Definition>,
     api_services: BTreeMap<String, Definition>,
 }
 
-/// An object that defines kinds.
+/// A CRD or an APIService.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Definition {
     resource_version: String,
     /// Whether the object has been observed since the current list began.
     is_listed: bool,
-    /// A flag that the watched metadata lacks, so that it needs a separate read, and the resourceVersion for which the
-    /// flag is valid. `None` before the first read.
+    /// A flag from a separate read, because the watch returns only metadata, and the resourceVersion for which the flag
+    /// is valid. `None` before the first read.
     ///
     /// For a CustomResourceDefinition, the flag says whether its resource is served. It is false after a name conflict,
     /// or if no version is marked as served. For an APIService, the flag says whether the API is aggregated.
@@ -93,7 +93,7 @@ impl ExpectedKinds {
         self.objects(defines).retain(|_, object| object.is_listed);
     }
 
-    /// Adds an object. Returns whether it is new or has changed.
+    /// Adds or updates a CRD or APIService. Returns whether it is new or has changed.
     pub(crate) fn observe(&mut self, defines: Defines, name: &str, resource_version: &str) -> bool {
         let object = self.objects(defines).entry(name.into()).or_default();
         object.is_listed = true;

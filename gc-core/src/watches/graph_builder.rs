@@ -15,10 +15,10 @@ use crate::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, WatchEvent
 /// How long collection waits for all resources to be listed, at startup (S4) and after a restore, or for watches to
 /// reconnect after an outage (S7). After this timeout, collection runs with the resources that are available.
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
-/// The maximum number of CRDs that are read after each discovery response. When a server has just started, hundreds of
-/// kinds are missing for a few seconds, and most reads would be wasted.
+/// The maximum number of CRDs to read after each discovery response or list of definitions. When a server has just
+/// started, hundreds of kinds are missing for a few seconds, and most reads would be wasted.
 const DEFINITIONS_READ_MAX: usize = 8;
-/// The delay before the next attempt to start workers, if none could be started.
+/// The delay before collection is started again, if the caller could not start any worker.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
 /// Whether attempts may start.
@@ -29,7 +29,8 @@ enum Phase {
     Starting,
     /// Attempts may start.
     Collecting,
-    /// Attempts are paused because no server answers. They resume when the watches reconnect, or after a timeout (S7).
+    /// Attempts are paused because a watch cannot reach the API server (S7). They resume when all watches have
+    /// reconnected, or [`FIRST_LISTS_WITHIN`] after a server has responded.
     Lost,
     /// Attempts are paused because the server was restored from a backup. They continue when all resources have been
     /// listed again, or after a timeout (S7).
@@ -43,7 +44,7 @@ pub struct GraphBuilder {
     phase: Phase,
     is_discovered: bool,
     first_lists_due: Option<Duration>,
-    /// When collection was paused because no API server responded. `None` once a server has responded again.
+    /// When collection entered [`Phase::Lost`]. `None` once any watch has received a response since then.
     silent_since: Option<Duration>,
 }
 
@@ -87,9 +88,9 @@ impl GraphBuilder {
         state.set_now(now);
     }
 
-    /// If collection is paused because no API server responded, the first response restarts the [`FIRST_LISTS_WITHIN`]
-    /// timeout, so that the other watches have time to reconnect. An error status counts as a response. An open but
-    /// silent watch does not, because its connection may be dead.
+    /// The first response during [`Phase::Lost`] restarts the [`FIRST_LISTS_WITHIN`] timeout, so that the other watches
+    /// have time to reconnect. An error status counts as a response. An open but silent watch does not, because its
+    /// connection may be dead.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,
@@ -268,8 +269,8 @@ impl GraphBuilder {
         self.resume_if_ready(state.now(), were_all_lost, out);
     }
 
-    /// Handles a decrease of the server's resourceVersion. The watch reports it before relisting, because new writes,
-    /// mostly by this program, could raise the resourceVersion again and hide the restore.
+    /// Handles a decrease of the server's resourceVersion. The reader reports the decrease before it relists, because
+    /// new writes, mostly by this program, could raise the resourceVersion again and hide the restore.
     fn version_decreased(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
         let Some(monitor) = self.monitors.get_mut(id) else { return };
         if monitor.version_decreased(version, &mut out.notices) {
@@ -318,8 +319,8 @@ impl GraphBuilder {
     fn resume_if_ready(&mut self, now: Duration, were_all_lost: bool, out: &mut Output) {
         let is_back = were_all_lost && !self.monitors.are_all_lost();
         if is_back && self.phase != Phase::Collecting {
-            // The first watch has reconnected after an outage, so restart the timeout. It equals the maximum back-off
-            // of a watch, so the other watches have time to reconnect too.
+            // The first watch has reconnected after an outage, so restart the timeout. The timeout equals the maximum
+            // back-off of a watch, which gives the other watches time to reconnect too.
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
         }
         self.collect_if_all_listed(out);

@@ -1,8 +1,8 @@
 //! Decides which resources are watched, and applies the events of the watches to the ownership graph.
 //!
-//! [`GraphBuilder`] is the `GraphBuilder` of kube-controller-manager as a plain struct. The caller owns the
-//! [`State`](crate::State) and its lock. It passes in the time, the events and the discovery responses, and processes
-//! the [`Output`].
+//! [`GraphBuilder`] does the work of kube-controller-manager's GraphBuilder, without I/O or threads. The caller owns
+//! the [`State`](crate::State) and its lock. The caller passes in the time, the events and the discovery responses, and
+//! processes the [`Output`].
 //!
 //! ```
 //! use std::time::Duration;
@@ -55,7 +55,7 @@ pub struct Output {
     pub notices: Vec<Notice>,
 }
 
-/// An action that the caller must take, or an occurrence that it may log. See [`Output::notices`].
+/// An action that the caller must take, or information that it may log. See [`Output::notices`].
 #[derive(Clone, Debug)]
 pub enum Notice {
     /// Start a reader that lists and watches this resource, and reports its events with this ID. The new reader

@@ -57,7 +57,7 @@ pub struct Monitor {
     #[serde(default)]
     pub(crate) is_listed_by_namespace: bool,
     last_error: Option<String>,
-    /// The highest resourceVersion seen in a list, an event or a bookmark.
+    /// The highest resourceVersion seen in a list, an event or a bookmark since the last decrease.
     version: u64,
     /// How often the resourceVersion has decreased.
     restores: u32,
@@ -68,7 +68,7 @@ pub struct Monitor {
     /// when its resource reappeared in discovery. The next discovery response that contains the resource starts a new
     /// reader, without back-off.
     needs_new_reader: bool,
-    /// Whether an aggregated API server has ever served this version. Its APIService may be gone by now.
+    /// Whether an aggregated API server has served this version. Stays true after the APIService is deleted.
     is_aggregated: bool,
 }
 
@@ -94,7 +94,7 @@ impl Monitor {
         self.missing_since.is_some()
     }
 
-    /// The last error, unless a request has succeeded since.
+    /// The last error, or `None` if the watch has completed a cluster-wide list or reconnected since then.
     pub fn last_error(&self) -> Option<&str> {
         self.last_error.as_deref()
     }
@@ -109,7 +109,7 @@ impl Monitor {
     }
 
     /// Records the resourceVersion of an event or a bookmark, so that a later list with a lower one reveals a restore.
-    /// The previous list's version is not enough to detect a restore, because the backup may be newer than that list.
+    /// Comparing only lists would miss a backup that was taken after the previous list.
     pub(crate) fn record_version(&mut self, version: &str) {
         if let Some(version) = parse_version(version) {
             self.version = self.version.max(version);
@@ -189,7 +189,7 @@ impl Monitor {
 pub(crate) enum Listed {
     /// The first list of this watch.
     First,
-    /// A relist, after a 410 or a broken connection.
+    /// A relist, for example after a 410.
     Again,
     /// A list with older data than before. The server was restored from a backup (S7).
     VersionDecreased,
@@ -212,8 +212,8 @@ pub struct Monitors {
     /// Group versions that have no watch, and whose discovery has failed for longer than [`FAILING_MAX`]. They do not
     /// count as missing, so owners that are deleted with the Orphan policy do not wait for them.
     unwatched: BTreeSet<String>,
-    /// The resources of each group and version. If discovery fails for a version, its last known resources are kept for
-    /// [`FAILING_MAX`].
+    /// The resources of each group version. While discovery fails for a version, its last known resources stay here for
+    /// at least [`FAILING_MAX`].
     kinds: BTreeMap<String, Vec<ApiResource>>,
     pub(crate) expected: ExpectedKinds,
     stored_versions: StoredVersions,
@@ -222,7 +222,7 @@ pub struct Monitors {
     runs: u64,
 }
 
-/// The changes after a discovery response.
+/// The result of [`Monitors::update`].
 #[derive(Debug, Default)]
 pub(crate) struct Updated {
     /// The new kinds, or `None` if they have not changed.
@@ -265,8 +265,7 @@ impl Monitors {
         synced.peek().is_some() && synced.all(Monitor::is_lost)
     }
 
-    /// Restarts the watches that `is_affected` selects, because the server's data may differ from what they have seen
-    /// (S7).
+    /// Restarts the watches that `is_affected` selects, because the server may have been restored from a backup (S7).
     pub(crate) fn restart(&mut self, is_affected: impl Fn(&ApiResource) -> bool, notices: &mut Vec<Notice>) {
         let resources = self.iter().map(|monitor| &monitor.resource);
         let affected: Vec<ApiResource> = resources.filter(|it| is_affected(it)).cloned().collect();
@@ -334,7 +333,7 @@ impl Monitors {
         updated: &mut Updated,
         notices: &mut Vec<Notice>,
     ) {
-        self.take_kinds(discovery, failed);
+        self.store_kinds(discovery, failed);
         let wanted: Vec<ApiResource> =
             discovery.resources.iter().filter(|r| self.is_wanted(r)).cloned().collect();
         self.end_missing(&wanted, failed, now, updated, notices);
@@ -409,13 +408,13 @@ impl Monitors {
         }
     }
 
-    /// The watched resource for CRDs or for APIServices, depending on `defines`.
+    /// The resource that serves CRDs or APIServices, as `defines` selects. `None` if that resource is not watched.
     pub(crate) fn defining(&self, defines: Defines) -> Option<&ApiResource> {
         let monitor = self.iter().find(|monitor| monitor.defines() == Some(defines))?;
         Some(&monitor.resource)
     }
 
-    /// Whether the kinds of `group_version` are known or irrelevant, so that a failure to discover it does not matter.
+    /// Whether the kinds of `group_version` are known or irrelevant, so that it does not count as missing.
     fn knows(&self, group_version: &str) -> bool {
         self.kinds.contains_key(group_version)
             || self.unwatched.contains(group_version)
@@ -457,8 +456,8 @@ impl Monitors {
             && !self.ignored.contains(&group_resource(resource))
     }
 
-    /// Stores the discovered kinds. If discovery fails for a version, its last known kinds are kept (S3).
-    fn take_kinds(&mut self, discovery: &Discovery, failed: &HashSet<&str>) {
+    /// Stores the discovered kinds. The group versions in `failed` keep their last known kinds (S3).
+    fn store_kinds(&mut self, discovery: &Discovery, failed: &HashSet<&str>) {
         self.kinds.retain(|group_version, _| failed.contains(&**group_version));
         for resource in &discovery.resources {
             let served = self.kinds.entry(resource.api_version()).or_default();
@@ -523,8 +522,8 @@ impl Monitors {
             Some(monitor) if monitor.resource == resource && !monitor.needs_new_reader && !is_restart => {
                 return;
             }
-            // The reader is also replaced when the preferred version has changed (G5b). Objects that are missing in the
-            // new reader's first list are deleted from the graph.
+            // The new reader keeps the source ID, even if the preferred version has changed (G5b). So the graph removes
+            // the objects that are missing from the new reader's first list.
             Some(monitor) => {
                 version = if is_restart { 0 } else { monitor.version };
                 restores = monitor.restores;

@@ -6,9 +6,9 @@ use crate::api::{Discovery, Error};
 
 /// The normal interval between discoveries, as in kube-controller-manager.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// The delays between discoveries after a CRD or APIService has changed. Discovery is repeated because it reflects a
-/// change late: a new resource appears after a moment, and a deleted one stays until its objects are gone. The last
-/// discovery runs late enough to end the watch of a missing resource.
+/// The delays between discoveries after a CRD or APIService has changed. Discovery is repeated because it lags behind
+/// such a change: a new resource appears after a moment, and a deleted one stays until its objects are gone. The delays
+/// add up to more than `MISSING_FOR`, so that the watch of a deleted resource can end.
 const AFTER_CHANGE: [Duration; 5] = [
     Duration::from_millis(50),
     Duration::from_millis(250),
@@ -108,7 +108,7 @@ impl Schedule {
         if result == DiscoveryResult::Partial { after_change.min(after_failure) } else { after_change }
     }
 
-    /// Whether discovery runs at the normal interval: there was no recent change or failure.
+    /// Whether the last discovery was complete, and the repeated discoveries after a change are over.
     pub fn is_quiet(&self) -> bool {
         self.failures == 0 && self.since_change == AFTER_CHANGE.len()
     }

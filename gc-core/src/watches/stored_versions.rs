@@ -65,8 +65,8 @@ impl StoredVersions {
     }
 }
 
-/// Extracts the storage version from an error such as `conversion webhook for example.com/v1, Kind=Widget failed`. If
-/// the API server changes this message, the preferred version is kept.
+/// Extracts the storage version from an error such as `conversion webhook for example.com/v1, Kind=Widget failed`.
+/// Returns `None` if the message has another format, or names the version that is already watched.
 fn stored_version<'a>(resource: &ApiResource, error: &'a Error) -> Option<&'a str> {
     let Error::Status(status) = error else { return None };
     let (_, rest) = status.message.split_once(&format!("conversion webhook for {}/", resource.group))?;

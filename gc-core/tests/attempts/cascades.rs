@@ -220,8 +220,8 @@ fn r5e_restored_objects_of_many_owners_are_held_together() {
     "#]]);
 }
 
-/// Controllers sometimes create an object just after its owner was deleted. A few such objects must not be held as if
-/// they were restored from a backup.
+/// Controllers sometimes create an object just after its owner was deleted. Such an object looks restored, but if the
+/// namespace has only a few of them, they must be deleted after a minute, without a release.
 #[test]
 fn r5e_few_late_dependents_are_deleted_after_a_minute() {
     check_with_restore_limit(expect![[r#"
@@ -592,8 +592,8 @@ fn r5f_api_that_returns_empty_is_one_cascade() {
     "#]]);
 }
 
-/// A tenant refers to the same UID with a kind that is not served, so the virtual node is never removed. The owner's
-/// other dependents must still count as restored objects.
+/// A tenant refers to the UID of the absent owner `a` with an unserved kind, so the owner's virtual node is never
+/// removed. The owner's other dependents must still count as restored objects.
 #[test]
 fn r5e_owner_that_stays_virtual_counts() {
     check_with_restore_limit(expect![[r#"
@@ -778,7 +778,7 @@ proptest! {
         }
     }
 
-    /// The cascade must contain the same objects as `kubectl gc preview`, which applies all garbage collection rules.
+    /// `Graph::cascade` must count the same objects that `kubectl gc preview` shows as deleted.
     #[test]
     fn r5_cascade_size_matches_the_preview(
         owners in prop::collection::vec(prop::collection::btree_set(0..12_usize, 0..3), 12),

@@ -162,7 +162,7 @@ fn d6_unresolvable_reference_does_not_affect_other_dependents() {
     "#]]);
 }
 
-/// Both dependents must be counted as waiting for the unserved kind, even if only their owner has been checked.
+/// The attempt for the virtual owner must count both dependents as waiting. The attempt for `a` must not add to this.
 #[test]
 fn r2b_dependents_of_an_unserved_owner_are_counted() {
     let mut world =
@@ -273,7 +273,7 @@ fn d5_owner_that_stops_waiting_keeps_its_dependent() {
     "#]]);
 }
 
-/// `bait` is in another namespace, so it must not cause the owner references of `middle` to be made non-blocking.
+/// `bait` is in another namespace, so the attempt must ignore it and leave the owner reference of `middle` blocking.
 /// Otherwise a tenant could make somebody else's owner disappear before its dependents.
 #[test]
 fn d9_dependent_in_another_namespace_unblocks_nothing() {
@@ -1093,7 +1093,7 @@ fn d6_d17_virtual_node_with_one_impossible_coordinate_stays_idle() {
     "#]]);
 }
 
-/// Only one of the owner's coordinates is valid. It must be read once, and the others skipped.
+/// Of the owner's three coordinates, only the one with a namespace is valid. The others must be skipped.
 #[test]
 fn d6_d17_impossible_coordinates_are_skipped() {
     check(expect![[r#"
@@ -1197,8 +1197,8 @@ fn d7_g9_observed_owner_is_not_queued_again() {
     assert_eq!(world.effects(), "");
 }
 
-/// Two dependents name the same owner UID: `a` with an unserved kind, `b` with the kind Node. Nodes are cluster-scoped,
-/// so the absence is cached without a namespace. The lookup for the namespaced `b` must still find that entry.
+/// Two dependents name the same owner UID: `a` with an unserved kind, `b` with the kind Node. The Node's absence is
+/// cached without a namespace, although `b` has one. The last attempt must find that entry and skip the Node.
 #[test]
 fn d7_g9_absence_of_cluster_scoped_alternative_is_remembered() {
     check(expect![[r#"

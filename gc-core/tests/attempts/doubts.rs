@@ -52,8 +52,8 @@ fn d16_kubernetes_98471_one_404_does_not_keep_a_cycle_blocked() {
     "#]]);
 }
 
-/// A single 404 must not make the attempt skip a dependent. The dependent would keep its reference, and be deleted
-/// after its owner.
+/// A single 404 must not make the attempt skip a dependent. A skipped dependent would keep its reference, and be
+/// deleted after its owner.
 #[test]
 fn d16_o2_kubernetes_98471_one_404_for_a_dependent_keeps_its_owner() {
     check(expect![[r#"

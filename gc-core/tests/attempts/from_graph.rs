@@ -320,8 +320,8 @@ fn d15_proofs_in_the_graph_outlive_cache_eviction() {
     .assert_eq(&world.transcript());
 }
 
-/// Two watches may report one object as two kinds, with different content but the same resourceVersion. The delete's
-/// precondition would not detect the difference, so the object must be read first.
+/// Two watches may report one object as two kinds, with different owners but the same resourceVersion. The precondition
+/// of a DELETE would not detect the difference, so the attempt must read the object first.
 #[test]
 fn d15_object_listed_under_two_kinds_is_read() {
     let mut world = World::deciding_from_graph(

@@ -147,7 +147,7 @@ fn d9_webhook_that_restores_blocking_references_prevents_nothing() {
     "#]]);
 }
 
-/// The owner exists as long as another finalizer blocks its deletion, whatever policy it was deleted with (D5).
+/// Foreground deletion needs both a deletion timestamp and the finalizer. With only one, the owner is solid (D5).
 #[test]
 fn d5_owner_outside_foreground_deletion_counts_as_existing() {
     for owner in ["finalizers=[hold] deleting", "finalizers=[foregroundDeletion]"] {
@@ -240,8 +240,7 @@ fn s7_reads_before_a_restore_confirm_nothing() {
     assert_eq!(world.attempt("c").to_string(), "ConfigMap.v1 ns/c (c) does not exist");
 }
 
-/// The dependent waits for the unserved `example.com/v0`. It must be requeued when its owner reference changes to a
-/// served version.
+/// The dependent waits for the unserved kind Old. It must be requeued after its reference changes to a served kind.
 #[test]
 fn d17_item_is_queued_when_its_reference_becomes_resolvable() {
     check(expect![[r#"
@@ -357,16 +356,16 @@ fn d14_s7_delete_after_429_is_decided_again() {
     "#]]);
 }
 
-/// A proof of absence is valid for five seconds after its request. If a later read takes longer, the owners that were
-/// read before must be read again. The result of the slow read itself is still used.
+/// A proof of absence is valid for five seconds after its request. If the first owner's proof expires while the second
+/// owner is read, the attempt must end without deleting the dependent.
 #[test]
 fn s7_proofs_expire_while_waiting_for_responses() {
-    let transcript_at = |slow_by_ms: u64, more: &str| {
+    let transcript_at = |read_delay_ms: u64, more: &str| {
         let mut world =
             World::deciding_from_graph(&format!("both cm/c @ns uid=c rv=7 owners=[cm/g#g cm/h#h]\n{more}"));
-        world.slow_by = Duration::from_millis(slow_by_ms);
+        world.read_delay = Duration::from_millis(read_delay_ms);
         if let Outcome::Retry(_) = world.attempt("c") {
-            world.slow_by = Duration::ZERO;
+            world.read_delay = Duration::ZERO;
             world.attempt("c");
         }
         world.transcript()
@@ -398,7 +397,7 @@ fn s7_proofs_expire_while_waiting_for_responses() {
 /// not be used.
 #[test]
 fn s7_proof_from_the_graph_expires_during_reads() {
-    let transcript_at = |slow_by_ms: u64| {
+    let transcript_at = |read_delay_ms: u64| {
         let mut world = World::deciding_from_graph(
             "graph cm/g @ns uid=g
              both cm/c @ns uid=c rv=7 owners=[cm/g#g cm/h#h]
@@ -406,9 +405,9 @@ fn s7_proof_from_the_graph_expires_during_reads() {
              after #1 live cm/g @ns uid=g",
         );
         world.now += Duration::from_secs(3);
-        world.slow_by = Duration::from_millis(slow_by_ms);
+        world.read_delay = Duration::from_millis(read_delay_ms);
         if let Outcome::Retry(_) = world.attempt("c") {
-            world.slow_by = Duration::ZERO;
+            world.read_delay = Duration::ZERO;
             world.attempt("c");
         }
         world.transcript()
@@ -433,11 +432,11 @@ fn s7_proof_from_the_graph_expires_during_reads() {
 
 #[test]
 fn s7_no_repeated_delete_with_expired_proofs() {
-    for (slow_by, reads) in [(2, 3), (3, 4)] {
+    for (read_delay, reads) in [(2, 3), (3, 4)] {
         let mut world = World::new(
             "both cm/c @ns uid=c rv=7 owners=[cm/o#o]\n#3 conflict\nafter #3 live cm/c @ns uid=c rv=8 owners=[cm/o#o]",
         );
-        world.slow_by = Duration::from_secs(slow_by);
+        world.read_delay = Duration::from_secs(read_delay);
         world.attempt("c");
         let transcript = world.transcript();
         assert_eq!(transcript.matches("read ").count(), reads, "{transcript}");
@@ -488,7 +487,8 @@ fn f2_proofs_from_parallel_reads_expire_too() {
     }
 }
 
-/// If an owner is absent under all of its coordinates, the combined proof is as old as the oldest read.
+/// A virtual owner is found absent under two coordinates, three seconds apart. Another three seconds later, only the
+/// first proof has expired, so only the first coordinate must be read again.
 #[test]
 fn s7_oldest_absence_determines_the_proofs_age() {
     let mut world = World::deciding_from_graph(
@@ -524,8 +524,8 @@ fn patched_fields_have_stable_metric_labels() {
     assert_eq!(labels, ["owner_references", "finalizers"]);
 }
 
-/// A cluster-scoped dependent gave the owner a coordinate without a namespace, which was found absent before the kind
-/// was served. This must not cause the deletion of a namespaced dependent, whose owner exists.
+/// The virtual owner has no namespace, because its first dependent is cluster-scoped. It is recorded as absent before
+/// its kind is served. The dependent in `ns` must stay, because the owner exists in that namespace.
 #[test]
 fn d6_absence_without_namespace_deletes_no_namespaced_dependent() {
     let mut world = World::new(
@@ -598,8 +598,8 @@ fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
     "#]]);
 }
 
-/// The owner cannot be read, because its kind is no longer served. But its deletion was observed earlier, and must
-/// still prove its absence after a controller with a stale cache has created another dependent.
+/// The owner's kind is no longer served, so only its observed deletion proves its absence. The graph must keep this
+/// proof after the cache has evicted it, and after a controller has created another dependent.
 #[test]
 fn d7_observed_deletion_proves_absence_of_unserved_owner() {
     let options = Options { absent_owners_max: 1, ..Options::default() };
@@ -661,8 +661,8 @@ fn s7_old_proof_is_not_sufficient_while_definitions_are_unknown() {
     "#]]);
 }
 
-/// An aggregated API has separate storage, so its restart must not discard proofs about other groups. This owner's kind
-/// is no longer served, so its absence could not be proved again.
+/// An aggregated API has separate storage, so its restore must discard only the proofs about its own group. The owner's
+/// kind is no longer served, so a discarded proof cannot be replaced by a read.
 #[test]
 fn s7_restarted_aggregated_api_keeps_proofs_about_other_owners() {
     check_from_graph(expect![[r#"
@@ -768,8 +768,8 @@ fn d7_proof_for_a_deleted_kind_counts_in_every_version() {
     "#]]);
 }
 
-/// A restore has brought back the owner, but only ConfigMaps have been relisted so far. The owner must be read in the
-/// served version, instead of being assumed absent.
+/// An undetected restore has brought back the owner, and a new dependent refers to it by an unserved version. The old
+/// proof of absence has expired, so the attempt must read the owner in the served version.
 #[test]
 fn s7_owner_in_another_version_is_read_again() {
     check_from_graph(expect![[r#"

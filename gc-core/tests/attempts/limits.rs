@@ -1,4 +1,4 @@
-//! The limits of an attempt. At a limit, the attempt ends and is retried with back-off.
+//! The limits of an attempt, and dependents that have many owners or change while they are orphaned.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,6 @@ use expect_test::expect;
 use gc_core::{DeleteAttempt, Finding, OrphanAttempt, OrphanStep, Outcome, Step, Why};
 use gc_graph::Uid;
 
-/// Creates an environment in which each request whose number is in `requests` gets `reply`.
 fn answering(world: &str, reply: &str, requests: impl Iterator<Item = usize>) -> World {
     let mut script = world.to_owned();
     for request in requests {
@@ -118,7 +117,7 @@ fn d3_cycle_search_visits_ten_thousand_owners() {
 }
 
 /// The 110 objects have 11,990 references to each other. A separate search for each owner of `0` would use up the limit
-/// on the first few.
+/// of 10,000 references on the first few owners.
 #[test]
 fn d3_dense_cycle_is_broken() {
     let object = |i: usize| {
@@ -211,8 +210,8 @@ fn g9_wrongly_named_virtual_owner_is_read_again() {
     "#]]);
 }
 
-/// Orphaning must succeed for a dependent with very many owners, although API servers limit a JSON patch to 10,000
-/// operations and each removed reference takes two.
+/// API servers limit a JSON patch to 10,000 operations, and each removed reference takes two. So to remove more than
+/// 1,000 references, the attempt reads the dependent and replaces the whole list.
 #[test]
 fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     for (owners, reads) in [(1_000, 0), (1_001, 1)] {
@@ -228,8 +227,7 @@ fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     }
 }
 
-/// Dependents are orphaned in batches to bound memory: a waiting dependent takes a few bytes, but a dependent that is
-/// being orphaned takes hundreds.
+/// Batches bound memory: a waiting dependent takes a few bytes, but one that is being orphaned takes hundreds.
 #[test]
 fn o1_at_most_1000_dependents_are_released_at_once() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
@@ -295,8 +293,8 @@ fn o3_object_with_impossible_name_hides_no_dependent() {
     assert!(world.transcript().contains("patch ns/victim"));
 }
 
-/// A dependent that keeps changing may be orphaned without a precondition only if its other owner exists. Each round
-/// then has three requests: it reads the dependent, reads the other owner, and patches the dependent.
+/// After ten conflicts, the dependent may be patched without a resourceVersion, but only if its other owner exists. In
+/// that case every third request is a patch, because the dependent and the other owner are read before each.
 #[test]
 fn o1_busy_dependent_needs_an_existing_other_owner() {
     let release = |other_owner: &str| {
@@ -362,9 +360,9 @@ fn o1_owner_with_impossible_name_needs_no_confirmation() {
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
 }
 
-/// The objects `d`, its orphaning owner `o`, and 16 other owners. `known_to` is `both` or `graph`.
-fn dependent_of_17_owners(known_to: &str) -> String {
-    let owners: String = (0..16).map(|n| format!("{known_to} cm/x{n} @ns uid=x{n}\n")).collect();
+/// Builds a script in which `d` has the orphaning owner `o` and 16 other owners, which `verb` creates.
+fn dependent_of_17_owners(verb: &str) -> String {
+    let owners: String = (0..16).map(|n| format!("{verb} cm/x{n} @ns uid=x{n}\n")).collect();
     let references: String = (0..16).map(|n| format!(" cm/x{n}#x{n}")).collect();
     format!(
         "{owners}both cm/d @ns uid=d owners=[cm/o#o{references}]
@@ -467,8 +465,8 @@ fn f3_long_names_are_orphaned_in_smaller_batches() {
     assert!(matches!(step, OrphanStep::Release(releases) if releases.len() == 64));
 }
 
-/// Owner `lost` is gone, but still in the graph. The attempt reads only `p` to confirm that an owner remains, but `p`
-/// is deleted with Orphan during this read. `p` then confirms nothing, so the dependent must not be patched.
+/// `p` is read to confirm that the dependent keeps an owner, and is deleted with Orphan during this read. The patch
+/// must keep the reference to `p`, because the only other remaining owner, `lost`, is gone.
 #[test]
 fn o1_confirmed_owner_keeps_its_reference() {
     let owners: String =
@@ -485,8 +483,8 @@ fn o1_confirmed_owner_keeps_its_reference() {
     assert!(transcript.contains(r#""uid":"x0""#) && !transcript.contains(r#""uid":"p""#), "{transcript}");
 }
 
-/// The graph cannot store a non-numeric resourceVersion, so it cannot serve as the patch's precondition. The dependent
-/// must be read first, which shows that it has gained another owner.
+/// The graph cannot store a non-numeric resourceVersion, so a patch from the graph would lack this precondition. The
+/// attempt must read the dependent first, and then finds that it has gained another owner.
 #[test]
 fn o1_dependent_without_a_numeric_version_is_read() {
     let mut world = World::new(
@@ -498,7 +496,7 @@ fn o1_dependent_without_a_numeric_version_is_read() {
     assert!(world.transcript().contains("2 owner references removed"));
 }
 
-/// `lost` is gone, but still in the graph. Its reference comes after the thousand that are classified.
+/// `lost` is gone, but still in the graph. Its reference comes after the first 1,000, so it is not looked up there.
 #[test]
 fn o1_lost_owner_behind_many_references_is_noticed() {
     let references = ["cm/o#o"; 1_000].join(" ");
@@ -523,7 +521,7 @@ fn f2_d9_namespaced_dependent_unblocks_no_cluster_scoped_owner() {
     "#]]);
 }
 
-/// `lost` is gone, but still in the graph. If `d` lost its reference to `o` instead of being deleted, `o` would go first.
+/// `lost` is gone, but still in the graph. If `d` were patched instead of deleted, `o` would disappear before `d`.
 #[test]
 fn d3_late_watch_unblocks_no_waiting_owner() {
     let mut world = World::new(
@@ -535,8 +533,8 @@ fn d3_late_watch_unblocks_no_waiting_owner() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// Whatever its other references are, an orphaned dependent must not be garbage once the watches have caught up. The
-/// paddings exceed the limits of 16 and of 1,000 references.
+/// Whatever its other references are, an orphaned dependent must not be garbage once the watches have caught up.
+/// `paddings` takes the dependent over the limits of 16 and 1,000 owner references.
 #[test]
 fn o1_no_mix_of_references_gets_an_orphan_deleted() {
     const OWNERS: &str = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -577,7 +575,8 @@ fn o1_refused_patch_does_not_skip_other_owners() {
     assert_eq!(patches(world, &end), 1);
 }
 
-/// A failure can be temporary, even for a kind that cannot be watched. The next read may prove the owner absent.
+/// A failed read of the other owner must prevent the patch, even if that owner's kind cannot be watched. The failure
+/// can be temporary, and the next read may prove the owner absent.
 #[test]
 fn o1_failed_read_does_not_skip_other_owners() {
     let objects =
@@ -589,7 +588,7 @@ fn o1_failed_read_does_not_skip_other_owners() {
     }
 }
 
-/// `s` is found by the second request and deleted at once. Then `o` is deleted with Orphan.
+/// `s` is deleted just after it was read, and then `o` is deleted with Orphan. The attempt must read `s` again.
 #[test]
 fn o1_read_before_the_orphaning_confirms_no_owner() {
     let mut world = World::new(
@@ -602,7 +601,8 @@ fn o1_read_before_the_orphaning_confirms_no_owner() {
     assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(3)));
 }
 
-/// The policy of `o` may have changed during the slow reads, without a watch event.
+/// The read of `o` is three seconds old after the other reads, so `o` may have left foreground deletion unnoticed. The
+/// attempt must only remove the two dangling references (D9).
 #[test]
 fn d9_old_read_of_a_waiting_owner_deletes_nothing() {
     let mut world = World::new(
@@ -613,7 +613,8 @@ fn d9_old_read_of_a_waiting_owner_deletes_nothing() {
     assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(2)));
 }
 
-/// The reference to the unserved kind comes too late to be classified in the graph.
+/// Only the first 1,000 references are looked up in the graph, and the one with the unserved kind comes after them. So
+/// the `DeleteAttempt` for `d` must remove the reference to `o`, without waiting for that kind.
 #[test]
 fn o1_unserved_kind_blocks_no_orphaning_owner() {
     let absent = ["cm/absent#x"; 1_000].join(" ");
@@ -625,7 +626,7 @@ fn o1_unserved_kind_blocks_no_orphaning_owner() {
     assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(1_001)));
 }
 
-/// `s` is found by the second request and deleted at once. Then `o` enters foreground deletion.
+/// `s` is deleted just after it was read, and then `o` enters foreground deletion. The attempt must read `s` again.
 #[test]
 fn d3_owner_is_confirmed_after_all_other_reads() {
     let mut world = World::new(
@@ -638,7 +639,7 @@ fn d3_owner_is_confirmed_after_all_other_reads() {
     assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
 }
 
-/// This patch is based on a read of the dependent, not on the graph.
+/// The limit of 500 references also applies to the patches of a `DeleteAttempt`.
 #[test]
 fn f2_d8_object_with_many_owners_gets_json_patch() {
     for (owners, is_strategic) in [(500, true), (502, false)] {
@@ -657,7 +658,7 @@ fn o2_s7_attempt_after_a_restore_removes_the_finalizer() {
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
 }
 
-/// `s` exists in the first decision only, and all patches conflict. No patch may be sent without a resourceVersion.
+/// All patches conflict, and `s` is deleted after the first one. So no patch may be sent without a resourceVersion.
 #[test]
 fn o1_busy_dependent_forgets_an_owner_that_is_gone() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -670,8 +671,8 @@ fn o1_busy_dependent_forgets_an_owner_that_is_gone() {
     assert_eq!(patches(world, &end), 10);
 }
 
-/// The tenth decision confirms `x`. Then `x` is deleted, and `p` is deleted with Orphan. The patch for `o` must keep the
-/// reference to `p`, so that the release for `p` finds out that `x` is gone.
+/// The tenth decision confirms `x`. Then `x` is deleted, and `p` is deleted with Orphan. The patch for `o` must keep
+/// the reference to `p`, so that the attempt for `p` finds out that `x` is gone.
 #[test]
 fn o1_busy_dependent_keeps_a_later_orphaning_owner() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -685,7 +686,7 @@ fn o1_busy_dependent_keeps_a_later_orphaning_owner() {
     assert!(!world.transcript().contains(r#""uid":"p""#), "{}", world.transcript());
 }
 
-/// The watch may be late, so `p` may be in foreground deletion already. The reference to `p` must not remain.
+/// The last patch must remove the reference to `p` too: if the watch is behind, `p` may be in foreground deletion.
 #[test]
 fn o1_busy_dependent_loses_all_orphaning_owners() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -708,8 +709,8 @@ fn o1_one_patch_removes_thousands_of_orphaning_references() {
     assert!(world.transcript().contains("patch ns/d d v1 replace ownerReferences"), "{}", world.transcript());
 }
 
-/// The policy of `o` is changed to Background while `d` waits in its batch. The patch would remove the unresolvable
-/// reference too, so this reference keeps nothing alive.
+/// The policy of `o` changes to Background while `d` waits in its batch. `d` must not be patched: the patch would also
+/// remove the unresolvable `cm/..#o`, and leave only references to absent owners.
 #[test]
 fn o1_unresolvable_duplicate_is_no_surviving_owner() {
     let references: String = (0..15).map(|n| format!(" cm/x{n}#x{n}")).collect();
@@ -723,7 +724,7 @@ fn o1_unresolvable_duplicate_is_no_surviving_owner() {
     assert!(!world.transcript().contains("patch ns/d"), "{}", world.transcript());
 }
 
-/// `o` is deleted with Orphan while it is read, so its release may be about to remove the reference.
+/// `o` is deleted with Orphan while it is read, so the attempt must confirm another owner instead.
 #[test]
 fn d8_orphaning_owner_confirms_nothing() {
     let mut world = World::new(
@@ -737,7 +738,8 @@ fn d8_orphaning_owner_confirms_nothing() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// The graph lacks the reference to `p`, so a patch from the graph would leave it, and `p` may have changed its policy.
+/// The graph lacks the reference to `p`, so a patch built from the graph would not remove it. That reference could get
+/// `d` deleted if `p` changes its policy, so the attempt must end with a retry.
 #[test]
 fn o1_busy_dependent_waits_for_its_watch() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -748,7 +750,8 @@ fn o1_busy_dependent_waits_for_its_watch() {
     assert!(world.orphan("o").to_string().ends_with("another client keeps changing it"));
 }
 
-/// The policy of `o` is changed to Background while `d` waits in its batch.
+/// The policy of `o` changes to Background while `d` waits in its batch. `d` must not be patched, because only its
+/// unreadable reference to the UID of `o` keeps it alive.
 #[test]
 fn o1_unreadable_reference_stays_after_the_orphaning() {
     for reference in ["cm/..#o", "late/o#o"] {

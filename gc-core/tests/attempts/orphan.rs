@@ -96,8 +96,8 @@ fn o1_dependent_that_has_lost_another_owner_stays() {
     "#]]);
 }
 
-/// A dependent can also refer to an owner that nobody can read, such as a TokenReview. This must not block the Orphan
-/// deletion of its other owner.
+/// The server refuses to read the dependent's other owner, as it does for a TokenReview. This must not block the Orphan
+/// deletion of `o`.
 #[test]
 fn o1_an_unreadable_owner_does_not_keep_another() {
     check(expect![[r#"
@@ -424,8 +424,8 @@ fn o1_unresolvable_duplicate_hides_no_lost_owner() {
     "#]]);
 }
 
-/// Each read takes three seconds, so the read of the dependent is too old for a proof when the other owner is confirmed.
-/// The patch needs no proof, because it removes only the reference to the orphaning owner.
+/// Each read takes three seconds, so the two reads outlast a proof of absence. The patch must still be sent: it removes
+/// only the reference to the orphaning owner, which needs no proof.
 #[test]
 fn o1_slow_reads_do_not_prevent_orphaning() {
     check_from_graph(expect![[r#"
@@ -489,8 +489,8 @@ fn o1_patch_after_415_removes_the_same_owners() {
     "#]]);
 }
 
-/// The owner gets the policy Foreground, and then Orphan again, which its watch has not shown yet. A read would count it
-/// as an existing owner, and nobody would notice that `x` is gone.
+/// The watch shows that `o` has changed to Foreground, but on the server it has the policy Orphan again. The attempt
+/// must stop. Otherwise a read would count `o` as an existing owner, and hide that `x` is gone.
 #[test]
 fn o1_release_stops_after_a_change_of_policy() {
     check_from_graph(expect![[r#"

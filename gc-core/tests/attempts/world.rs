@@ -1,6 +1,6 @@
 //! A test environment as text: the objects in the graph and on the server, and the replies to an attempt.
 //!
-//! Each line is an object or an event:
+//! Each line is an object, an event or a command. `>` marks the expected output, and `---` starts a new environment.
 //!
 //! ```text
 //! graph cm/child @ns uid=c rv=5 owners=[cm/owner#o!] finalizers=[x] deleting   a watch has shown this object
@@ -23,10 +23,10 @@
 //! apply                         applies the finding of the last attempt to the graph
 //! missing old                   discovery lacks this kind, but its definition exists
 //! discovery [of everything]     there is a new discovery response, in which all kinds may be served
-//! effects                       prints what the line before has put into the queues
+//! effects                       prints the effects of the previous line
 //! counts                        prints the numbers of absent owners, virtual nodes, waiting items and more
 //! held                          prints the held cascades that are new or have changed
-//! release o:4                   checks the held cascades again, with this release
+//! release ns/o:4                checks the held cascades again, and allows four deletions in the cascade of `o`
 //! unserve w                     the watch of this kind ends, because discovery lacks the kind
 //! relist                        a new list shows the objects that the server has
 //! restart                       a new process without cascade limits relists, and inherits the held cascades
@@ -38,7 +38,7 @@
 //! received 46 ago               the following watch events were received this many seconds ago
 //! ```
 //!
-//! A UID and a resourceVersion are printed as `c v5`. The resource name is omitted for ConfigMaps.
+//! A UID and a resourceVersion are printed as `c v5`, and each patch appends `'`. `configmaps` is not printed.
 //!
 //! Kinds: `cm` (v1 ConfigMap), `node` and `ns` (v1 Node and Namespace, cluster-scoped), `w` (example.com/v1 Widget,
 //! without support for strategic merge patches), `v0` (example.com/v0 Widget, a version that is no longer served).
@@ -113,8 +113,8 @@ static KIND_INFOS: LazyLock<Vec<KindInfo>> = LazyLock::new(|| {
 });
 
 impl KindInfo {
-    /// The source ID of this kind's watch. Objects reach the journal under this ID, but the graph normally observes all
-    /// of them under source 0.
+    /// The source ID of this kind's watch, which the journal uses. The graph observes objects of all kinds under source
+    /// 0, except in `World::unserve`.
     fn source(&self) -> SourceId {
         let number = KIND_INFOS.iter().position(|kind| kind.short == self.short).unwrap();
         SourceId(10 + number as u16)
@@ -193,8 +193,7 @@ type Key = (String, String, String);
 pub struct World {
     pub state: State,
     pub now: Duration,
-    /// How long the answer to each read takes.
-    pub slow_by: Duration,
+    pub read_delay: Duration,
     /// How long the events of a watch wait before the graph processes them.
     pub receive_delay: Duration,
     server: BTreeMap<Key, ObjectMeta>,
@@ -259,8 +258,7 @@ impl World {
         World::with_options(text, Options::default())
     }
 
-    /// Creates a world whose attempts always read the object from the server (D2 to D11), instead of deciding from the
-    /// graph.
+    /// Creates a world whose attempts always read the object (D2 to D11), instead of deciding from the graph.
     pub fn with_options(text: &str, options: Options) -> World {
         World::build(text, Options { decides_from_graph: false, ..options })
     }
@@ -270,14 +268,13 @@ impl World {
         World::build(text, Options::default())
     }
 
-    /// Like [`World::deciding_from_graph`], and holds cascades of more than three objects or that contain a Namespace
+    /// Like [`World::deciding_from_graph`], but holds a cascade if it has more than three objects or any Namespace
     /// (R5).
     pub fn with_cascade_limits(text: &str) -> World {
         World::with_limits(text, [(None, 3), (Some("namespaces"), 0)])
     }
 
-    /// Like [`World::deciding_from_graph`], but holds the deletion of restored objects if a namespace has more than two
-    /// (R5e).
+    /// Like [`World::deciding_from_graph`], but holds a namespace's restored objects if there are more than two (R5e).
     pub fn with_restore_limit(text: &str) -> World {
         World::with_limits(text, [(None, 9), (Some(RESTORED), 2)])
     }
@@ -292,7 +289,7 @@ impl World {
         let mut world = World {
             state: State::new(options),
             now: Duration::from_secs(100),
-            slow_by: Duration::ZERO,
+            read_delay: Duration::ZERO,
             receive_delay: Duration::ZERO,
             server: BTreeMap::new(),
             unlisted: BTreeSet::new(),
@@ -373,7 +370,7 @@ impl World {
             "journal" => self.transcript = self.show_journal(line.get(1).map_or("", String::as_str)),
             "summary" => self.transcript = self.show_summary(),
             "later" => self.now += seconds(&line[1]),
-            "slow" => self.slow_by = seconds(&line[1]),
+            "slow" => self.read_delay = seconds(&line[1]),
             "received" => self.receive_delay = seconds(&line[1]),
             "after" => self.after.push((number(&line[1]), line[2..].to_vec())),
             number_sign if number_sign.starts_with('#') => {
@@ -383,7 +380,6 @@ impl World {
         }
     }
 
-    /// Applies the finding of the last attempt.
     pub fn apply(&mut self) {
         self.state.set_now(self.now);
         let finding = self.finding.take().expect("the last attempt has found something");
@@ -520,7 +516,7 @@ impl World {
                     reply = Some(only_needed(answer, attempt.needs_owner_references()));
                     self.reads_of_owners.extend(attempt.reads_owner().then_some(self.requests));
                     if let Request::Read(_) = request {
-                        self.now += self.slow_by;
+                        self.now += self.read_delay;
                     }
                 }
                 Step::Done(outcome) => {
@@ -621,12 +617,12 @@ impl World {
         found
     }
 
-    /// The transcript since the last call.
+    /// Returns the transcript and clears it.
     pub fn transcript(&mut self) -> String {
         std::mem::take(&mut self.transcript)
     }
 
-    /// The effects since the last call, one per line.
+    /// Returns the effects, one per line, and clears them.
     pub fn effects(&mut self) -> String {
         let lines: Vec<String> = self.effects.drain(..).map(|e| format!("{e:?}")).collect();
         lines.join("\n")
@@ -893,7 +889,7 @@ fn show_reply(reply: &Reply) -> String {
     }
 }
 
-/// Removes the owner references from a reply if the attempt does not need them, as the daemon does.
+/// Trims the reply, as gc-daemon does, unless the attempt needs its owner references.
 fn only_needed(reply: Reply, needs_owner_references: bool) -> Reply {
     if needs_owner_references { reply } else { reply.trimmed() }
 }

@@ -1,4 +1,4 @@
-//! Tests which objects are deleted in a terminating namespace, when it is finalized, and what blocks either step.
+//! Deleting the contents of a terminating namespace, finalizing it, and what blocks either step.
 
 use std::time::Duration;
 
@@ -61,8 +61,8 @@ fn n1_d10_finalizers_of_the_garbage_collector_are_removed() {
     .assert_eq(&deletions.join("\n").replace(", configmaps", "\nconfigmaps"));
 }
 
-/// A finalizer can wait for an object that is still being created when the namespace is deleted, as a CephCluster's
-/// finalizer waits for its CephBlockPools. So objects that appear late must be deleted too.
+/// Objects that appear after the namespace was deleted must be deleted too, because a finalizer may wait for them. For
+/// example, the finalizer of a CephCluster waits for its CephBlockPools.
 #[test]
 fn n1_objects_that_appear_late_are_deleted() {
     let mut world = World::new("widget/cluster finalizers=[x]");

@@ -24,7 +24,7 @@ pub struct World {
     pub definitions: Vec<String>,
     pub api_services: Vec<(String, bool)>,
     pub discovery: Discovery,
-    /// The resources whose lists fail, and the objects whose deletions fail.
+    /// The names of the resources that cannot be listed, and of the objects that cannot be deleted.
     pub failing: Vec<String>,
     /// If true, the server answers 404 to reads and updates of the namespace.
     pub is_hidden: bool,
@@ -75,7 +75,7 @@ impl World {
         self
     }
 
-    /// Runs one attempt. Returns its numbered steps.
+    /// Runs one attempt. Returns a log of its numbered steps and its outcome.
     pub fn attempt(&mut self) -> String {
         let (mut log, mut reply) = (String::new(), None);
         loop {

@@ -85,8 +85,8 @@ fn t1_backslash_escapes_only_dots() {
     assert_eq!(shown(r"spec.a\b.c\"), r"spec | a\b | c\");
 }
 
-/// Checks a table whose rows modify the `batch/v1` Job profile. A row has keys in JSON Pointer notation and their new
-/// values. `N*` repeats a list entry N times, replacing `#` with the entry's number.
+/// Checks a table in which each row changes the `batch/v1` Job profile and shows the resulting error. A change is a
+/// JSON Pointer followed by the new value. The value `N*entry` is a list of N entries, with the index in place of `#`.
 #[track_caller]
 fn check_changes(table: &Expect) {
     let batch = json!({

@@ -5,8 +5,7 @@ use gc_core::ttl::{Engine, Limits, Profile};
 use serde_json::json;
 use std::sync::Arc;
 
-/// Checks the sizes per job in the documentation of `Engine`: the typical size, and the peak just after the tables have
-/// grown.
+/// The documentation of `Engine` promises about 200 bytes per job, and up to 300 just after its tables have grown.
 #[test]
 fn t2_waiting_job_takes_200_bytes() {
     for (jobs, bytes_per_job_max) in [(12_500, 200), (16_875, 300)] {

@@ -54,8 +54,8 @@ fn volcano_3604_aborted_jobs_stay_by_default() {
     "#]]);
 }
 
-/// A server always refuses to delete an object with the policy Background if its only finalizer is `orphan` or
-/// `foregroundDeletion`. See `background-delete-refused` in docs/assumptions.md.
+/// The API server refuses a Background deletion if the object's only finalizers are `orphan` or `foregroundDeletion`.
+/// See `background-delete-refused` in docs/assumptions.md.
 #[test]
 fn t2_finalizers_override_the_background_policy() {
     let background = |spec: &mut ProfileSpec| spec.propagation = Some("Background".into());

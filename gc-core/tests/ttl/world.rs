@@ -1,4 +1,4 @@
-//! A test environment as text: watch events, the objects on the server, the time, and the attempts.
+//! A test environment for the TTL engine, in which a script controls the watches, the server and the clock.
 //!
 //! The transcript has a line for each report, and for each attempt with its requests and its outcome. A UID and a
 //! resourceVersion are printed as `u v1`. A script consists of these commands, which run in order:
@@ -41,10 +41,10 @@ use gc_core::{ApiResource, Reply, Request, Step, Target};
 use gc_graph::Uid;
 use serde_json::{Map, Value, json};
 
-/// 1 January 2026, in Unix milliseconds.
-pub const DAY_MS: i64 = 1_767_225_600_000;
+/// The start of 1 January 2026, in Unix milliseconds.
+pub const JANUARY_1_MS: i64 = 1_767_225_600_000;
 
-/// Parses a time on 1 January 2026, perhaps with milliseconds, or on a later day (`1d 12:00:00`).
+/// Converts `12:00:00` or `12:00:00.200` on 1 January 2026 to Unix milliseconds. `1d 12:00:00` is one day later.
 pub fn time_ms(text: &str) -> Option<i64> {
     let (days, clock) = match text.split_once("d ") {
         Some((days, clock)) => (days.parse().ok()?, clock),
@@ -55,11 +55,11 @@ pub fn time_ms(text: &str) -> Option<i64> {
     let minutes: i64 = parts.next()?.parse().ok()?;
     let seconds: f64 = parts.next().map_or(Some(0.0), |s| s.parse().ok())?;
     let ms = ((days * 24 + hours) * 60 + minutes) * 60_000 + (seconds * 1_000.0).round() as i64;
-    parts.next().is_none().then_some(DAY_MS + ms)
+    parts.next().is_none().then_some(JANUARY_1_MS + ms)
 }
 
 pub fn clock(ms: i64) -> String {
-    let of_day = ms.saturating_sub(DAY_MS);
+    let of_day = ms.saturating_sub(JANUARY_1_MS);
     let (days, s, ms) = (
         of_day.div_euclid(86_400_000),
         of_day.div_euclid(1_000).rem_euclid(86_400),
@@ -195,8 +195,7 @@ pub struct World {
     kinds: Vec<Kind>,
     now_ms: i64,
     live: BTreeMap<(String, String, String), Object>,
-    /// The last observed state of each object.
-    shown: BTreeMap<(String, String, String), Object>,
+    last_observed: BTreeMap<(String, String, String), Object>,
     requests: usize,
     answers: BTreeMap<usize, String>,
     after: BTreeMap<usize, Vec<String>>,
@@ -217,7 +216,7 @@ impl World {
             kinds: kinds.into(),
             now_ms: time_ms("12:00:00").unwrap(),
             live: BTreeMap::new(),
-            shown: BTreeMap::new(),
+            last_observed: BTreeMap::new(),
             requests: 0,
             answers: BTreeMap::new(),
             after: BTreeMap::new(),
@@ -280,19 +279,19 @@ impl World {
         let Some(kind) = self.kinds.iter_mut().find(|kind| kind.short == object.kind) else { panic!() };
         let (read, mut reports) = (object.read(&kind.profile, None), Vec::new());
         read.meta.lend(&read.values, |meta| kind.engine.observe(self.now_ms, meta, &mut reports));
-        self.shown.insert(object.key(), object);
+        self.last_observed.insert(object.key(), object);
         self.note_reports(&reports);
     }
 
     fn show_deletion(&mut self, object: &Object) {
-        self.shown.remove(&object.key());
+        self.last_observed.remove(&object.key());
         let uid = Uid::new(object.uid());
         self.kinds.iter_mut().for_each(|kind| kind.engine.delete(self.now_ms, &uid));
     }
 
     fn watch(&mut self) {
         let gone: Vec<Object> = self
-            .shown
+            .last_observed
             .iter()
             .filter(|(key, shown)| self.live.get(*key).is_none_or(|live| live.uid() != shown.uid()))
             .map(|(_, shown)| shown.clone())
@@ -487,7 +486,7 @@ fn with_clocks(text: &str) -> String {
     for word in text.split_inclusive([' ', ',']) {
         let digits = word.trim_end_matches([' ', ',']);
         match digits.parse::<i64>() {
-            Ok(ms) if DAY_MS / 2 < ms => {
+            Ok(ms) if JANUARY_1_MS / 2 < ms => {
                 let _ = write!(shown, "{}{}", clock(ms), &word[digits.len()..]);
             }
             _ => shown.push_str(word),
@@ -501,7 +500,7 @@ pub fn profiles() -> [(&'static str, Profile); 3] {
     [("job", Profile::batch_job()), ("vcjob", Profile::volcano_job()), ("build", build())]
 }
 
-/// Builds are deleted an hour after a success and a day after a failure.
+/// The profile of the invented kind `build`: its TTL is an hour after a success, and a day after a failure.
 fn build() -> Profile {
     let spec = ProfileSpec {
         group: "example.com".into(),

@@ -1,12 +1,11 @@
-//! When the graph builder starts collection after all connections to a server were lost (S4, S7).
+//! How collection starts or resumes after all connections to the API server were lost (S4, S7).
 
 use expect_test::expect;
 
 use super::view::check;
 
-/// Found by simulation. All watches were disconnected before collection had started. Before the fix, collection started
-/// when the initial lists timed out, although only one watch had reconnected. Another watch then detected a restore
-/// from a backup.
+/// All watches are disconnected before collection starts, and only one has reconnected when the initial lists time out.
+/// Collection must not start yet, because another watch may still detect a restore from a backup.
 #[test]
 fn s4_s7_collection_starts_after_all_watches_reconnect() {
     check(expect![[r#"
@@ -39,9 +38,8 @@ fn s7_first_reconnect_does_not_resume_collection() {
     "#]]);
 }
 
-/// Found by simulation. One watch's connection died silently while the others failed. Before the fix, collection
-/// resumed after 30 s, before any watch had noticed that the server was restored from a backup. Only events received
-/// after the pause began prove that a server responds.
+/// The connection of `widgets` dies silently while the other watches fail. Its last event is no later than the start of
+/// the pause, so it does not prove that a server responds. Collection must stay paused until the restore is detected.
 #[test]
 fn s7_silent_watch_does_not_resume_collection() {
     check(expect![[r#"

@@ -1,6 +1,6 @@
-//! When the view of the cluster is complete (S4, S8), and which decisions wait for it (O3, S7). A script line has
-//! entries separated by `; `: times in seconds, discovery responses and watch events. Only the last entry of a line may
-//! produce output.
+//! Tests of when the view of the cluster is complete (S4, S8), and of the decisions that wait for it (O3, S7). A script
+//! line has entries separated by `; `: times in seconds, discovery responses and watch events. Only the last entry of a
+//! line may produce output.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -26,7 +26,7 @@ struct World {
     watches: Vec<(String, MonitorId)>,
     now: Duration,
     log: String,
-    /// The kinds that can be listed.
+    /// The resources that a search for dependents can list. `lists` adds a resource, and `fails` removes it.
     listed: BTreeSet<String>,
 }
 
@@ -309,8 +309,8 @@ fn s8_a_defined_kind_keeps_its_watch() {
     "#]]);
 }
 
-/// The server for the old version of an aggregated API is down. That version's watch is kept, and other versions of the
-/// group are not affected.
+/// Discovery fails for `v1beta1` of an aggregated API, so the watch of this version is kept. The watch of `v2` in the
+/// same group must still end when `v2` is no longer served.
 #[test]
 fn s3_a_failing_version_does_not_freeze_its_group() {
     check(expect![[r#"
@@ -375,8 +375,8 @@ fn s2_server_without_definitions_relies_on_discovery() {
     "#]]);
 }
 
-/// A CRD is not served if its names conflict with another CRD, or if it has no served version. Nothing must wait for
-/// its kind, unless the CRD is updated.
+/// A CRD is not served if its names conflict with another CRD, or if it has no served version. Neither collection nor
+/// orphaning waits for its kind, until the CRD is updated.
 #[test]
 fn s8_unserved_definition_delays_nothing() {
     check(expect![[r#"
@@ -449,8 +449,8 @@ fn s7_restarted_aggregated_api_does_not_pause_others() {
     "#]]);
 }
 
-/// An aggregated API server takes over a former custom resource, and its resourceVersions begin at 1. The decrease must
-/// relist only this API, without pausing collection.
+/// An aggregated API server takes over a former custom resource, and its resourceVersions start again at 1. Only this
+/// API must be relisted, and collection must continue.
 #[test]
 fn s7_an_api_may_become_aggregated_later() {
     check(expect![[r#"
@@ -486,7 +486,7 @@ fn o3_an_owner_stays_while_a_watch_is_closed() {
     "#]]);
 }
 
-/// A resource can only be listed namespace by namespace. Collection must start without waiting for the timeout, and an
+/// `widgets` can be listed only one namespace at a time. Collection must start without waiting for the timeout, and an
 /// owner in foreground deletion must wait for the next list of its namespace.
 #[test]
 fn s11_lists_by_namespace_count_as_progress() {
@@ -504,8 +504,8 @@ fn s11_lists_by_namespace_count_as_progress() {
     "#]]);
 }
 
-/// A broken conversion webhook makes lists fail in every namespace that has objects of its kind. Owners in these
-/// namespaces must not wait until the timeout.
+/// A broken conversion webhook makes lists fail in every namespace that has objects of its kind. An owner in foreground
+/// deletion in such a namespace must wait for only one more round of lists, not until the timeout.
 #[test]
 fn s11_owner_skips_a_namespace_that_keeps_failing() {
     check(expect![[r#"

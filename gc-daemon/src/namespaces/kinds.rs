@@ -39,7 +39,7 @@ impl KindsCache {
 
 fn read(client: &Client) -> Result<NamespacedKinds, Error> {
     let discovery = discover(client)?;
-    // These two resources have the same paths on every API server, so they can be listed even if discovery omits them.
+    // CRDs and APIServices have the same paths on every API server, so they can be listed even if discovery omits them.
     let crds = ApiResource::new(
         "apiextensions.k8s.io",
         "v1",

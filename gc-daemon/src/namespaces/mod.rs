@@ -4,8 +4,8 @@
 //! watch ─terminating namespace─▶ queue ─▶ workers (gc_core::namespaces) ─▶ API server
 //! ```
 //!
-//! `gc_core::namespaces` decides what is deleted, and when a namespace is finalized. It reads everything that it needs
-//! from the API server, so a stale watch can only delay a deletion.
+//! `gc_core::namespaces` decides what is deleted, and when a namespace is finalized. Its decisions use only reads and
+//! lists from the API server, so a stale watch can only delay a deletion.
 
 mod kinds;
 mod worker;
@@ -33,8 +33,8 @@ pub struct NamespaceController {
     context: Arc<Context>,
     writer: Writer,
     queue: Queue<Uid>,
-    /// The state of each terminating namespace. An entry is removed when its namespace is finalized or gone, which
-    /// bounds the size of the map.
+    /// The state of each terminating namespace. A worker removes the entry when it has finished with the namespace, and
+    /// the watch removes it when the namespace is deleted.
     terminations: Mutex<HashMap<Uid, Termination>>,
     kinds: KindsCache,
     status: Mutex<WatchStatus>,
@@ -81,7 +81,7 @@ impl NamespaceController {
         })
     }
 
-    /// Whether all namespaces have been listed and are watched.
+    /// Whether the watch of namespaces works, as defined by [`WatchStatus::works`].
     pub fn is_watched(&self) -> bool {
         lock(&self.status).works()
     }

@@ -81,10 +81,10 @@ fn send(controller: &NamespaceController, name: &str, step: &Step) -> Reply {
                 list(controller, name, resource)
             }))
         }
-        Step::Delete(requests, before) => {
+        Step::Delete(requests, deadline) => {
             let replies = in_parallel(requests, REQUESTS_IN_PARALLEL, "namespace-delete", |request| {
-                let is_due = controller.now() < *before && !controller.context.is_stopping();
-                // Only the kind of reply matters, and a patched object can take megabytes (F3).
+                let may_send = controller.now() < *deadline && !controller.context.is_stopping();
+                // Trim the reply: the attempt does not need the patched object, which can take megabytes (F3).
                 let send = || {
                     requests::send(
                         &controller.context,
@@ -96,7 +96,7 @@ fn send(controller: &NamespaceController, name: &str, step: &Step) -> Reply {
                     .0
                     .trimmed()
                 };
-                is_due.then(|| (request.clone(), send()))
+                may_send.then(|| (request.clone(), send()))
             });
             Reply::Deleted(replies.into_iter().flatten().collect())
         }

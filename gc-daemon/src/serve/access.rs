@@ -18,8 +18,8 @@ const PERMISSION_LASTS: Duration = Duration::from_secs(10);
 /// The maximum number of cached permissions. There are usually a few clients, with a few pages each. Even with the
 /// longest possible tokens, the cache takes less than 1 MB.
 const PERMISSIONS_MAX: usize = 100;
-/// The timeout of a review request. A page needs two, a TokenReview and a SubjectAccessReview, and both must finish
-/// within Prometheus' default scrape timeout of 10 s.
+/// The timeout of a review request. A page needs a TokenReview and a SubjectAccessReview, and a scrape by Prometheus
+/// times out after 10 s by default.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(3);
 /// The rate limit for reviews, so that nobody can overload the API server by trying tokens.
 const REVIEWS_PER_SECOND: f32 = 20.0;
@@ -27,7 +27,7 @@ const REVIEWS_PER_SECOND: f32 = 20.0;
 /// response.
 const REVIEWS_PER_RESPONSE_MAX: u32 = 20;
 /// How long the result of a [`Viewer`]'s access review is cached, whether access was granted or denied. An open live
-/// page can trigger up to 300 reviews in this time.
+/// page gets 15 updates in this time, which allows it 300 reviews.
 const DECISION_LASTS: Duration = Duration::from_secs(30);
 /// The capacity of the decision cache: more reviews than the rate limit allows within [`DECISION_LASTS`].
 const DECISIONS_MAX: usize = 1_000;
@@ -79,8 +79,8 @@ impl Viewer<'_> {
         {
             return *is_allowed;
         }
-        // `take` sets the budget to zero, and only a successful review restores the rest. So a response waits for at
-        // most one review that times out.
+        // `take` sets `reviews_left` to zero, and only a successful review sets it again. A response therefore waits
+        // for at most one failed review.
         let Some(left) = reviews_left.take().checked_sub(1) else { return false };
         let Ok(status) = access.client.review(Review::SubjectAccess, &spec) else { return false };
         reviews_left.set(left);

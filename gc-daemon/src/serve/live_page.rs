@@ -1,6 +1,6 @@
 //! The live page (R14): its files, and the data that its script reads.
 //!
-//! The data contains only objects that the client may list (R14b). The state is never locked during an access review.
+//! The data names only objects that the client may list (R14b). The state is never locked during an access review.
 
 use std::collections::BTreeSet;
 
@@ -75,8 +75,8 @@ impl View<'_> {
         }
     }
 
-    /// Returns the status. Its messages can mention any object, so a client without access to `/status` gets only
-    /// counts.
+    /// Returns the status. Its messages can mention any object, so they are withheld from a client without access to
+    /// `/status`. Such a client still gets the counts.
     fn status(&self) -> Value {
         let mut status = json!(Status::new(&self.pages.sources, self.pages.lease.as_ref()));
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
@@ -113,9 +113,9 @@ impl View<'_> {
         summary
     }
 
-    /// Searches the objects that the client may list. Permissions are checked before the results are truncated, or the
-    /// result count would leak the names of hidden objects. To limit access reviews, a restricted client searches only
-    /// cluster-scoped objects and the namespaces in `text`.
+    /// Searches the objects that the client may list. Permissions are checked before the results are truncated;
+    /// otherwise the number of results would reveal whether hidden objects match. To limit access reviews, a restricted
+    /// client searches only cluster-scoped objects and the namespaces in `text`.
     fn search(&self, text: &str) -> Vec<Coordinate> {
         if self.viewer.may_list_all() {
             return search(lock(&self.pages.sources.state).graph(), text, |_| true);

@@ -110,8 +110,9 @@ fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, Strin
     Profile::new(&spec)
 }
 
-/// Sets the default minimum age, and rejects TTLs in the file that are shorter than the minimum. Resources with a
-/// built-in profile get no default minimum: their users set a TTL on each job, and 0 is valid there.
+/// Sets the default minimum age, and rejects TTLs in the file that are shorter than the minimum. A resource with a
+/// built-in profile gets no default minimum, because its users set a TTL on each job, and 0 is valid there. Its TTLs in
+/// the file are still checked against the default.
 fn set_min_age(spec: &mut ProfileSpec, is_built_in: bool) -> Result<(), String> {
     let min = SecondsSpec {
         success: spec.min.success.or(Some(MIN_AGE_S)),
@@ -178,7 +179,7 @@ mod tests {
   ttl: {seconds: 0}
 ";
 
-    /// Regression test: this profile must be rejected. It once deleted all namespaces of a cluster within a second.
+    /// Regression test: the profile in `NAMESPACES` once deleted all namespaces of a cluster within a second.
     #[test]
     fn t7_a_profile_for_namespaces_is_refused() {
         let parse = |text: &str, names: &[String]| parse(text, Some(names)).map(|it| it.len());

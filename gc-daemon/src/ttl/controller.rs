@@ -34,7 +34,7 @@ const CLOCK_CHECK_MS: i64 = 5_000;
 /// A controller that deletes the finished jobs of one resource when their TTL has expired.
 #[derive(Debug)]
 pub struct TtlController {
-    /// The name of the equivalent controller in kube-controller-manager or Volcano. It is the source of Events.
+    /// The controller's name in `--controllers`. It prefixes log lines and is the source of Events.
     name: &'static str,
     profile: Arc<Profile>,
     fields: Fields,
@@ -62,8 +62,8 @@ struct State {
     generation: u64,
     /// When [`TtlController::schedule`] checks for due jobs again, in Unix milliseconds.
     wakes_at_ms: i64,
-    /// Whether the number of jobs may have changed since the last update of the metrics.
-    has_changed: bool,
+    /// Whether the job counts in the metrics may be out of date.
+    needs_recount: bool,
 }
 
 impl TtlController {
@@ -81,7 +81,7 @@ impl TtlController {
             status: WatchStatus::default(),
             generation: 0,
             wakes_at_ms: 0,
-            has_changed: false,
+            needs_recount: false,
         };
         Ok(TtlController {
             name: controller_of(&profile).name(),
@@ -107,7 +107,7 @@ impl TtlController {
             }
             let (now_ms, mut due) = (now_ms(), Vec::new());
             state.engine.take_due(now_ms, usize::MAX, &mut due);
-            state.has_changed |= !due.is_empty();
+            state.needs_recount |= !due.is_empty();
             due.into_iter().for_each(|due| self.queue.add(due));
             let latest_ms = now_ms.saturating_add(CLOCK_CHECK_MS);
             state.wakes_at_ms = state.engine.next_due_ms().map_or(latest_ms, |due_ms| due_ms.min(latest_ms));
@@ -131,7 +131,7 @@ impl TtlController {
                 let step = |reply| self.step(&mut attempt, &resource, reply);
                 self.context.run_attempt(step, |request| {
                     let reason = journal::Reason::Expired;
-                    // The attempt would discard a slower read, so the worker need not wait for it (F2).
+                    // The attempt discards a read that takes longer than `PROOF_AGE_MAX`, so stop waiting then (F2).
                     let timeout = matches!(request, Request::Read(_)).then_some(PROOF_AGE_MAX);
                     let (reply, _) =
                         requests::send(&self.context, request, reason, Parts::Fields(&self.fields), timeout);
@@ -282,7 +282,7 @@ impl TtlController {
     /// Wakes the scheduler if a job is now due before its next wakeup. Logs the engine's reports and posts them as
     /// Events.
     fn after_change(&self, state: &mut State, reports: Vec<Report>) {
-        state.has_changed = true;
+        state.needs_recount = true;
         if state.engine.next_due_ms().is_some_and(|due_ms| due_ms < state.wakes_at_ms) {
             self.has_earlier_job.notify_one();
         }
@@ -308,7 +308,7 @@ impl TtlController {
     /// Updates the job counts in the metrics. Counting iterates over all jobs, so call this only about once per second.
     pub fn count_jobs(&self) {
         let mut state = lock(&self.state);
-        if std::mem::take(&mut state.has_changed) {
+        if std::mem::take(&mut state.needs_recount) {
             self.context.metrics.ttl.jobs(self.profile.name(), state.engine.counts(now_ms()));
         }
     }

@@ -1,7 +1,7 @@
 //! Checks which resources a profile in `--ttl-config` may delete (T7).
 //!
-//! A profile for namespaces with the phase Active would delete everything in the cluster. Therefore a profile must
-//! describe objects that finish. `--ttl-allowed-resources` disables these checks for single resources.
+//! A profile that treated `Active` namespaces as finished would delete everything in the cluster. Therefore a profile
+//! must describe objects that finish. `--ttl-allowed-resources` exempts individual resources from these checks.
 
 use gc_core::ttl::ProfileSpec;
 

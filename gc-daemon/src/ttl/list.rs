@@ -54,7 +54,6 @@ fn list_one(client: &Client, profile: &Profile) -> Result<String, String> {
     Ok(rows)
 }
 
-/// The columns of one object.
 fn row(profile: &Profile, meta: &MetaRef<'_>, now_ms: i64) -> [String; 7] {
     let (phase, finished) = match profile.finished(meta) {
         Ok(None) => ("-".to_owned(), "-".to_owned()),

@@ -1,5 +1,4 @@
-//! The metrics of the TTL controllers, by profile. The label `profile`, such as `jobs.batch`, has one value per
-//! configured profile.
+//! The metrics of the TTL controllers. The label `profile` is the name of a profile, such as `jobs.batch`.
 
 use gc_core::ttl::Profile;
 use prometheus_client::metrics::counter::Counter;
@@ -51,7 +50,7 @@ impl TtlMetrics {
         }
     }
 
-    /// Counts an attempt to delete an object.
+    /// Counts a finished attempt under its outcome.
     pub fn outcome(&self, profile: &str, outcome: &'static str) {
         self.outcomes.get_or_create(&[("profile", profile.into()), ("outcome", outcome.into())]).inc();
     }

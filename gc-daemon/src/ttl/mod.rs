@@ -6,9 +6,9 @@
 //!               └────────────outcomes───────────┘
 //! ```
 //!
-//! `gc_core::ttl` decides which jobs are deleted, and when. Each job is read immediately before it is deleted, and the
-//! DELETE contains the version that was read. Therefore the TTL controllers need no pause during a relist or after a
-//! restore from a backup.
+//! `gc_core::ttl` decides which jobs are deleted, and when. A worker reads each job immediately before it deletes it,
+//! and sends the resourceVersion of that read as a precondition. Therefore the TTL controllers need no pause during a
+//! relist or after a restore from a backup.
 
 pub mod config;
 mod controller;

@@ -14,8 +14,8 @@ fn thousand_dependents() -> String {
     (0..1_000).map(line).collect()
 }
 
-/// The number of dependents that still have an owner reference, and the number of all dependents.
-fn with_owner_of_all(world: &World) -> (usize, usize) {
+/// Returns the number of dependents that still have an owner reference, and the total.
+fn count_dependents(world: &World) -> (usize, usize) {
     let shown = world.show();
     let children: Vec<&str> = shown.lines().filter(|line| line.contains("/child-")).collect();
     (children.iter().filter(|line| line.contains("owners=")).count(), children.len())
@@ -124,16 +124,16 @@ fn o2_orphaning_continues_after_a_kill() {
         server.load(Timestamp::now(), &thousand_dependents()).unwrap();
     });
     world.delete("cm/owner @ns", "Orphan");
-    world.until("a third is released", |world| with_owner_of_all(world).0 < 667);
+    world.until("a third is released", |world| count_dependents(world).0 < 667);
     world.daemon.kill();
-    let (left, all) = with_owner_of_all(&world);
+    let (left, all) = count_dependents(&world);
     assert!(0 < left && all == 1_000, "{left} of {all} at the kill");
     world.restart();
     world.until("the owner has gone", |world| {
         world.server(|server| server.object("configmaps", "ns", "owner").is_none())
     });
     world.settle();
-    assert_eq!(with_owner_of_all(&world), (0, 1_000));
+    assert_eq!(count_dependents(&world), (0, 1_000));
     let deletes = world.requests().iter().filter(|entry| entry.method == Method::Delete).count();
     assert_eq!(deletes, 0, "nothing is ever deleted by an orphaning");
 }

@@ -30,8 +30,7 @@ fn d16_kubernetes_104342_unserved_path_proves_nothing() {
         thing/owner @ns
     "#]]);
     world.fence("cm");
-    // The owner must be read only rarely. Only the retries for the dependent and for the owner itself read it, and both
-    // back off.
+    // Both the dependent and the virtual owner are retried with back-off, so they cause few reads of the owner.
     let owner_reads = world.count(Method::Get, &owner);
     assert!(owner_reads < 60, "{owner_reads} reads");
 }
@@ -39,8 +38,8 @@ fn d16_kubernetes_104342_unserved_path_proves_nothing() {
 #[test]
 fn d11_frequently_updated_object_is_deleted() {
     let world = World::new("cm/owner @ns\nsecret/busy @ns owners=[cm/owner]");
-    // The object changes right before each of the first 12 DELETEs. An attempt sends at most ten, so a second attempt
-    // is needed.
+    // The object changes right before each of the first 12 DELETEs. An attempt gives up after ten decisions, so a
+    // second attempt is needed.
     let busy = FaultRule::new(&path("secret/busy @ns"), Effect::ChangeBefore);
     world.fault(busy.for_method(Method::Delete).times(12));
     world.delete("cm/owner @ns", "Background");

@@ -54,7 +54,8 @@ fn f1_many_hanging_kinds_delay_others_only_briefly() {
     others_are_collected(&world);
 }
 
-/// The tenant names a deleted Node with thousands of UIDs. Another namespace needs a read of the same name.
+/// A tenant's object has thousands of owner references to one deleted Node, each with a different UID. An object in
+/// another namespace refers to the same Node, and must still be collected in time.
 #[test]
 fn f2_contested_name_does_not_delay_others() {
     let world = World::new("ns/tenant\nns/others");
@@ -174,14 +175,15 @@ fn f2_named_owners_take_no_retries_from_others() {
     are_collected(&world, cluster_roles, |_| true);
 }
 
-/// Reading all owners of a tenant's object takes a minute. This must not occupy the only slot for long attempts, which
-/// an object with twenty owners in another namespace needs.
+/// A tenant's object has over 1,000 owners, and reading them takes a minute. Its attempt must not occupy the only slot
+/// for long attempts, because an object with twenty owners in another namespace needs that slot.
 #[test]
 fn f2_large_object_leaves_slots_for_long_attempts() {
     twenty_owners_are_read_beside(1_200, Duration::ZERO);
 }
 
-/// With fewer than 1,000 owners, the tenant's object does occupy the only slot for long attempts.
+/// With fewer than 1,000 owners, the tenant's object occupies the only slot for long attempts. The object with twenty
+/// owners must get a brief slot instead.
 #[test]
 fn f2_long_attempt_does_not_block_brief_ones() {
     twenty_owners_are_read_beside(999, Duration::ZERO);
@@ -199,7 +201,8 @@ fn twenty_owners_are_read_beside(slow_owners: usize, delay: Duration) {
     let owners = (0..20).map(|n| format!("secret/owner-{n} @others finalizers=[example.com/hold]\n"));
     let objects = owners.collect::<String>() + "cm/first @tenant";
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
-        // `a-unserved` refers to the owners first, by an unserved kind. So only the attempt for `large` reads them.
+        // `a-unserved` is listed first, so the virtual owners get its unserved kind and cause no reads. Only the
+        // attempt for `large` reads the Pods.
         for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
             let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": n.to_string(), "uid": n.to_string() });
             create_in_tenant(server, name, (0..slow_owners).map(reference));
@@ -250,7 +253,8 @@ fn f2_long_attempt_ends_when_its_object_is_gone() {
 #[test]
 fn f2_owners_with_one_name_share_their_reads() {
     let world = World::with("cm/first @tenant", &[], |server| {
-        // `a-unserved` refers to the owners first, by an unserved kind. So the attempt for `garbage` has to read them.
+        // `a-unserved` is listed first, so the virtual owners get its unserved kind. The attempt for `garbage`
+        // therefore has to read the Pod itself.
         for (name, kind) in [("a-unserved", "Nothing"), ("garbage", "Pod")] {
             let reference =
                 |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": "same", "uid": n.to_string() });
@@ -263,8 +267,8 @@ fn f2_owners_with_one_name_share_their_reads() {
     assert!(world.count(Method::Get, "/api/v1/namespaces/tenant/pods/same") < 2 * 200);
 }
 
-/// Each of the tenant's reads takes 400 ms, which does not count as slow. If namespaces only took turns, each of the
-/// other namespace's deletions would wait for one of these reads, for half a minute in all.
+/// Each of the tenant's reads takes 400 ms, too little for the circuit breaker to treat the namespace as slow. With
+/// plain round-robin, each deletion in the other namespace would wait for such a read, for half a minute in all.
 #[test]
 fn f2_slow_attempts_leave_workers_for_others() {
     let dependents = (0..300).map(|n| format!("\ncm/dependent-{n} @others owners=[cm/owner]"));
@@ -282,8 +286,8 @@ fn f2_slow_attempts_leave_workers_for_others() {
     others_are_collected(&world);
 }
 
-/// Each response for an owner with over 1,000 owners of its own can take megabytes. So such owners in one namespace must
-/// be read one at a time.
+/// Each response for an owner with over 1,000 owners of its own can take megabytes. So such owners in one namespace
+/// must be read one at a time.
 #[test]
 fn f3_large_orphaning_owners_are_read_one_by_one() {
     const FIRST_READ_TAKES: Duration = Duration::from_millis(1_800);
@@ -300,11 +304,11 @@ fn f3_large_orphaning_owners_are_read_one_by_one() {
     assert!(reads.filter(|it| it.time < first_ends_at).count() <= 1);
 }
 
-/// Four owners occupy all workers. Each has a dependent that is slow to read, and whose patches always conflict. A fifth
-/// owner must get a worker before one of them has used up its ten tries.
+/// Four owners occupy all workers. Each has a dependent that is slow to read, and whose patches always conflict. A
+/// fifth owner must get a worker before any dependent has reached the limit of ten patches per attempt.
 #[test]
 fn f2_conflicts_do_not_hold_orphan_workers() {
-    // With two kinds, no worker has to wait for the circuit breaker.
+    // The circuit breaker allows two concurrent requests per kind here, so four workers need two kinds.
     let dependent = |n: usize| format!("{}/dependent-{n} @ns", ["secret", "po"][n % 2]);
     let objects = (0..5).map(|n| format!("cm/owner-{n} @ns\n{} owners=[cm/owner-{n}]\n", dependent(n)));
     let world = World::with(&objects.collect::<String>(), &["--concurrent-gc-syncs=2"], |_| {});

@@ -43,7 +43,7 @@ fn d17_healthy_objects_cost_only_their_lists() {
     let work =
         || ["attempt_to_delete", "attempt_to_orphan"].map(|queue| world.queue_metric(queue, "adds_total"));
     let before = work();
-    // Changing a CRD triggers five discovery runs within 7 s. Wait for them, and check that the daemon sends no other
+    // Changing a CRD triggers five discovery runs in about 7 s. Wait for them, and check that the daemon sends no other
     // requests during this time.
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"changed": "true"}}}));
     world.until("discovery has run again", |world| 5 <= world.count(Method::Get, "/apis"));

@@ -25,8 +25,8 @@ fn f4_the_soft_limit_on_files_is_raised() {
     assert_eq!(daemon.page("/readyz"), (200, "ok".into()));
 }
 
-/// Raises the address space limit step by step until startup fails at the discovery thread. The daemon must then exit
-/// with status 1 and an error message.
+/// Starts the daemon again and again with a growing limit on its address space, until the discovery thread is the first
+/// thing that does not fit. The daemon must then exit with status 1 and an error message.
 #[test]
 fn r8_daemon_exits_if_a_thread_cannot_start() {
     let front = front();

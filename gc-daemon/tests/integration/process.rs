@@ -19,11 +19,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The maximum number of log lines that a failing test prints.
 const LINES_SHOWN: usize = 60;
 
-/// Calls `look` until it returns a value. Fails with `what` after the deadline.
-pub fn eventually<T>(what: &str, deadline: Duration, mut look: impl FnMut() -> Option<T>) -> T {
+/// Calls `poll` until it returns a value. Panics with the description `what` after the deadline.
+pub fn eventually<T>(what: &str, deadline: Duration, mut poll: impl FnMut() -> Option<T>) -> T {
     let start = Instant::now();
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
         assert!(start.elapsed() < deadline, "not within {} s: {what}", deadline.as_secs());
@@ -53,8 +53,8 @@ impl Daemon {
     fn start_as(mut command: Command, url: &str, flags: &[&str]) -> Daemon {
         let kubeconfig = write_kubeconfig(&kubeconfig(url));
         command.arg("--kubeconfig").arg(&kubeconfig).args(["--metrics-bind-address", "127.0.0.1:0"]);
-        // Disable leader election, or a restarted daemon would wait for the old Lease to expire. The leader election
-        // tests override this flag.
+        // Disable leader election, or a restarted daemon would wait for the old Lease to expire. Tests that need a
+        // Lease override this flag.
         command.arg("--leader-elect=false");
         let mut child = command.args(flags).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let (log, stderr) = (Arc::new(Mutex::new(Vec::new())), child.stderr.take().unwrap());
@@ -102,7 +102,7 @@ impl Daemon {
         self.log.lock().unwrap().iter().filter(|line| line.contains(text)).count()
     }
 
-    /// The first log line that contains `text`, starting at the match.
+    /// Finds the first log line that contains `text`, and returns the part from `text` to the end of the line.
     pub fn first_line_with(&self, text: &str) -> String {
         let log = self.log.lock().unwrap();
         let line = log.iter().find(|line| line.contains(text)).expect("it was said");

@@ -7,8 +7,7 @@ use gc_tests::sim::{Effect, FaultRule, Method, Timestamp};
 
 use crate::world::{World, define_things, delete, uid};
 
-/// A hundred replica sets with three pods each, all owned by one deployment. Every tenth set is a custom resource
-/// instead.
+/// The dependents of `deploy/web`: 100 ReplicaSets with three Pods each. Every tenth ReplicaSet is a Thing instead.
 fn three_levels() -> String {
     let set = |i: usize| {
         let kind = if i.is_multiple_of(10) { "thing" } else { "rs" };

@@ -1,5 +1,5 @@
-//! Tests of the TTL-after-finished controllers, for three kinds of jobs. They run in real time, with TTLs of a few
-//! seconds.
+//! Tests of the TTL-after-finished controllers, for three kinds of jobs. Expired jobs get a finish time in the past, so
+//! that no test has to wait for a TTL to expire.
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,7 @@ const REPORT_PROFILE: &str = "profiles:
 
 /// Flags that enable all controllers.
 const ALL: &[&str] = &["--controllers=*", "-v", "4"];
-/// Flags that enable the TTL controllers, but not the garbage collector.
+/// Flags that enable all controllers except the garbage collector.
 pub const ALONE: &[&str] = &["--controllers=*,-garbage-collector-controller", "-v", "4"];
 
 fn ago(seconds: i64) -> String {

@@ -154,7 +154,7 @@ fn s2_unserved_kind_proves_nothing() {
     });
     let owner = world.server(|server| blocking_reference(server, "thing/owner @ns"));
     world.server(|server| serve_things(server, false));
-    // The daemon stops watching a CRD without a served version, but its objects may still exist.
+    // If a CRD has no served version, the daemon stops watching its resource. The objects may still exist.
     world.until("its watch has ended", |world| world.daemon.log_count("is no longer served") > 0);
     // This dependent gets its owner reference while the owner's kind is not served.
     world.patch("cm/seen @ns", &json!({"metadata": {"ownerReferences": [owner]}}));
@@ -220,8 +220,8 @@ fn check_unavailable_group(aggregated_discovery: bool) {
     world.front.cut_connections();
     // Changing the CRD triggers a discovery.
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "b"}}}));
-    // Wait for three discovery runs and 4 s, so that the daemon has had time to stop the group's watches. It must not
-    // do so.
+    // The daemon must keep the group's watches. Give it time to get this wrong: three discovery runs, and more than the
+    // 3 s after which it stops watching a missing resource.
     let (discovery, start) = (world.count(Method::Get, "/apis"), Instant::now());
     world.until("it has looked", |world| {
         world.count(Method::Get, "/apis") >= discovery + 3 && start.elapsed() > Duration::from_secs(4)
@@ -321,8 +321,8 @@ fn s5_expired_watch_relists_and_finds_deletions() {
     }
 }
 
-/// Two workers have to delete twenty objects. After a 429 with `Retry-After`, neither may send a request for another
-/// object of this kind before that time has passed.
+/// The daemon deletes twenty objects, two at a time. After a 429 with `Retry-After`, it must send no request for
+/// another object of this kind before that time has passed.
 #[test]
 fn d14_workers_wait_after_a_429() {
     use std::fmt::Write;

@@ -8,10 +8,9 @@ use gc_graph::{Effect, Graph, Observation, OwnerReferenceRef, SourceId};
 
 /// The number of objects in each group: an owner and its dependents.
 pub const GROUP: usize = 20;
-/// The number of objects in a namespace.
-const NAMESPACE: usize = 100;
+const OBJECTS_PER_NAMESPACE: usize = 100;
 
-/// An object that owns the data that an `Observation` borrows.
+/// The metadata of one object. An `Observation` borrows from it.
 #[derive(Clone)]
 pub struct Object {
     uid: [u8; 36],
@@ -30,7 +29,7 @@ pub fn objects(count: usize) -> Vec<Object> {
         let (a, b, c) = (high >> 32, high >> 16 & 0xffff, high & 0xffff);
         let uid = format!("{a:08x}-{b:04x}-{c:04x}-{:04x}-{:012x}", low >> 48, low & 0xffff_ffff_ffff);
         let (uid, name) = (bytes(&uid), bytes(&format!("web-7f9c6d8b54-{number:09}")));
-        let namespace = bytes(&format!("namespace-{:06}", number / NAMESPACE));
+        let namespace = bytes(&format!("namespace-{:06}", number / OBJECTS_PER_NAMESPACE));
         let is_owner = number.is_multiple_of(GROUP);
         if is_owner {
             owner = Some((uid, name));

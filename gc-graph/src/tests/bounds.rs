@@ -82,7 +82,7 @@ fn g12_object_size_matches_the_documentation() {
     };
     let object = with(20_000, 1, 1) as f64 / 20_000.0;
     assert!((114.0..124.0).contains(&object), "{object} bytes an object");
-    // The size includes namespaces and aliases (coordinates in references that differ from the owner's).
+    // `memory_bytes` also counts namespaces and aliases (coordinates in references that differ from the owner's).
     let namespace = (with(20_000, 20_000, 1) - with(20_000, 1, 1)) as f64 / 20_000.0;
     assert!((35.0..55.0).contains(&namespace), "{namespace} bytes a namespace");
     let alias = (with(20_000, 1, 20_000) - with(20_000, 1, 1)) as f64 / 20_000.0;
@@ -103,8 +103,8 @@ fn g12_reported_memory_is_what_is_allocated() {
     assert!(allocated.abs_diff(reported) < allocated / 10, "{allocated} bytes, reported as {reported}");
 }
 
-/// Fills a graph mostly with references, with aliases or with long names. In each case, removing the references must
-/// free most of the memory.
+/// In three graphs, most of the memory holds references, aliases and long names respectively. In each graph, removing
+/// the references must free most of the memory.
 #[test]
 fn g12_every_kind_of_memory_is_freed() {
     let uid = |number: usize| format!("{number:08x}-0000-4000-8000-000000000000");

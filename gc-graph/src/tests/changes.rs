@@ -86,7 +86,7 @@ fn g5_kubernetes_65200_observed_owner_queues_dependents_in_other_namespaces() {
     "#]]);
 }
 
-/// A dependent that names its owner once correctly and once wrongly is checked.
+/// `c` has one correct and one wrong reference to its owner. The wrong one must cause a check.
 #[test]
 fn g5_dependents_with_wrong_coordinates_are_checked() {
     check(expect![[r#"
@@ -114,7 +114,7 @@ fn g5_kubernetes_72192_reference_to_another_version_is_checked() {
     "#]]);
 }
 
-/// Some servers serve a Namespace also as a Project. If the node changed its kind with each event, all dependents would
+/// OpenShift serves each Namespace as a Project too. If the node changed its kind with each event, all dependents would
 /// be checked each time.
 #[test]
 fn g5b_object_listed_under_two_kinds_keeps_its_kind() {
@@ -130,7 +130,7 @@ fn g5b_object_listed_under_two_kinds_keeps_its_kind() {
     "#]]);
 }
 
-/// The virtual owner `c` is removed together with the last reference to it, so no worker tries to read it.
+/// The virtual owner `c` must be removed together with the last reference to it.
 #[test]
 fn g6_changed_references_update_both_owners() {
     check(expect![[r#"

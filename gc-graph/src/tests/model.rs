@@ -13,7 +13,7 @@ pub(super) struct Model {
     listing: BTreeSet<SourceId>,
     /// Owners that were in foreground deletion before the last change, with the number of references to each.
     waited: BTreeMap<Uid, usize>,
-    /// Owners to queue after the last change. The graph may queue them later, when more dependents have been removed.
+    /// Owners that the last change should queue, but that the graph may defer until more dependents have been removed.
     deferred: BTreeSet<Uid>,
 }
 
@@ -62,7 +62,7 @@ fn names(reference: &OwnerReference, namespace: &str, coordinate: &Coordinate) -
     reference.coordinate_in(seen_from) == *coordinate
 }
 
-/// The effects of one change (each object is queued at most once), and the owners whose queueing the graph may defer.
+/// The effects of one change, and the owners that the graph may queue later (see `Model::deferred`).
 #[derive(Default)]
 struct Effects(Vec<Effect>, BTreeSet<Uid>);
 

@@ -380,7 +380,7 @@ fn g9_g11_coordinates_of_a_virtual_node() {
 
 /// Each attempt for an owner in foreground deletion iterates over its dependents, so the owner is queued only after an
 /// eighth of them has been deleted. If all remaining dependents are terminating, the owner is queued after every
-/// deletion.
+/// deletion. The snapshot has one character per deletion: `r` if it queues the owner.
 #[test]
 fn g11_waiting_owner_is_queued_after_each_eighth() {
     let looks_for = |of_64: &str| {

@@ -1,5 +1,5 @@
-//! What the graph does if dependents name an owner by different coordinates (G9): a case of `TestConflictingData` in
-//! kube-controller-manager's garbagecollector_test.go. `changes.rs` has its other cases.
+//! Dependents that name one owner by different coordinates (G9). The case comes from `TestConflictingData` in
+//! kube-controller-manager's garbagecollector_test.go. `changes.rs` has related cases.
 
 use expect_test::expect;
 

@@ -37,7 +37,7 @@ fn sleeping_getters<T>(state: &State<T>) -> (usize, usize) {
 
 /// client-go: `TestBasic`, `TestAddWhileProcessing`. Many threads add and process items, and none is lost.
 ///
-/// Each add first creates a new version of an item. A worker records the version that it sees. In the end, a worker
+/// Before each add, a producer increments the item's version. Workers record the version they see. In the end, a worker
 /// must have seen the last version of every item, and no item may be processed by two workers at once.
 fn stress(queue: &Queue<usize>, retry_one_in: usize) {
     const ITEMS: usize = 50;
@@ -130,7 +130,7 @@ fn q1_an_item_added_while_processing_waits_for_done() {
     assert!(queue.is_empty());
 }
 
-/// However many items are delayed, only one getter (the timekeeper) waits for a due time. The other 19 sleep until they
+/// Even with many delayed items, only one getter (the timekeeper) waits for a due time. The other 19 sleep until they
 /// are woken.
 #[test]
 fn kubernetes_83895_one_getter_waits_for_all_delayed_items() {
@@ -220,7 +220,7 @@ fn q1_follower_replaces_a_timekeeper_that_wakes_itself() {
     assert_eq!(queue.metrics().work_duration_seconds.count(), 2);
 }
 
-/// Five getters sleep. After `change`, all of them must have an item at the same time, or the test hangs.
+/// Calls `change` while five getters sleep. Hangs unless all five then hold an item at the same time.
 fn five_sleepers_are_woken(change: impl FnOnce(&Queue<u32>)) {
     let queue = manual();
     (0..5).for_each(|item| queue.add_after(item, HOUR));

@@ -1,8 +1,8 @@
 //! A text format for tests: a script of queue operations and its trace.
 //!
-//! Each line is an operation: `add ITEM`, `after ITEM TIME`, `limited ITEM`, `reschedule ITEM TIME`, `get`, `done
-//! ITEM`, `forget ITEM`, `requeues ITEM`, `shut down`, and `+TIME`, which lets time pass. A TIME is a number with the
-//! unit `us`, `ms`, `s`, `m` or `h`.
+//! Each line has one operation: `add ITEM`, `after ITEM TIME`, `limited ITEM`, `reschedule ITEM TIME`, `get`,
+//! `done ITEM`, `forget ITEM`, `requeues ITEM`, `shut down`, and `+TIME`, which lets time pass. A TIME is a number with
+//! the unit `us`, `ms`, `s`, `m` or `h`.
 //!
 //! Each line also contains the expected trace: the time after the operation, the operation's result, and the state of
 //! the queue. `r`, `w` and `p` count the items that are ready, waiting and being processed, and `next` is the time at

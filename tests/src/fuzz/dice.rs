@@ -37,7 +37,7 @@ impl<'b> ByteSource<'b> {
         self.byte() & 1 == 1
     }
 
-    /// One of these items; `None` if there are none.
+    /// A random item of the slice; `None` if the slice is empty.
     pub fn pick<'t, T: ?Sized>(&mut self, of: &[&'t T]) -> Option<&'t T> {
         of.get(self.below(of.len())).copied()
     }

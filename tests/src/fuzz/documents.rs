@@ -41,8 +41,8 @@ fn check_status(body: &[u8]) -> Result<String, String> {
     Ok(format!("{} {}", status.is_status, status.reason.len()))
 }
 
-/// Fuzzes the parsing of discovery responses. Each line of the input is one response: `PATH CONTENT-TYPE-NUMBER CODE
-/// BODY`.
+/// Fuzzes the parsing of discovery responses. Each line of the input is one response, `PATH TYPE CODE BODY`, where
+/// `TYPE` is an index into `CONTENT_TYPES`.
 pub(super) const DISCOVERY: Target = Target {
     name: "discovery",
     promise: "discovery is deterministic, has one-line errors, and returns no more resources than the responses have",

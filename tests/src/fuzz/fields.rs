@@ -96,7 +96,7 @@ fn check(input: &[u8]) -> Result<String, String> {
     let (object, list, watch) = &whole;
     for at in places(input) {
         let cut = self::list(&fields, input.get(..at).unwrap_or_default());
-        // A truncated list must fail to decode, or yield the same objects (if only trailing garbage was cut off).
+        // A truncated list must fail to decode, or yield the same objects (if the cut is after the list's end).
         let is_expected = cut.1.is_err() || cut.0 == list.0;
         ensure(is_expected, || format!("cut after {at} bytes: {cut:?} and not {list:?}"))?;
     }
@@ -119,8 +119,8 @@ fn check(input: &[u8]) -> Result<String, String> {
     Ok(format!("{found} {} {} {} {}", list.0.len(), error_text(&list.1), watch.0.len(), error_text(&watch.1)))
 }
 
-/// Compares the fields with those that serde_json finds in the complete document. Skips `metadata`, where the decoder
-/// reads every occurrence of a duplicate key, but serde_json keeps only the last.
+/// Checks that the extracted `values` equal those that serde_json finds in `input`. Skips paths in `metadata`: there
+/// the decoder reads every occurrence of a duplicate key, but serde_json keeps only the last.
 fn as_in_the_document(input: &[u8], values: &[Field]) -> Result<(), String> {
     let Ok(document) = serde_json::from_slice::<Value>(input) else { return Ok(()) };
     for (path, found) in PATHS.iter().zip(values) {

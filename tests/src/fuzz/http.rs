@@ -15,7 +15,7 @@ use super::{ByteSource, Memory, Target, ensure, ensure_one_line, outline};
 
 /// The client's request timeout and the server's read timeout. Neither should expire: the client sends its request at
 /// once, and the server closes each connection after its response.
-const WITHIN: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Fuzzes the raw HTTP response to a list request, including headers and chunked encoding.
 pub(super) const ANSWER: Target = Target {
@@ -73,7 +73,7 @@ fn ask(answer: &[u8]) -> Result<Listed, String> {
         let server = server.get_or_init(Server::start).as_ref().ok_or("no port of loopback is free")?;
         *server.answer.lock().unwrap_or_else(PoisonError::into_inner) = answer.to_vec();
         let mut stream =
-            server.client.open("/api/v1/pods", "application/json", WITHIN).map_err(|e| e.to_string())?;
+            server.client.open("/api/v1/pods", "application/json", TIMEOUT).map_err(|e| e.to_string())?;
         match Format::from_content_type(stream.content_type()) {
             Some(format) => Ok(wire::list(format, &mut stream)),
             None => Err("another content type".into()),
@@ -108,7 +108,7 @@ impl Server {
 }
 
 fn serve(mut stream: TcpStream, answer: &[u8]) -> std::io::Result<()> {
-    stream.set_read_timeout(Some(WITHIN))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     let (mut head, mut byte) = (Vec::new(), [0; 512]);
     while !head.ends_with(b"\r\n\r\n") {
         match stream.read(&mut byte)? {

@@ -49,7 +49,8 @@ fn check(input: &[u8]) -> Result<String, String> {
     Ok(outcome)
 }
 
-/// Encodes a `PartialObjectMetadataList` with three objects. The second has `metadata`; the other two are valid.
+/// Encodes a `PartialObjectMetadataList` with three objects: a valid one, one with the given `metadata`, and another
+/// valid one.
 fn protobuf_list(metadata: &[u8]) -> Vec<u8> {
     let item = |metadata: &[u8]| field(2, &field(1, metadata));
     let list_metadata = field(1, &field(2, b"9"));

@@ -5,8 +5,8 @@
 //! keeps every input with a new outcome, and mutates that further. `cargo test` runs a few hundred cases of each
 //! target, `cargo xtask fuzz` as many as you like.
 //!
-//! A failure report contains the target, the property, the error, and the minimized failing input in hexadecimal. Set
-//! [`Plan::input`] to run that input again.
+//! A failure report contains the target, the property, the error, the minimized failing input, and the command
+//! that runs this input again.
 
 mod dice;
 mod documents;
@@ -56,7 +56,7 @@ impl Memory {
     }
 }
 
-/// All targets of this package. The targets for gc-daemon's flags and HTTP requests are next to their parsers.
+/// All targets of this package. The targets for gc-daemon's own parsers are in gc-daemon/src/fuzz.rs.
 pub const TARGETS: &[Target] = &[
     wire::LIST,
     wire::WATCH,
@@ -89,13 +89,13 @@ pub fn outline(message: &str) -> String {
     outline
 }
 
-/// Returns the message from `words` as an error unless `holds` is true.
+/// Like `assert!`, but returns the message as an error instead of panicking.
 ///
 /// # Errors
 ///
 /// If `holds` is false.
-pub fn ensure(holds: bool, words: impl FnOnce() -> String) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(words()) }
+pub fn ensure(holds: bool, message: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(message()) }
 }
 
 /// Checks that a message is a single line and safe to log.

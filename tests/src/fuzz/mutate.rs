@@ -5,7 +5,7 @@ use crate::simulation::random::Random;
 /// The maximum size of an input. Short inputs can still test the decoders' size limits, because a length prefix can
 /// claim any size.
 const INPUT_BYTES_MAX: usize = 48 << 10;
-/// The maximum number of copies that one mutation inserts, of a part of the input or of an entry of `NESTS`.
+/// How many times one mutation may repeat a part of the input or an entry of `NESTS`.
 const REPEATED_MAX: u32 = 3_000;
 /// Delimiters, control characters and bytes that are invalid in UTF-8.
 const ODD_BYTES: &[u8] =
@@ -95,7 +95,7 @@ fn room(bytes: &[u8], piece: usize) -> u32 {
     u32::try_from(left.checked_div(piece).unwrap_or_default()).unwrap_or_default()
 }
 
-/// A random range, usually a short one.
+/// A random range within `0..length`, usually a short one.
 fn piece(random: &mut Random, length: usize) -> std::ops::Range<usize> {
     let start = random.below(length);
     let most = if random.permille(700) { 16 } else { length };

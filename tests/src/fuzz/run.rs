@@ -14,8 +14,8 @@ use crate::simulation::random::Random;
 
 /// The maximum number of inputs that the fuzzer adds to a target's corpus because their outcome is new.
 const KEPT_MAX: usize = 2_000;
-/// A case fails if it has used more CPU time than this. A case usually takes milliseconds.
-const CASE_WITHIN: Duration = Duration::from_secs(20);
+/// A case that exceeds this limit fails. A case usually takes milliseconds.
+const CASE_CPU_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// The settings of a fuzz run: which targets to run, with which inputs, and for how long.
 #[derive(Clone, Debug)]
@@ -154,7 +154,7 @@ impl<'t> TargetRunner<'t> {
         ))
     }
 
-    /// Runs one case. It fails if the check fails, panics, or needs too much memory or time.
+    /// Runs the target's check once. Returns an error if the check fails, panics, or uses too much memory or CPU time.
     fn attempt(&self, input: &[u8]) -> Result<String, String> {
         let start = cpu_time();
         let mut outcome = Err("the check did not run".to_owned());
@@ -167,7 +167,7 @@ impl<'t> TargetRunner<'t> {
             return Err(format!("{peak_bytes} bytes of memory for {} bytes, {allowed} allowed", input.len()));
         }
         let taken = cpu_time().saturating_sub(start);
-        if outcome.is_ok() && CASE_WITHIN < taken {
+        if outcome.is_ok() && CASE_CPU_TIME_MAX < taken {
             return Err(format!("it took {} s", taken.as_secs()));
         }
         outcome

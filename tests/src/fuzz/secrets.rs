@@ -8,8 +8,8 @@ use super::{Memory, Target, ensure, ensure_one_line, outline};
 
 /// A self-signed certificate and its key. They were created for these tests and are not used anywhere else.
 const IDENTITY: &str = include_str!("identity.pem");
-/// The value of every token, password and environment variable in the kubeconfig corpus. The checks search error
-/// messages and debug output for it.
+/// The value of every token, password and environment variable in the kubeconfig corpus. It must not appear in YAML
+/// errors, or as a token in the debug output of a `Config`.
 const SECRET: &str = "s3cr3ts3cr3t";
 
 const YAML_WORDS: &[&[u8]] = &[

@@ -107,7 +107,7 @@ pub(super) fn ways(bytes: &[u8]) -> Vec<Pieces<'_>> {
     ways
 }
 
-/// Offsets at which to split or truncate `bytes`: twelve pseudo-random offsets, and those of the last ten bytes.
+/// Offsets at which to split or truncate `bytes`: twelve pseudo-random offsets, then the last ten offsets.
 pub(super) fn places(bytes: &[u8]) -> Vec<usize> {
     let sum = bytes.iter().fold(bytes.len(), |sum, b| sum.wrapping_mul(31).wrapping_add(usize::from(*b)));
     let spread = (0..12).map(|n: usize| sum.wrapping_mul(2 * n + 1) >> 7);
@@ -157,8 +157,7 @@ fn check_list(input: &[u8]) -> Result<String, String> {
     }
 }
 
-/// Checks that truncating a list, or appending data to it, never changes the decoded list. Decoding must either fail or
-/// give the same result as for the complete body.
+/// Truncates `body`, and appends data to it. Checks that each variant either fails to decode or decodes to `whole`.
 pub(super) fn never_another_list(format: Format, body: &[u8], whole: &Listed) -> Result<(), String> {
     for at in places(body) {
         let cut = list(format, body.get(..at).unwrap_or_default());

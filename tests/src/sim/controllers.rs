@@ -1,5 +1,5 @@
-//! Simulated controllers that tests need: one that establishes CustomResourceDefinitions and finishes their deletion
-//! (part of kube-apiserver), and the namespace controller (part of kube-controller-manager).
+//! Simulates two controllers: kube-apiserver's CRD controller, which establishes CustomResourceDefinitions and finishes
+//! their deletion, and kube-controller-manager's namespace controller.
 
 use std::sync::Arc;
 
@@ -11,8 +11,8 @@ use super::object;
 use super::registry::{Actor, Part, Registry, Scope};
 use super::resources::{Resource, from_definition};
 
-/// How many times one call of [`Registry::settle`] runs the controllers at most. A write by one controller can create
-/// work for another, for example when a CRD and a namespace with objects of that CRD are deleted together.
+/// The maximum number of times that [`Registry::settle`] runs the controllers. A write by one controller can create
+/// work for the other, for example when a CRD and a namespace with objects of that CRD are deleted together.
 const ROUNDS: usize = 4;
 
 impl Registry {
@@ -71,7 +71,8 @@ impl Registry {
         self.put(actor, definitions, &key, new);
     }
 
-    /// Deletes all objects of a CustomResourceDefinition that is being deleted, then the definition itself.
+    /// Deletes all objects of a terminating CustomResourceDefinition. When none is left, removes the `CLEANUP`
+    /// finalizer, or the whole definition if it has no other finalizer.
     fn finish_definition(&mut self, actor: Actor<'_>, definitions: &Resource, definition: &Arc<Value>) {
         let name = object::name(definition);
         let finalizers = object::finalizers(definition);
@@ -132,7 +133,7 @@ impl Registry {
         });
     }
 
-    /// Deletes an object that was just listed, without options.
+    /// Deletes an object with the default `DeleteOptions`.
     fn delete_any(&mut self, actor: Actor<'_>, resource: &Arc<Resource>, object: &Value) {
         let scope = Scope {
             resource: resource.clone(),
@@ -152,8 +153,8 @@ impl Registry {
         self.state.get(&*self.definitions()?, &resource.qualified()).cloned()
     }
 
-    /// Must be called after each write to `resource`. If a CustomResourceDefinition was written, rebuilds the list of
-    /// custom resources from the established definitions.
+    /// If `resource` is `customresourcedefinitions`, rebuilds the list of custom resources from the established
+    /// definitions. Must be called after each write.
     pub fn definitions_changed(&mut self, resource: &Resource) {
         if resource.custom || resource.plural != "customresourcedefinitions" {
             return;

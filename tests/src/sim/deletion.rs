@@ -1,5 +1,5 @@
-//! DELETE: options, preconditions, the three propagation policies, graceful deletion of pods, and the deletion of
-//! namespaces and CRDs, which wait until their objects are deleted.
+//! Handles DELETE requests: options, preconditions, the three propagation policies and graceful deletion of Pods.
+//! Namespaces and CRDs stay terminating until their objects are deleted.
 
 use std::sync::Arc;
 
@@ -213,8 +213,8 @@ fn check_preconditions(
     Ok(())
 }
 
-/// The finalizers of the object after this DELETE, as in `deletionFinalizersForGarbageCollection`: `orphan` and
-/// `foregroundDeletion` are removed, and the propagation policy's finalizer, if any, is appended.
+/// The finalizers of the object after this DELETE, as in `deletionFinalizersForGarbageCollection`. A propagation
+/// policy in the request overrides an existing `orphan` or `foregroundDeletion` finalizer.
 fn finalizers_for_deletion(resource: &Resource, old: &Value, options: &DeleteOptions) -> Vec<String> {
     let before = object::finalizers(old);
     let mut after: Vec<String> =

@@ -15,7 +15,7 @@ use super::store::State;
 /// The versions of each group, with the preferred one first.
 type Groups = BTreeMap<String, Vec<String>>;
 
-/// `/version`.
+/// The response for `/version`.
 pub(crate) fn version() -> Response {
     Response::json(
         200,
@@ -26,7 +26,7 @@ pub(crate) fn version() -> Response {
     )
 }
 
-/// `/api` (the core group) or `/apis` (all other groups).
+/// The response for `/api` (the core group) or `/apis` (all other groups).
 pub(crate) fn root(state: &State, switches: &Switches, core: bool, accept: &str) -> Response {
     let groups = if switches.empty_discovery { Groups::new() } else { groups(state, switches) };
     if let Some(version) = aggregated_version(accept).filter(|_| switches.aggregated_discovery) {
@@ -59,7 +59,7 @@ pub(crate) fn root(state: &State, switches: &Switches, core: bool, accept: &str)
     Response::json(200, &json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}))
 }
 
-/// `/apis/GROUP`.
+/// The response for `/apis/GROUP`.
 pub(crate) fn group(state: &State, switches: &Switches, group: &str) -> Result<Response, ApiError> {
     let groups = groups(state, switches);
     let versions = groups.get(group).ok_or_else(ApiError::page_not_found)?;
@@ -69,7 +69,7 @@ pub(crate) fn group(state: &State, switches: &Switches, group: &str) -> Result<R
     Ok(Response::json(200, &value))
 }
 
-/// `/api/v1` or `/apis/GROUP/VERSION`.
+/// The response for `/api/v1` or `/apis/GROUP/VERSION`.
 pub(crate) fn resources(state: &State, group: &str, version: &str) -> Result<Response, ApiError> {
     let found: Vec<&Arc<Resource>> =
         state.resources.iter().filter(|r| r.group == group && r.serves(version)).collect();

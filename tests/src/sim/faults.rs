@@ -1,4 +1,4 @@
-//! Simulated failures: rules that replace, cut, delay or truncate responses.
+//! Simulated failures: rules that replace, delay or truncate responses, or cut the connection.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ pub enum Effect {
     /// Returns 404 with a `Status` that names the object, although it may exist (kubernetes/kubernetes#98471). The
     /// request is not carried out.
     NotFound,
-    /// Returns this document with the code 201, for requests that create nothing, such as a TokenReview.
+    /// Returns this document with the code 201, for example to answer a TokenReview. The request is not carried out.
     Json(Value),
     /// Cuts the connection. The request is not carried out.
     CutBefore,
@@ -63,7 +63,7 @@ pub enum Effect {
 }
 
 impl FaultRule {
-    /// Creates a rule that applies to every request to a path.
+    /// Creates a rule that applies to every request whose path matches the pattern `path`.
     pub fn new(path: &str, effect: Effect) -> FaultRule {
         FaultRule { method: None, path: path.into(), user_agent: String::new(), count: None, effect }
     }

@@ -1,4 +1,4 @@
-//! Lists, with pages, continue tokens, and lists of an earlier resourceVersion.
+//! Handles list requests, including pagination and lists at an earlier resourceVersion.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,8 +26,8 @@ struct ListOptions {
 
 /// A decoded continue token.
 struct Token {
-    /// The resourceVersion of all pages. `None` continues with the current state, which is inconsistent with earlier
-    /// pages.
+    /// The resourceVersion of all pages. If `None`, the next page is read from the current state, and may be
+    /// inconsistent with the earlier pages.
     resource_version: Option<u64>,
     /// The last key of the previous page.
     after: String,

@@ -5,8 +5,8 @@
 //! byte. So a simulation can run the server and its clients in one thread, in any order.
 //!
 //! The responses are those of kube-apiserver 1.36. The tests of this package compare them with recorded responses of a
-//! real server. The simulated server has no schemas: it stores each `spec` as it was sent, without validation or
-//! default values. It does not support `managedFields`, server-side apply, YAML, authentication or authorization.
+//! real server. The simulated server has no schemas: it does not validate `spec`, and sets hardly any default
+//! values. It does not support `managedFields`, server-side apply, YAML, authentication or authorization.
 //!
 //! ```
 //! use gc_tests::sim::{ApiServer, Request, Timestamp};
@@ -83,8 +83,8 @@ pub struct Switches {
     pub aggregated_discovery: bool,
     /// Whether discovery returns no resources at all (kubernetes/kubernetes#60037).
     pub empty_discovery: bool,
-    /// Groups, as `group/version`, whose APIService is unavailable. Discovery marks them as stale, and all their
-    /// requests get a 503 response. The groups need not exist.
+    /// Groups, as `group/version`, whose APIService is unavailable. Aggregated discovery marks them as stale, and
+    /// requests for their resources get a 503 response. The groups need not exist.
     pub groups_down: BTreeSet<String>,
     /// Resources, such as `things.example.com`, whose conversion webhook fails. Reads and lists return 500, watches
     /// return 429.
@@ -162,8 +162,8 @@ pub struct ApiServer {
 }
 
 impl ApiServer {
-    /// Creates a server with the namespaces of a new cluster, created in 1970. All UIDs and generated names depend on
-    /// the seed.
+    /// Creates a server with the namespaces of a new cluster. Their creation time is the Unix epoch. The seed
+    /// determines all UIDs and generated names.
     pub fn new(seed: u64) -> ApiServer {
         ApiServer::started_at(seed, Timestamp::UNIX_EPOCH)
     }
@@ -233,7 +233,7 @@ impl ApiServer {
         poll
     }
 
-    /// When this watch sends its next bookmark or times out. `None` if the watch is not open.
+    /// The time at which a watch sends its next bookmark or times out. `None` if the watch is not open.
     pub fn watch_wakes_at(&self, id: WatchId) -> Option<Timestamp> {
         self.watches.get(&id).map(Watch::next_wake)
     }
@@ -302,12 +302,12 @@ impl ApiServer {
         state.find_qualified(resource).map(|r| state.list(r, "")).unwrap_or_default()
     }
 
-    /// All writes, the oldest first. The last 200,000 are kept.
+    /// The last 200,000 writes, the oldest first.
     pub fn writes(&self) -> impl DoubleEndedIterator<Item = &Write> {
         self.registry.writes.iter()
     }
 
-    /// All requests, the oldest first. The last 100,000 are kept.
+    /// The last 100,000 requests, the oldest first.
     pub fn requests(&self) -> impl DoubleEndedIterator<Item = &LogEntry> {
         self.log.iter()
     }

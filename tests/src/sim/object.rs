@@ -88,7 +88,7 @@ pub(crate) fn tidy(object: &mut Value) {
     }
 }
 
-/// Removes duplicates of owner references, like `dedupOwnerReferences` in kube-apiserver.
+/// Removes duplicate owner references, like `dedupOwnerReferences` in kube-apiserver.
 pub(crate) fn drop_repeated_references(object: &mut Value) {
     let Some(references) = meta(object, "ownerReferences").and_then(Value::as_array) else { return };
     let mut unique: Vec<Value> = Vec::new();
@@ -114,15 +114,15 @@ pub(crate) fn same_content(a: &Value, b: &Value) -> bool {
     a == b
 }
 
-/// Whether two objects are equal apart from `metadata`, `apiVersion` and `kind`. If `status_apart` is set, `status` is
-/// a subresource and is ignored too.
-pub(crate) fn same_desired_state(a: &Value, b: &Value, status_apart: bool) -> bool {
+/// Whether two objects are equal apart from `metadata`, `apiVersion` and `kind`. Set `ignore_status` if `status` is a
+/// subresource.
+pub(crate) fn same_desired_state(a: &Value, b: &Value, ignore_status: bool) -> bool {
     let strip = |object: &Value| {
         let mut map = object.as_object().cloned().unwrap_or_default();
         for key in ["metadata", "apiVersion", "kind"] {
             map.remove(key);
         }
-        if status_apart {
+        if ignore_status {
             map.remove("status");
         }
         map

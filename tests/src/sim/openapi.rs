@@ -1,8 +1,8 @@
 //! The OpenAPI v3 documents that kubectl reads: for `kubectl explain`, and to find out whether the server validates
 //! objects itself.
 //!
-//! The documents are generated from the served resources. They describe only the metadata that garbage collection uses,
-//! because the simulator has no schemas. The schema of a custom resource comes from its CRD.
+//! The documents are generated from the served resources. For built-in resources, they describe little more than the
+//! metadata, because the simulator has no schemas. The schema of a custom resource comes from its CRD.
 
 use serde_json::{Map, Value, json};
 
@@ -13,7 +13,7 @@ use super::store::State;
 
 const GVK: &str = "x-kubernetes-group-version-kind";
 
-/// `/openapi/v3`: the paths of all documents, one for each group and version.
+/// The response for `/openapi/v3`: the paths of all documents, one for each group and version.
 pub(crate) fn index(state: &State) -> Response {
     let mut paths = Map::new();
     for resource in &state.resources {
@@ -27,7 +27,7 @@ pub(crate) fn index(state: &State) -> Response {
     Response::json(200, &json!({ "paths": paths }))
 }
 
-/// `/openapi/v3/api/v1` or `/openapi/v3/apis/GROUP/VERSION`.
+/// The response for `/openapi/v3/api/v1` or `/openapi/v3/apis/GROUP/VERSION`.
 pub(crate) fn document(state: &State, group: &str, version: &str) -> Result<Response, ApiError> {
     let mut paths = Map::new();
     let mut schemas = json!({ "ObjectMeta": object_meta(), "OwnerReference": owner_reference() });

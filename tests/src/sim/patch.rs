@@ -79,8 +79,8 @@ impl Patch {
     }
 }
 
-/// Returns the 415 error for an unsupported patch type. Like kube-apiserver, omits `details` for a strategic merge
-/// patch or an apply patch of a custom resource.
+/// Returns the 415 error for an unsupported patch type. Like kube-apiserver, omits `details` if a custom resource gets
+/// a strategic merge patch or an apply patch.
 fn unsupported(resource: &Resource, media_type: &str) -> ApiError {
     const KNOWN: [&str; 2] = ["application/strategic-merge-patch+json", "application/apply-patch+yaml"];
     let details = if resource.custom && KNOWN.contains(&media_type) { Value::Null } else { json!({}) };

@@ -1,4 +1,4 @@
-//! Decodes request bodies in protobuf. Typed clients send them, for example in `kubectl create configmap`.
+//! Decodes protobuf request bodies, which client-go's typed clients send, for example for `kubectl create configmap`.
 //!
 //! Only the fields in [`FIELDS`] are read.
 
@@ -20,7 +20,7 @@ enum Type {
     Number,
     Flag,
     TextMap,
-    /// A map whose values are in base64 in JSON.
+    /// A map of byte strings, which JSON represents in base64.
     BytesMap,
     Message(&'static str),
     Messages(&'static str),

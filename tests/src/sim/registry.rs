@@ -48,7 +48,7 @@ pub(crate) struct Registry {
     /// The delay until a new CRD is established and its resource is served.
     pub establish_delay: jiff::SignedDuration,
     /// The resourceVersion at which the controllers were last idle, and whether the namespace controller was enabled
-    /// then. `None` if new work can appear without a write, for example when `establish_delay` expires.
+    /// then. `settle` does nothing while both are unchanged. `None` makes `settle` run the controllers.
     pub settled_at: Option<(u64, bool)>,
     random: u64,
 }
@@ -183,7 +183,7 @@ impl Registry {
         });
     }
 
-    /// A random UID in canonical form (version 4), from the seed.
+    /// A version 4 UUID that is derived from the seed.
     fn new_uid(&mut self) -> String {
         let high = (self.next_random() & 0xffff_ffff_ffff_0fff) | 0x4000;
         let low = (self.next_random() & 0x3fff_ffff_ffff_ffff) | 0x8000_0000_0000_0000;
@@ -256,7 +256,7 @@ fn check_shape(resource: &Resource, object: &Value) -> Result<(), ApiError> {
     Err(ApiError::bad_request(&message))
 }
 
-/// Defaults the object's namespace to the namespace in the request path. Fails if the two differ.
+/// If the object has no namespace, sets it from the request path. Fails if the object has a different namespace.
 fn check_namespace(scope: &Scope, object: &mut Value) -> Result<(), ApiError> {
     let given = object::meta_text(object, "namespace").to_string();
     let wanted = if scope.resource.namespaced { scope.namespace.as_str() } else { "" };

@@ -18,7 +18,7 @@ pub(crate) struct Form {
     pub shape: Shape,
 }
 
-/// The form in which a response presents objects: complete, as metadata only (one object or a list), or as a table.
+/// What a response contains: complete objects, only the metadata of one object or of a list, or a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
     Full,
@@ -129,8 +129,8 @@ impl Form {
         Response::json(code, status)
     }
 
-    /// Renders `object` as JSON. `columns` selects whether a Table has column definitions, which a watch sends only
-    /// once.
+    /// Renders `object` as JSON. A Table includes its column definitions only if `columns` is true. A watch sends them
+    /// only in its first event.
     pub fn json_object(
         self,
         resource: &Resource,
@@ -149,7 +149,7 @@ impl Form {
         }
     }
 
-    /// The response to a list.
+    /// The response to a list request.
     pub fn list(self, list: &List<'_>, now: Timestamp) -> Result<Response, ApiError> {
         let resource = list.resource;
         if self.shape == Shape::Partial {
@@ -233,8 +233,8 @@ fn json_line(kind: &str, object: &Value) -> Vec<u8> {
     line
 }
 
-/// Converts a stored object to the requested version. For custom resources only `apiVersion` changes, as with the
-/// conversion strategy `None`. For Events in `events.k8s.io`, two fields are also renamed.
+/// Converts a stored object to the requested version. Only `apiVersion` changes, as with the conversion strategy
+/// `None`, except that Events in `events.k8s.io` also have two renamed fields.
 pub(crate) fn full(resource: &Resource, version: &str, object: &Value) -> Value {
     let mut out = object.clone();
     object::set_top(&mut out, "apiVersion", resource.api_version(version).into());
@@ -271,12 +271,12 @@ fn partial(object: &Value) -> Value {
 fn table(objects: &[&Value], metadata: &Value, now: Timestamp, columns: bool) -> Value {
     let column = |name: &str, format: &str| json!({"name": name, "type": "string", "format": format, "description": name, "priority": 0});
     let mut definitions = vec![column("Name", "name"), column("Age", "")];
-    if let Some((name, _)) = objects.first().and_then(|object| own_column(object)) {
+    if let Some((name, _)) = objects.first().and_then(|object| kind_specific_column(object)) {
         definitions.insert(1, column(name, ""));
     }
     let row = |object: &&Value| {
         let mut cells = vec![object::name(object).into(), age(object, now)];
-        if let Some((_, cell)) = own_column(object) {
+        if let Some((_, cell)) = kind_specific_column(object) {
             cells.insert(1, cell);
         }
         json!({"cells": cells, "object": partial(object)})
@@ -288,8 +288,8 @@ fn table(objects: &[&Value], metadata: &Value, now: Timestamp, columns: bool) ->
     })
 }
 
-/// The header and value of the kind-specific column, if this kind has one.
-fn own_column(object: &Value) -> Option<(&'static str, String)> {
+/// Returns the column's header and the object's value in that column.
+fn kind_specific_column(object: &Value) -> Option<(&'static str, String)> {
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
     match (text("/apiVersion"), text("/kind")) {
         ("v1", "ConfigMap" | "Secret") => {
@@ -352,7 +352,7 @@ fn with_meta(object: &Value, write: impl FnOnce(&EncodeMeta<'_>) -> Vec<u8>) -> 
     write(&Parts::of(object).meta())
 }
 
-/// Owns the lists that an [`EncodeMeta`] borrows.
+/// Owns the vectors that an [`EncodeMeta`] borrows.
 struct Parts<'a> {
     object: &'a Value,
     labels: Vec<(&'a str, &'a str)>,

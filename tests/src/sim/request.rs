@@ -50,7 +50,7 @@ pub struct Request {
     pub accept: String,
     /// The header `Content-Type`. If it is empty, the body is JSON.
     pub content_type: String,
-    /// The header `User-Agent`. Fault rules can match it, and the log of writes contains it.
+    /// The header `User-Agent`. Fault rules can match on it, and the server records it with each write.
     pub user_agent: String,
     /// The body; empty if there is none.
     pub body: Vec<u8>,
@@ -129,7 +129,7 @@ impl Request {
         })
     }
 
-    /// Whether a boolean query parameter is set, to anything but `false` or `0`.
+    /// Whether a boolean query parameter is present and has a value other than `false` or `0`.
     pub fn query_flag(&self, key: &str) -> bool {
         self.query(key).is_some_and(|v| v != "false" && v != "0")
     }
@@ -185,8 +185,7 @@ pub struct Response {
     pub body: Body,
     /// How long the HTTP server should delay the response. A fault rule sets this.
     pub delay: Duration,
-    /// After how many bytes of the body the HTTP server should cut the connection, although the headers announce the
-    /// whole body. A fault rule sets this.
+    /// Makes the HTTP server cut the connection after this many bytes of the body. A fault rule sets this.
     pub truncate_after_bytes: Option<usize>,
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-/// What a DELETE without a propagation policy does to the dependents (see the strategies in `pkg/registry`).
+/// What a DELETE without a propagation policy does to the dependents (see `pkg/registry` in Kubernetes).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DefaultPolicy {
     Delete,
@@ -56,17 +56,16 @@ pub(crate) struct Traits {
 }
 
 impl Resource {
-    /// `configmaps`, or `things.example.com` outside the core group.
+    /// The plural name with the group, such as `things.example.com`. In the core group: `configmaps`.
     pub fn qualified(&self) -> String {
         join(&self.plural, &self.group)
     }
 
-    /// `ConfigMap`, or `Thing.example.com` outside the core group.
+    /// The kind with the group, such as `Thing.example.com`. In the core group: `ConfigMap`.
     pub fn qualified_kind(&self) -> String {
         join(&self.kind, &self.group)
     }
 
-    /// `v1`, or `apps/v1`.
     pub fn api_version(&self, version: &str) -> String {
         if self.group.is_empty() { version.into() } else { format!("{}/{version}", self.group) }
     }

@@ -40,7 +40,7 @@ pub(crate) enum Route {
     Unknown,
 }
 
-/// The parsed path of an object or a collection. Missing parts are empty.
+/// The parsed path of an object or a collection. Fields that the path does not contain are empty.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Target {
     pub group: String,
@@ -117,7 +117,7 @@ fn objects(group: &str, version: &str, rest: &[&str]) -> Route {
     })
 }
 
-/// An object or collection request, after its path and headers were validated.
+/// A request for an object or a collection, with a validated path and `Accept` header.
 struct Call<'r> {
     actor: Actor<'r>,
     request: &'r Request,
@@ -143,8 +143,8 @@ impl ApiServer {
     ) -> Result<Response, ApiError> {
         let state = &self.registry.state;
         let Some(resource) = state.find(&target.group, &target.version, &target.plural).cloned() else {
-            // For missing resources, kube-apiserver returns a `Status` in built-in groups, and a plain 404 in groups of
-            // custom resources.
+            // For a resource that is not served, kube-apiserver returns a 404 `Status` in built-in groups, and a
+            // plain-text 404 in all other groups.
             let built_in = state.resources.iter().any(|r| !r.custom && r.group == target.group);
             return Err(if built_in { ApiError::resource_not_served() } else { ApiError::page_not_found() });
         };
@@ -338,7 +338,7 @@ fn part(resource: &Resource, target: &Target) -> Result<Part, ApiError> {
         "" => Ok(Part::Main),
         "status" if resource.traits.status => Ok(Part::Status),
         "finalize" if resource.plural == "namespaces" && !resource.custom => Ok(Part::Finalize),
-        // For a missing subresource of a custom resource, kube-apiserver says that the object does not exist.
+        // If a custom resource has no such subresource, kube-apiserver says that the object does not exist.
         _ if resource.custom => Err(ApiError::not_found(resource, &target.name)),
         _ => Err(ApiError::resource_not_served()),
     }

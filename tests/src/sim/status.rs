@@ -84,7 +84,7 @@ impl ApiError {
         ApiError::status(409, "AlreadyExists", &message, details(resource, name))
     }
 
-    /// A 409 Conflict. `named` selects whether the error mentions the resource, as most do, or its kind.
+    /// A 409 Conflict. Most conflicts name the resource (`configmaps`), but some name the kind (`ConfigMap`).
     pub fn conflict(resource: &Resource, named: Named, name: &str, why: &str) -> ApiError {
         let mut details = details(resource, name);
         let shown = match named {

@@ -10,8 +10,8 @@ use serde_json::Value;
 use super::object;
 use super::resources::{Resource, built_in};
 
-/// How many changes of one resource are kept for watches and lists of earlier versions. Requests for older ones get a
-/// 410 response, as from a kube-apiserver whose watch cache no longer has them.
+/// How many changes the history of one resource holds. A watch or list that needs older changes fails with 410 Gone,
+/// as it does on kube-apiserver.
 pub(crate) const EVENTS_PER_RESOURCE: usize = 20_000;
 /// The capacity of the write log that tests can read. The oldest entries are evicted first. A simulation run has a few
 /// thousand writes.
@@ -30,8 +30,8 @@ pub(crate) struct State {
 pub(crate) struct Store {
     pub objects: BTreeMap<String, Arc<Value>>,
     pub events: VecDeque<Change>,
-    /// The history is compacted up to and including this resourceVersion.
-    pub forgotten: u64,
+    /// `events` no longer contains the changes up to and including this resourceVersion.
+    pub compacted_to: u64,
 }
 
 #[derive(Clone)]
@@ -140,7 +140,7 @@ impl State {
     /// The objects at an earlier resourceVersion. `None` if the changes since then are no longer stored.
     pub fn at_version(&self, resource: &Resource, version: u64) -> Option<BTreeMap<String, Arc<Value>>> {
         let Some(store) = self.stores.get(&resource.store) else { return Some(BTreeMap::new()) };
-        if version < store.forgotten {
+        if version < store.compacted_to {
             return None;
         }
         let mut objects = store.objects.clone();
@@ -157,7 +157,7 @@ impl State {
     pub fn compact(&mut self, version: u64) {
         for resource in self.resources.clone() {
             let store = self.stores.entry(resource.store.clone()).or_default();
-            store.forgotten = store.forgotten.max(version);
+            store.compacted_to = store.compacted_to.max(version);
             store.events.retain(|c| c.resource_version > version);
         }
     }
@@ -168,7 +168,7 @@ impl Store {
         self.events.push_back(change);
         while self.events.len() > EVENTS_PER_RESOURCE {
             if let Some(oldest) = self.events.pop_front() {
-                self.forgotten = oldest.resource_version;
+                self.compacted_to = oldest.resource_version;
             }
         }
     }

@@ -21,8 +21,8 @@ use super::store::{Change, State, in_namespace};
 const DEFAULT_LIFE_S: i64 = 1800;
 /// How long before the end of a watch its last bookmark is sent.
 const BOOKMARK_BEFORE_END: SignedDuration = SignedDuration::from_secs(2);
-/// The maximum number of events in one poll, so that a slow client does not get one huge response. A watch's initial
-/// objects are always sent in full.
+/// The maximum number of events in one poll, so that a slow client does not get one huge response. The limit does not
+/// apply to a watch's initial objects.
 const EVENTS_PER_POLL: usize = 1_000;
 
 /// An event of a watch.
@@ -39,7 +39,8 @@ pub struct WatchEvent {
 pub struct WatchPoll {
     /// The new events.
     pub events: Vec<WatchEvent>,
-    /// The new events, encoded as the client's `Accept` header asks. Empty if the poll did not ask for encoded events.
+    /// The new events, encoded according to the client's `Accept` header. If the caller did not ask for encoded events,
+    /// only an `ERROR` event is encoded.
     pub bytes: Vec<u8>,
     /// Whether the watch has ended.
     pub ended: bool,
@@ -51,8 +52,8 @@ pub(crate) struct Watch {
     form: Form,
     /// The objects that existed when the watch was opened. They are sent as `ADDED` events before any change.
     initial: VecDeque<Arc<Value>>,
-    /// Whether a bookmark must mark the end of the initial objects.
-    marks_end: bool,
+    /// Whether the bookmark that follows the initial objects has yet to be sent.
+    needs_end_bookmark: bool,
     /// Changes after this resourceVersion have not been sent yet.
     seen: u64,
     bookmarks: bool,
@@ -89,7 +90,7 @@ impl Watch {
             selector,
             form,
             initial: VecDeque::new(),
-            marks_end: send_initial == Some(true) && bookmarks,
+            needs_end_bookmark: send_initial == Some(true) && bookmarks,
             seen: if version == 0 || with_initial { state.resource_version } else { version },
             bookmarks,
             bookmark_every: SignedDuration::try_from(bookmark_every).unwrap_or(SignedDuration::MAX),
@@ -113,7 +114,7 @@ impl Watch {
 
     /// Returns a 410 error if changes that this watch has not sent yet were compacted.
     fn expired(&self, state: &State) -> Option<ApiError> {
-        let forgotten = state.stores.get(&self.scope.resource.store)?.forgotten;
+        let forgotten = state.stores.get(&self.scope.resource.store)?.compacted_to;
         (self.seen < forgotten)
             .then(|| ApiError::expired(&format!("too old resource version: {} ({forgotten})", self.seen)))
     }
@@ -157,14 +158,14 @@ impl Watch {
         while let Some(object) = self.initial.pop_front() {
             self.emit(&mut poll, "ADDED", object, now);
         }
-        if self.marks_end {
-            self.marks_end = false;
+        if self.needs_end_bookmark {
+            self.needs_end_bookmark = false;
             self.bookmark(&mut poll, json!({"k8s.io/initial-events-end": "true"}), now);
         }
         self.send_changes(state, latest, &mut poll, now);
         if self.bookmarks && now >= self.next_bookmark && now < self.deadline {
-            // All changes up to `latest` were sent, or concern other resources. A watch that starts at a future
-            // resourceVersion gets no events until the server has reached it, not even bookmarks.
+            // A bookmark says that all changes up to `latest` were sent. So skip it if the poll is full, or if the
+            // watch started at a resourceVersion that the server has not reached yet.
             if poll.events.len() < EVENTS_PER_POLL && self.seen <= latest {
                 self.seen = latest;
                 self.bookmark(&mut poll, Value::Null, now);

@@ -1,19 +1,19 @@
-//! Loads objects from text and prints them as text, one object per line, for tests.
+//! A text format in which tests create and print the server's objects, one object per line.
 //!
 //! ```text
 //! cm/owner @ns
 //! cm/child @ns owners=[cm/owner!] finalizers=[example.com/hold] deleting
 //! ```
 //!
-//! The format is that of gc-graph's fixtures, without `uid=` and `rv=`, because an API server assigns these itself. An
-//! owner can have these marks:
+//! The format is based on gc-graph's fixtures. It has no `uid=` and `rv=`, because the server assigns both. An owner
+//! reference can have these suffixes:
 //!
 //! - `!` sets `blockOwnerDeletion`, `*` sets `controller`.
 //! - `#UID` sets the UID and must come last. Without it, the UID is that of the existing object with this kind and
 //!   name, preferably in the same namespace. If there is none, the name is used as the UID, and the owner reference is
 //!   dangling.
 //!
-//! `foreground` is short for `foregroundDeletion`.
+//! In `finalizers=`, `foreground` is short for `foregroundDeletion`.
 
 use std::fmt::Write as _;
 use std::sync::Arc;

@@ -53,7 +53,7 @@ pub(super) struct Collector {
     pub readers: Vec<Reader>,
     pub findings: VecDeque<Finding>,
     pub workers: Vec<Worker>,
-    /// `None` in simulations without jobs.
+    /// `None` in runs without Jobs.
     pub expirer: Option<TtlController>,
     pub next_look: Duration,
     /// When discovery last ran, successfully or not.
@@ -104,7 +104,7 @@ impl Collector {
             match notice {
                 Notice::Start(id, resource) => {
                     text += &text!(link, "; watches {}", resource.resource);
-                    self.read(id, resource, link);
+                    self.start_reader(id, resource, link);
                 }
                 Notice::End(id, resource) => {
                     text += &text!(link, "; {} is no longer watched", resource.resource);
@@ -130,7 +130,7 @@ impl Collector {
 
     /// Starts a reader for `resource`. If the resource already has a reader, the new one replaces it and takes over its
     /// pending events.
-    fn read(&mut self, id: MonitorId, resource: ApiResource, link: &mut Link) {
+    fn start_reader(&mut self, id: MonitorId, resource: ApiResource, link: &mut Link) {
         self.runs += 1;
         let options = ReflectorOptions { seed: self.setup.seed ^ self.runs, ..self.setup.reflector.clone() };
         let mut reader = Reader::new(resource, id, &options);
@@ -145,8 +145,8 @@ impl Collector {
         }
     }
 
-    /// Whether a watch has lost its chance to detect the last restore. This is the case if the watch has not relisted
-    /// since, and new writes have raised the server's resourceVersion back to the one that the watch last saw.
+    /// Whether a reader can no longer detect the last restore: it has not listed since the restore, and new writes have
+    /// raised the server's resourceVersion back to the one that the reader last saw.
     pub(super) fn is_overtaken(&self, link: &Link) -> bool {
         let version = link.server.resource_version();
         self.readers.iter().any(|reader| {
@@ -161,7 +161,7 @@ impl Collector {
         self.readers.iter_mut().for_each(Reader::server_was_restored);
     }
 
-    /// Names a reader's step, for the trace.
+    /// Returns `what` followed by the reader's resource, for the trace.
     pub(super) fn describe_reader(&self, reader: usize, what: &str, link: &Link) -> String {
         let resource = self.readers.get(reader).map(|reader| reader.resource.resource.as_str());
         text!(link, "{what} {}", resource.unwrap_or_default())
@@ -272,7 +272,7 @@ impl Collector {
     }
 }
 
-/// Round-trips the state through a recording, and asserts that it is unchanged (R5d).
+/// Serializes the state as a recording (R5d), reads it back, and asserts that the copy matches the original.
 fn recorded(state: &State, builder: &GraphBuilder) -> Option<(State, GraphBuilder)> {
     let (start, at) = (Start::new("", state.clone(), builder.clone()), state.now());
     let graph: Vec<Entry> = start.graph().collect();

@@ -41,7 +41,7 @@ impl Deletion {
     ///
     /// # Errors
     ///
-    /// A check of the simulation that failed.
+    /// The first failed check of the simulation.
     pub fn new(seed: u64) -> Result<Option<Deletion>, Violation> {
         let mut world = World::new(seed, &Options { has_faults: false, ..Options::default() }, None);
         world.link.has_malformed = false;
@@ -65,9 +65,7 @@ impl Deletion {
             return Ok(Some(Deletion { world, path, resource, namespace, name, policy: "Background" }));
         }
         let Some(object) = users::any(&world.link, &mut chance) else { return Ok(None) };
-        // An Orphan deletion also removes invalid references from dependents in other namespaces, which can in turn
-        // affect the owner's namespace. The preview ignores other namespaces and cannot predict this. So use the
-        // Background policy for an owner with such dependents.
+        // The preview ignores other namespaces. If an object there references this one, use the Background policy.
         let Object { meta: ObjectMeta { uid, namespace, .. }, .. } = &object;
         let mut others = world.link.truth.objects.values().filter(|it| it.meta.namespace != *namespace);
         let is_named_elsewhere = !namespace.is_empty()
@@ -96,8 +94,8 @@ impl Deletion {
         candidates.map(|(uid, object)| (uid.clone(), describe(object))).collect()
     }
 
-    /// Whether the preview covers `object`. The preview skips objects that are already being deleted. If the deleted
-    /// object is namespaced, the preview also skips objects outside its namespace, whose references to it are invalid.
+    /// Whether the preview covers `object`. The preview skips objects that are already being deleted. For a deletion in
+    /// a namespace, it also skips all objects outside that namespace.
     fn is_candidate(&self, object: &Object) -> bool {
         let is_in_reach = self.namespace.is_empty() || object.meta.namespace == self.namespace;
         !object.meta.being_deleted && is_in_reach
@@ -107,7 +105,7 @@ impl Deletion {
     ///
     /// # Errors
     ///
-    /// A check of the simulation that failed.
+    /// The first failed check of the simulation.
     pub fn run(mut self, order: u64) -> Result<Consequences, Violation> {
         let mut before = self.world.link.truth.objects.clone();
         before.retain(|_, object| self.is_candidate(object));

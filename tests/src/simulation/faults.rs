@@ -12,8 +12,8 @@ use super::users;
 use super::worker::fail_requests;
 use super::world::{Backup, World};
 
-/// Upper limits for how long a starting kube-apiserver serves no custom resources. Each start picks one limit at
-/// random. A real server needs 6 s with 300 CRDs, and more on a busy machine.
+/// Upper limits for the time that a restarted server needs before it serves custom resources. Each restart uses a
+/// random one. A real kube-apiserver needs 6 s with 300 CRDs, and longer on a busy machine.
 const STARTING_MS_MAX: [u32; 4] = [1_000, 8_000, 8_000, 30_000];
 /// The minimum downtime during a restore. It exceeds gc-core's `PROOF_AGE_MAX`, so every earlier proof that an owner is
 /// absent has expired afterwards.
@@ -24,19 +24,19 @@ const RESTORES_MAX: u32 = 3;
 
 /// The share of runs with frequent restores.
 const RESTORE_WORLDS_PERMILLE: u32 = 50;
-/// The cases in [`cause_fault`] that back up and restore the server.
+/// The fault numbers for which [`cause_fault`] backs up and restores the server.
 const BACK_UP_OR_RESTORE: [usize; 2] = [16, 18];
 /// In runs with frequent restores: how long the watch cache of one server stays at the resourceVersion of a backup.
 const BEHIND_AFTER_BACKUP: Duration = Duration::from_secs(60);
 
-/// The number of cases in [`cause_fault`].
-const FAULT_KINDS: usize = 28;
+/// [`cause_fault`] draws a fault number below this limit. Faults with several numbers are more likely.
+const FAULT_NUMBERS: usize = 28;
 
-/// Picks the faults that dominate a run, or none for a uniform mix. Repeating one kind of fault finds different bugs
-/// than mixing them.
+/// Picks two fault numbers that dominate a run. Half of the runs get none, and mix all faults. Repeating a few faults
+/// finds different bugs than mixing all of them.
 pub(super) fn usual_faults(chance: &mut Random) -> Vec<usize> {
     let count = if chance.permille(500) { 2 } else { 0 };
-    (0..count).map(|_| chance.below(FAULT_KINDS)).collect()
+    (0..count).map(|_| chance.below(FAULT_NUMBERS)).collect()
 }
 
 /// Whether a run has frequent restores. Such a run has two servers, one of which lags after each backup. Watches on the
@@ -56,7 +56,7 @@ pub(super) fn expect_restores(world: &mut World<'_>) {
 /// Injects a random fault, preferring the run's `usual_faults`. Returns a description for the trace.
 pub(super) fn cause_fault(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let usual = chance.pick(&world.usual_faults).copied().filter(|_| chance.permille(800));
-    match usual.unwrap_or_else(|| chance.below(FAULT_KINDS)) {
+    match usual.unwrap_or_else(|| chance.below(FAULT_NUMBERS)) {
         0..=2 => Ok(close_watch(world, chance)),
         3 => {
             world.link.server.close_all_watches();
@@ -84,7 +84,7 @@ pub(super) fn cause_fault(world: &mut World<'_>, chance: &mut Random) -> Result<
     }
 }
 
-/// Ends all faults, but does not reinstall deleted CRDs.
+/// Ends the faults, with two exceptions: deleted CRDs stay deleted, and an outage of all servers lasts as planned.
 pub(super) fn clear(world: &mut World<'_>) {
     let switches = &mut world.link.server.switches;
     switches.empty_discovery = false;
@@ -154,9 +154,9 @@ fn starts_for(chance: &mut Random) -> Duration {
     chance.millis(0, max)
 }
 
-/// Starts an Orphan deletion whose dependents the collector cannot see. First breaks the conversion webhook of a custom
-/// kind. Then restarts the collector, which now fails to list that kind. Finally deletes the owner of an object of that
-/// kind with the Orphan policy.
+/// Starts an Orphan deletion whose dependents the collector cannot see. Breaks the conversion webhook of a custom kind
+/// and kills the collector, which cannot list that kind after its restart. Then deletes an owner that has a dependent
+/// of that kind.
 pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let objects = &world.link.truth.objects;
     let mut hidden = Vec::new();
@@ -294,8 +294,8 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
             readers.any(|reader| reader.is_ahead_of(*version))
         }
     };
-    // `is_between`: the collector is paused while a watch is not open or an attempt is running. Skip the restore then,
-    // because the collector would miss it or trust a response from before it (SAFETY.md, "What remains").
+    // Skip the restore if the collector is paused during an attempt, or while one of its watches is not open. The
+    // collector would miss the restore, or trust a response from before the restore (SAFETY.md, "What remains").
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing = collector.workers.iter().all(|worker| worker.job.is_none());

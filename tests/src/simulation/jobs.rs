@@ -18,18 +18,16 @@ use crate::sim::{Request, Write};
 
 /// The share of runs with Jobs.
 const WORLDS_PERMILLE: u32 = 100;
-/// In runs with Jobs: the share of steps that change a Job or the collector's clock, during the storm phase (the first
-/// phase of a run, in which users act and faults are injected).
+/// The share of steps that change a Job or the collector's clock. It applies in runs with Jobs, during the first phase
+/// (see "Storm" in `mod.rs`).
 pub(super) const STEPS_PERMILLE: u32 = 200;
 /// The pool of Job names. It is small, so that names are often reused.
 const NAMES: [&str; 3] = ["j0", "j1", "j2"];
-/// The TTLs that users choose from, in seconds. Most are short enough to expire while faults are still being injected,
-/// which lasts a minute or two.
+/// The TTLs that users choose from, in seconds. Most are short enough to expire while faults are still being injected.
 const TTLS: [i64; 8] = [0, 0, 1, 2, 5, 10, 30, 300];
 /// The possible skews of the collector's clock. Positive means ahead of the server.
 const SKEWS_MS: [i64; 7] = [0, 0, 700, 20_000, 3_600_000, -700, -20_000];
 
-/// Whether the run of a seed has Jobs.
 pub(super) fn has_jobs(seed: u64) -> bool {
     Random::apart(seed, 4).permille(WORLDS_PERMILLE)
 }
@@ -55,11 +53,11 @@ impl Jobs {
         self.versions.get(uid)?.get(resource_version).map(|job| &**job)
     }
 
-    /// After a rollback to a backup, adds the Job versions that were known just before the restore (`now`). They are
-    /// still needed, because watches may have pending events for them.
-    pub(super) fn go_back_from(&mut self, now: Jobs) {
-        self.expired = now.expired;
-        for (uid, versions) in now.versions {
+    /// Adds the Job versions that a restore from a backup has undone. They are still needed, because watches may have
+    /// pending events for them.
+    pub(super) fn go_back_from(&mut self, before_restore: Jobs) {
+        self.expired = before_restore.expired;
+        for (uid, versions) in before_restore.versions {
             let known = self.versions.entry(uid).or_default();
             for (version, job) in versions {
                 known.entry(version).or_insert(job);
@@ -69,7 +67,7 @@ impl Jobs {
 }
 
 /// When the TTL of a Job expires, in Unix milliseconds. `None` if the Job has not finished, or has no finish time or
-/// valid TTL. This deliberately does not use gc-core, so that a bug there cannot hide itself.
+/// valid TTL. This function does not use gc-core, so that the checks cannot share a bug with the code that they check.
 pub(super) fn due_ms(job: &Value) -> Option<i64> {
     let ttl = job.pointer("/spec/ttlSecondsAfterFinished")?.as_i64().filter(|ttl| 0 <= *ttl)?;
     let conditions = job.pointer("/status/conditions")?.as_array()?;
@@ -144,8 +142,8 @@ fn ttl(chance: &mut Random) -> i64 {
     chance.pick(&TTLS).copied().unwrap_or_default()
 }
 
-/// Finishes a Job, like the Job controller. The finish time may be in the future or missing, and the condition may be
-/// false.
+/// Finishes a Job, like the Job controller. Sometimes the finish time is in the future or missing, or the condition has
+/// the status `False`.
 fn finish(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let Some((path, shown)) = any(link, chance) else { return Ok("finds no job to finish".into()) };
     let ahead = match chance.below(12) {

@@ -25,7 +25,7 @@ pub(super) const KINDS: [Kind; 6] = [
     Kind::custom(&["v1"], "Gadget", "gadgets", "gadget", false),
 ];
 
-/// Only simulations with jobs have objects of this kind.
+/// Not in [`KINDS`], because only some runs have Jobs.
 pub(super) static JOB: Kind = Kind::built_in("batch", "Job", "jobs", "job", true);
 
 /// All kinds, including Job.
@@ -58,7 +58,7 @@ impl Kind {
         Kind { group: "example.com", versions, kind, plural, short, namespaced, custom: true }
     }
 
-    /// The kind with this apiVersion and kind, even if it is not served.
+    /// Finds a kind by its apiVersion and name, even if the server does not currently serve it.
     pub(super) fn named(api_version: &str, kind: &str) -> Option<&'static Kind> {
         all_kinds().find(|k| k.kind == kind && k.versions.iter().any(|v| k.api_version(v) == api_version))
     }

@@ -1,6 +1,6 @@
 //! Known garbage collector bugs ("mistakes") that are injected to test the simulation, and the seeds that find them.
 //!
-//! Most mistakes are source edits, so that the shipped gc-core needs no switches for them. `cargo xtask simulate
+//! Mistakes in gc-core are source edits, so that the shipped code needs no switches for them. `cargo xtask simulate
 //! --mistakes` applies all edits to a copy of the workspace, where an environment variable enables one mistake.
 
 use std::collections::BTreeMap;
@@ -23,9 +23,8 @@ pub struct Known {
     /// Checks to ignore. They would fail as soon as the wrong request is sent, and end the run before one of `checks`
     /// can detect the damage that the request causes.
     pub ignored: &'static [Check],
-    /// The seeds to try. The range starts at the seed last known to find the mistake. After a change to the simulation
-    /// or gc-core, the search may take longer; it then prints the new first seed. Rare mistakes need thousands of
-    /// seeds.
+    /// The seeds to try, starting with the one that last found the mistake. After a change to the simulation or
+    /// gc-core, that seed may no longer find it, and a rare mistake can take thousands of seeds to find again.
     pub seeds: Range<u64>,
     /// The checks that are expected to detect the damage. One failed check is enough.
     pub checks: &'static [Check],
@@ -262,7 +261,7 @@ pub const KNOWN: &[Known] = &[
             },
         ],
     ),
-    // Bugs that gc-daemon had before it met the requirements S8, O3 and S9. See "The simulation" in xtask/README.md.
+    // gc-daemon really had the next three bugs (S8, O3, S9). See "The simulation" in xtask/README.md.
     client(
         "DefinitionsIgnored",
         Mistake::DefinitionsIgnored,
@@ -314,7 +313,8 @@ pub const KNOWN: &[Known] = &[
         &[Check::FinalizerLeft, Check::OrphanedTooEarly, Check::LiveOwner, Check::ReferenceRemoved],
         &[Edit::Replace { file: STATE, old: "self.graph_holds_in_any_version(coordinate)", new: "false" }],
     ),
-    // A strategic merge patch removes references by UID, even if a reference that stays has the same UID.
+    // A reference is removed with a strategic merge patch although another reference with the same UID must stay. The
+    // patch removes both.
     core(
         "StrategicTakesAll",
         211..2_000,
@@ -364,8 +364,8 @@ pub const KNOWN: &[Known] = &[
                 }",
         }],
     ),
-    // A decrease of the resourceVersion is never treated as a restore from a backup (S7). So the collector does not
-    // repeat those of its writes that the restore has undone.
+    // A decrease of the resourceVersion is never treated as a restore from a backup (S7). So if a restore undoes the
+    // collector's writes, the collector does not repeat them.
     core(
         "RestoreUnnoticed",
         1_328..30_000,
@@ -403,7 +403,7 @@ pub const KNOWN: &[Known] = &[
         95..2_000,
         &[Check::FinalizerLeft, Check::NoRest, Check::NotCollected],
     ),
-    // Bugs in the TTL controller. Only one seed in ten has Jobs and can find them.
+    // Bugs in the TTL controller. Only runs with Jobs, one in ten, can find these bugs.
     client("ExpireByUid", Mistake::ExpireByUid, 247..2_000, &[Check::ExpiredTooEarly]),
     client("ExpireByName", Mistake::ExpireByName, 247..2_000, &[Check::ExpiredTooEarly]),
     client("ExpireAsObserved", Mistake::ExpireAsObserved, 1..2_000, &[Check::ExpiredTooEarly]),

@@ -62,11 +62,10 @@ pub(super) struct Link {
     pub faults: Random,
     /// The bug, if any, that is injected into the collector's client to test the simulation's checks.
     pub mistake: Option<Mistake>,
-    /// The number of the collector's requests.
+    /// How many requests the collector has sent.
     pub requests: u64,
     /// In-flight requests that may still arrive although their sender has timed out or was killed.
     pub late: Vec<(Request, Cause)>,
-    /// Whether tracing is on.
     pub is_traced: bool,
     /// How often the server was restored from a backup.
     pub restores: u32,
@@ -78,9 +77,9 @@ pub(super) struct Link {
     pub keeps_reads: bool,
     /// The UIDs of existing objects for which the collector has received a false 404. Each object gets at most one.
     pub denied: BTreeSet<String>,
-    /// Requests of the TTL controller that may still arrive, like [`Link::late`].
+    /// Like [`Link::late`], but for the requests of the TTL controller.
     pub late_expiries: Vec<Request>,
-    /// By how much the clock of the collector's machine is ahead of the server's.
+    /// How far the collector's clock is ahead of the server's. Negative if it is behind.
     pub clock_ahead_ms: i64,
     /// Whether users create malformed objects.
     pub has_malformed: bool,
@@ -211,13 +210,13 @@ impl Link {
         self.watches.retain(|_, at| *at != replica);
     }
 
-    /// Sends a request for a user or another controller, without injecting network faults.
+    /// Sends a request on behalf of a user or another controller, without injecting network faults.
     pub(super) fn ask(&mut self, request: &sim::Request) -> Result<Response, Violation> {
         self.server.switches.is_starting = false;
         self.handle(request, None, None)
     }
 
-    /// Sends a request for a worker's delete or orphan attempt, possibly injecting a fault.
+    /// Sends a request of a worker's delete or orphan attempt, possibly injecting a fault.
     pub(super) fn send(&mut self, request: &Request, cause: &Cause) -> Result<Reply, Violation> {
         self.requests += 1;
         let fault = self.draw(matches!(request, Request::Delete { .. } | Request::Patch { .. }));
@@ -316,8 +315,8 @@ impl Link {
             self.requests += 2;
             return Ok(Ok(known));
         }
-        // Only the chosen replica may answer. Otherwise a miss in the discovery cache would behave differently from a
-        // hit. The cache is shared across runs, so a run would then depend on the seeds that ran before it.
+        // Hide the other replicas, so that a cache miss behaves exactly like a hit. All runs in a thread share the
+        // cache, so any difference would make a run depend on the seeds that ran before it.
         let replicas = std::mem::take(&mut self.replicas);
         self.replicas.extend(replicas.get(replica).cloned());
         let answer = self.ask_discovery(VecDeque::from([None, None]));
@@ -426,8 +425,8 @@ impl Link {
     pub(super) fn poll(&mut self, id: WatchId) -> Result<WatchPoll, Violation> {
         let now = self.timestamp();
         self.answer_as(self.watches.get(&id).copied().unwrap_or_default());
-        // When a watch times out, drop its last events only half of the time. Both cases are realistic, because a
-        // paused process may still find these events in its socket buffer.
+        // When a watch times out, drop its last events only half of the time. A real client that was paused may still
+        // find these events in its socket buffer.
         self.server.switches.drops_events_at_end = self.faults.permille(500);
         let poll = self.server.poll_watch_decoded(now, id);
         self.truth.catch_up(&self.server, None)?;

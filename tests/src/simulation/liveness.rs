@@ -26,12 +26,12 @@ pub(super) fn check(collector: &Collector, link: &Link) -> Result<(), Violation>
     check_virtual(collector, &link.truth)
 }
 
-/// Checks that the collector was right to leave `object` in place. A dependent must have an existing owner, unless:
+/// Checks that the collector was right to leave `object` in place. All its owner references must be solid, unless:
 ///
 /// - It has a finalizer of another controller, and is being deleted.
 /// - It is malformed (S9), so the collector does not change it.
-/// - It has an owner reference that can never be resolved (D6) or whose kind is not served (D7), so the collector does
-///   not change it.
+/// - A malformed object blocks its Orphan deletion, or that of one of its owners.
+/// - It has an owner reference that can never be resolved (D6) or whose kind is not served (D7).
 /// - It is in foreground deletion, and one of its blocking dependents stays for one of these reasons. Objects that only
 ///   block each other in a cycle must be deleted.
 fn check_object(truth: &Truth, object: &Object, held: &BTreeSet<&str>) -> Result<(), Violation> {
@@ -124,15 +124,14 @@ fn check_graph(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     }
     let observed: BTreeSet<String> =
         graph.nodes().filter(|node| !node.is_virtual()).map(|node| node.uid().to_string()).collect();
-    match observed.iter().find(|uid| !truth.objects.contains_key(*uid) && is_ours(collector, uid)) {
+    match observed.iter().find(|uid| !truth.objects.contains_key(*uid) && is_simulated(collector, uid)) {
         Some(uid) => Err(Violation::new(Check::Graph, format!("{uid} is not on the server"))),
         None => Ok(()),
     }
 }
 
-/// Whether a node belongs to a simulated kind. The collector also watches CustomResourceDefinitions, which are not
-/// compared.
-fn is_ours(collector: &Collector, uid: &str) -> bool {
+/// The graph also has nodes for CustomResourceDefinitions, which [`check_graph`] must skip.
+fn is_simulated(collector: &Collector, uid: &str) -> bool {
     let node = collector.state.graph().get(&Uid::new(uid));
     node.is_some_and(|node| all_kinds().any(|kind| kind.kind == node.kind()))
 }
@@ -169,8 +168,8 @@ fn differs(collector: &Collector, object: &Object) -> Option<String> {
 }
 
 /// Checks that the graph has not leaked virtual nodes (placeholders for unobserved owners). A virtual node may remain
-/// only if one of its dependents is malformed or has an unresolvable reference, or if all its dependents are being
-/// deleted.
+/// only if one of its dependents is malformed or has an owner that cannot be looked up, or if all its dependents are
+/// being deleted.
 fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     for node in collector.state.graph().nodes().filter(|node| node.is_virtual()) {
         let uid = node.uid().to_string();

@@ -14,10 +14,10 @@ use crate::sim::{INVALID_TEXT, Request};
 const WORLDS_PERMILLE: u32 = 100;
 /// The share of user actions that create a malformed object, in runs that have such objects.
 pub(super) const ACTS_PERMILLE: u32 = 50;
-/// The number of finalizers that makes an object malformed: kube-apiserver accepts this many, but gc-client does not.
+/// A number of finalizers that kube-apiserver accepts, but that is too large for gc-client.
 const FINALIZERS: u32 = 64_000;
 
-/// Whether the run of a seed has malformed objects.
+/// Whether users create malformed objects in the run with this seed.
 pub(super) fn has_malformed(seed: u64) -> bool {
     Random::apart(seed, 6).permille(WORLDS_PERMILLE)
 }

@@ -3,34 +3,34 @@
 //!
 //! A run has four phases:
 //!
-//! 1. *Storm*: users change objects, workers run their steps, watch events arrive in any order between resources,
-//!    requests fail in every way that a network or a server can fail, and the collector is killed and restarted. Safety
-//!    is checked at every write.
+//! 1. *Storm*: users change objects, workers run their steps, events of different resources arrive in any order,
+//!    requests fail with network and server errors, and the collector is killed and restarted. The simulation checks
+//!    the safety of every write.
 //! 2. *Rest*: faults and users stop. Within a limited virtual time, everything that should be deleted must be deleted,
 //!    and the graph must match the server.
 //! 3. *Release*: users remove the finalizers of other controllers. The checks of the second phase are repeated.
-//! 4. *Idle*: nothing happens, and the collector may send only watch and discovery requests.
+//! 4. *Idle*: nothing happens. The garbage collector must start no attempt, write nothing and send few requests.
 //!
 //! # Checks
 //!
 //! The expected state comes from the server's history of writes, never from the collector's graph:
 //!
-//! - A reference is *solid* if the server has an object with this UID and name, the apiVersion and kind are served, the
-//!   owner is in the dependent's namespace or cluster-scoped, and it is neither *waiting* (being deleted with
-//!   `foregroundDeletion` and without `orphan`) nor *orphaning* (being deleted with `orphan`).
-//! - The collector may delete an object if it had owner references at that version, and each owner was absent or
+//! - An owner is *absent* if no object of the referenced kind has its name and UID, in the dependent's namespace or at
+//!   cluster scope. It is *waiting* if it is being deleted with `foregroundDeletion` and without `orphan`, and
+//!   *orphaning* if it is being deleted with `orphan`.
+//! - The collector may delete an object if the deleted version had owner references, and each owner was absent or
 //!   waiting. An absent owner must be absent at the time of the write. A waiting owner must have been waiting during
 //!   the attempt or up to 50 ms before it, because dependents may share one read of their owner for that long. The
 //!   resourceVersion in the DELETE guarantees that the references have not changed, but the owner may have changed
 //!   after it was read.
-//! - The collector must never delete an object if one of its owners is orphaning or cannot be resolved. The same
-//!   applies if this collector process has completed the Orphan deletion of one of the owners.
+//! - The collector must never delete an object if one of its owners is orphaning or cannot be resolved.
 //! - It removes `foregroundDeletion` from an owner only if no dependent observed in a list or watch blocks the owner.
 //!   In the first 30 s after the collector starts, unobserved dependents count too.
 //! - It removes `orphan` from an owner only if no dependent references the owner. Unobserved dependents count too, if
 //!   the collector can know that their kind exists. References that were written after the deletion of the owner began
 //!   do not count, because no collector can reliably see them in time.
-//! - It never deletes a dependent of an owner that was deleted with the Orphan policy, not even after a restart.
+//! - It never deletes a dependent of an owner whose Orphan deletion it has completed. After a restart, this applies
+//!   only to references that were written before that deletion began.
 //! - It never writes to a malformed object.
 //!
 //! # Servers
@@ -43,13 +43,13 @@
 //!
 //! # Jobs
 //!
-//! One run in ten has Jobs. They use a separate random generator, so they do not affect other runs. Users create Jobs,
+//! One run in ten has Jobs. They use a separate random generator, so the other runs are unaffected. Users create Jobs,
 //! finish them (sometimes with a future or missing finish time), change their TTLs, and recreate them under the same
 //! names. The collector's clock is skewed by up to an hour, and jumps. The TTL controller has a separate user agent,
 //! and these rules:
 //!
-//! - It may only begin the deletion of a Job that has finished, and whose TTL has expired by the server's clock,
-//!   according to the version on the server at that time.
+//! - Its only allowed write starts the deletion of a finished Job whose TTL has expired. The check uses the server's
+//!   clock, and the version of the Job at the time of the write.
 //! - At rest, no finished Job with an expired TTL is left, unless it is being deleted.
 //!
 //! For the garbage collector, a Job is an object like any other.
@@ -58,21 +58,21 @@
 //!
 //! A server may return a spurious 404 for an existing object, but only once per object, and only after the collector
 //! has observed the object. A stale watch cache answers only reads with `resourceVersion=0`; other reads are quorum
-//! reads. The collector may be paused at any time (SIGSTOP). A restore can happen during a pause, unless the collector
-//! is between a list and its watch, or has a request in flight.
+//! reads. The collector may be paused at any time (SIGSTOP). A restore can happen during a pause, but only if every
+//! watch is open and no attempt is running.
 //!
 //! # Restores from a backup
 //!
 //! When the server is restored (S7), the expected state is rolled back too. Connections end, and the server is down
 //! until every proof that an owner is absent has expired. Requests that are in flight fail, except that sometimes reads
-//! wait for the restored server. A decision that is based on a read from before the restore is an error, with three
-//! exceptions:
+//! wait for the restored server. A decision that is based on a read from before the restore is an error. Three cases
+//! are allowed or avoided:
 //!
 //! - The collector may continue an orphaning that the restore has undone, because this deletes nothing.
 //! - A restore may undo writes that no watch has delivered, for example the collector's own last writes. No collector
 //!   can detect this, so the simulation skips such restores.
 //! - A collector cannot detect a restore if new writes raise the resourceVersion above the last version it has seen. So
-//!   users write nothing until every watch has checked the server. If the collector's own writes raise the
+//!   users write nothing until every resource is listed again. If the collector's own writes raise the
 //!   resourceVersion that far, the run ends early. If the restore bumps the resourceVersion and compacts the history,
 //!   as etcd's documentation recommends, every watch relists anyway.
 //!
@@ -121,7 +121,7 @@ use world::World;
 pub struct Options {
     /// The maximum number of steps in the storm phase, in which users act and faults are injected.
     pub steps_max: u32,
-    /// The maximum number of objects at the start.
+    /// The maximum number of objects at the start, not counting Jobs.
     pub objects_max: u32,
     /// The indices of the disturbances (user actions and faults) to skip.
     pub skip: BTreeSet<u32>,
@@ -132,7 +132,7 @@ pub struct Options {
     pub mistake: Option<Mistake>,
     /// Checks to ignore, to test that other checks find the same mistake.
     pub ignored: BTreeSet<Check>,
-    /// How long the idle phase lasts. The default is an hour in one run in ten, and otherwise three minutes.
+    /// How long the idle phase lasts. By default it lasts three minutes, but one run in ten idles for an hour.
     pub idle: Option<Duration>,
 }
 
@@ -150,7 +150,7 @@ impl Default for Options {
     }
 }
 
-/// A bug that can be injected into the code that connects gc-core to API servers. [`KNOWN`] also has bugs for gc-core.
+/// A bug that the simulation can inject without editing gc-core. [`KNOWN`] also lists bugs that need such an edit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
     /// A DELETE has only the UID as a precondition.
@@ -207,7 +207,7 @@ pub struct Failure {
     pub seed: u64,
     /// The failed check, and what happened.
     pub violation: Violation,
-    /// The step in which the check failed.
+    /// The step in which the check failed, or 0 after a panic.
     pub step: u64,
     /// The number of disturbances (user actions and faults) before the check failed.
     pub disturbances: u32,

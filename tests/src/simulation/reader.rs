@@ -98,7 +98,7 @@ impl Reader {
         self.restores_at_last_list == link.restores
     }
 
-    /// When the reader can do its next step. `None` while it has [`CHANGES_MAX`] undelivered events.
+    /// When the reader can take its next step. `None` while it has [`CHANGES_MAX`] undelivered events.
     pub(super) fn next_step_at(&self, link: &Link) -> Option<Duration> {
         if self.changes.len() >= CHANGES_MAX {
             return None;
@@ -130,7 +130,7 @@ impl Reader {
         }
     }
 
-    /// Does one step: ends a wait, sends a request, or receives events.
+    /// Takes one step: starts a wait, sends a request, or receives events.
     pub(super) fn act(&mut self, link: &mut Link) -> Result<String, Violation> {
         if let Activity::Watching { id, began, .. } = self.activity {
             return self.receive_events(link, id, began);
@@ -285,7 +285,7 @@ fn wire_event(
     })
 }
 
-/// The query of a request, for a trace.
+/// The query string of `path`, for the trace.
 fn query(path: &str) -> &str {
     path.split_once('?').map_or(path, |(_, query)| query)
 }

@@ -47,7 +47,7 @@ impl Search {
         }
     }
 
-    /// Uses a binary search to lower `steps_max` as far as the run still fails.
+    /// Runs a binary search for the lowest `steps_max` with which the run still fails.
     fn fewer_steps(&mut self) {
         let most = u32::try_from(self.failure.step).unwrap_or(u32::MAX).min(self.best.steps_max);
         let (mut fails, mut holds) = (most, 0);

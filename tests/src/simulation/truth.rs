@@ -1,7 +1,6 @@
 //! The expected state, derived from the server's history of writes, and the checks of the collector's writes.
 //!
-//! Nothing here depends on the collector's graph or watches. So the checks also cover objects that are wrongly missing
-//! from the graph.
+//! The checks never read the collector's graph, so they also cover objects that are wrongly missing from it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -44,9 +43,9 @@ pub enum Check {
     Finalizers,
     /// A reference to an existing owner was removed.
     ReferenceRemoved,
-    /// A request has no UID or resourceVersion as a precondition.
+    /// A DELETE or PATCH lacks a required precondition: the UID or the resourceVersion.
     Precondition,
-    /// The collector wrote something that it must never write.
+    /// The collector made a forbidden write that no other check covers, for example to a CRD.
     OtherWrite,
     /// An object that should have been deleted still exists.
     NotCollected,
@@ -56,7 +55,7 @@ pub enum Check {
     ReferenceLeft,
     /// A Job was deleted although it had not finished, had no TTL, or its TTL had not expired.
     ExpiredTooEarly,
-    /// A job whose TTL has expired still exists.
+    /// A Job whose TTL has expired still exists.
     ExpiredLeft,
     /// The collector never finishes its work.
     NoRest,
@@ -64,7 +63,7 @@ pub enum Check {
     Graph,
     /// The graph has leaked a virtual node (a placeholder for an owner that was not observed).
     VirtualLeft,
-    /// The collector sends too many requests while the cluster is idle.
+    /// In an idle cluster, the collector starts an attempt, writes, or sends too many requests.
     Idle,
     /// The program panicked.
     Panic,
@@ -90,7 +89,7 @@ impl Violation {
 pub(super) struct Object {
     pub kind: &'static Kind,
     pub meta: ObjectMeta,
-    /// The object cannot be read in full (S9). It exists and blocks its owners, but the collector must not change it.
+    /// Whether gc-client cannot decode the whole object (S9). It still blocks its owners, but must not be changed.
     pub is_malformed: bool,
 }
 
@@ -155,8 +154,7 @@ pub(super) enum Owner {
 /// Identifies the attempt and the kind of request behind a write by the collector.
 #[derive(Clone, Debug)]
 pub(super) struct Cause {
-    /// The step in which the attempt began. The attempt must not rely on earlier reads, unless they proved that an
-    /// owner is absent.
+    /// The step in which the attempt began. See `Truth::waited`.
     pub since: u64,
     /// The number of the collector process that sent the request. Each restart increments this number.
     pub life: u32,
@@ -200,7 +198,7 @@ pub(super) struct Truth {
     began: Vec<Duration>,
     /// The number of objects that the collector has deleted.
     pub deleted: u64,
-    /// How often the collector was started.
+    /// The number of the current collector process, as in `Cause::life`.
     pub life: u32,
     /// Checks whose failures are ignored.
     ignored: BTreeSet<Check>,
@@ -277,7 +275,7 @@ impl Truth {
         self.shown.contains_key(uid)
     }
 
-    /// Checks and applies the server's new writes. Writes by the collector are attributed to `cause`.
+    /// Checks and applies the server's new writes. `cause` describes the collector's request, if there is one.
     pub(super) fn catch_up(&mut self, server: &ApiServer, cause: Option<&Cause>) -> Result<(), Violation> {
         for write in server.writes().skip(self.writes_seen) {
             self.writes_seen += 1;
@@ -582,8 +580,7 @@ impl Truth {
         }
     }
 
-    /// Checks that a patch does not remove `finalizer` from an owner too early, while the owner still has a dependent
-    /// that it must wait for.
+    /// Checks that `patch` does not remove `finalizer` while the owner must still wait for a dependent.
     pub(super) fn judge_release(
         &self,
         owner_uid: &str,
@@ -659,7 +656,7 @@ impl Truth {
         is_expected.then_some((Check::OrphanedBeforeShown, "names it, which no watch has shown"))
     }
 
-    /// Whether the collector has orphaned the dependents of the owner `uid`.
+    /// Whether the collector has completed the Orphan deletion of the owner `uid`.
     pub(super) fn was_orphaned(&self, uid: &str) -> bool {
         self.orphaned.get(uid).is_some_and(|o| o.since <= self.step)
     }

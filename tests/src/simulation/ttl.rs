@@ -29,7 +29,7 @@ const TICK: Duration = Duration::from_secs(5);
 pub(super) struct TtlController {
     engine: Engine,
     profile: Arc<Profile>,
-    /// The fields that the controller reads from a job.
+    /// The fields that the controller reads from a Job.
     fields: Fields,
     resource: Arc<ApiResource>,
     workers: Vec<Option<Running>>,
@@ -56,7 +56,7 @@ impl TtlController {
         Some(TtlController { engine, profile, fields, resource, workers, last_clock_read: (now, 0) })
     }
 
-    /// Handles an event from the watch of jobs.
+    /// Handles an event from the watch of Jobs.
     pub(super) fn handle_event(&mut self, link: &Link, event: &WatchEvent<MetaBatch>) {
         let now_ms = link.clock_ms();
         match event {
@@ -84,7 +84,7 @@ impl TtlController {
         }
     }
 
-    /// Stops the controller, because jobs are no longer served.
+    /// Stops the controller, because Jobs are no longer served.
     pub(super) fn stop(&mut self) {
         self.engine.stop();
     }
@@ -93,7 +93,7 @@ impl TtlController {
     /// be reread after a jump.
     pub(super) fn moves(&self, link: &Link) -> (Vec<usize>, Duration) {
         let due = self.engine.next_due_ms().map_or(Duration::MAX, |due_ms| link.at_clock(due_ms));
-        // Wake up to reread the clock only if the clock has jumped. Without a jump, rereading it would change nothing.
+        // Rereading the clock changes nothing unless it has jumped, so the simulation skips the other ticks.
         let has_jumped = self.last_clock_read.1 != link.clock_ahead_ms;
         let tick = if has_jumped { self.last_clock_read.0 + TICK } else { Duration::MAX };
         let wake = due.min(tick.max(link.now));
@@ -116,12 +116,12 @@ impl TtlController {
         self.workers.iter().enumerate().filter(move |(_, job)| has_sent(job)).map(|(number, _)| number)
     }
 
-    /// Whether no attempt is running, and no job waits for its TTL.
+    /// Whether no attempt is running, and no Job waits for its TTL.
     pub(super) fn is_settled(&self) -> bool {
         self.under_way().next().is_none() && self.engine.jobs().all(|(job, ..)| job.due_ms.is_none())
     }
 
-    /// The remaining jobs, for the error message if the collector never finishes its work.
+    /// Describes the Jobs that the engine still tracks, for the message of a `Check::NoRest` failure.
     pub(super) fn describe_unfinished_work(&self) -> String {
         let shown = self.engine.jobs().map(|(job, stage, at_ms)| format!("{job} {stage:?} at {at_ms}"));
         shown.collect::<Vec<_>>().join(", ")
@@ -209,7 +209,7 @@ impl TtlController {
         }
     }
 
-    /// Converts an HTTP response to a `Reply`, as gc-client does. `None` means a timeout.
+    /// Converts an HTTP response to a `Reply`, as gc-client does. `response` is `None` after a timeout.
     fn reply(&self, request: &Request, response: Option<Response>, link: &Link) -> Reply {
         let Some(response) = response else { return Reply::Failed("no answer in time".into()) };
         match (request, response.code) {
@@ -238,7 +238,7 @@ impl TtlController {
         }
     }
 
-    /// Deletes a job without reading it first ([`Mistake::ExpireAsObserved`]).
+    /// Deletes a Job without reading it first ([`Mistake::ExpireAsObserved`]).
     fn expire_as_observed(&mut self, due: &Job, link: &mut Link) -> Result<String, Violation> {
         let target = gc_core::Target {
             resource: self.resource.clone(),

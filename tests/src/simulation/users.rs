@@ -153,7 +153,7 @@ pub(super) fn any(link: &Link, chance: &mut Random) -> Option<Object> {
     link.truth.objects.values().nth(chance.below(count)).cloned()
 }
 
-/// The owner of a random object.
+/// Picks a random object, then one of its owners. Returns `None` if it has none, or that owner does not exist.
 fn any_owner(link: &Link, chance: &mut Random) -> Option<Object> {
     let dependent = any(link, chance)?;
     let reference = chance.pick(&dependent.meta.owner_references)?;

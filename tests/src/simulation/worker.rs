@@ -27,15 +27,14 @@ pub(super) struct Job {
     since: u64,
     attempt: Attempt,
     pub traffic: Traffic,
-    /// Whether this attempt is reading an owner, or waiting for another worker's read of it.
-    owner: Owner,
+    owner: OwnerRead,
     /// In an orphan attempt: the concurrent operations that each remove the owner reference from one dependent.
     pub releases: Vec<Release>,
 }
 
 /// An attempt's role in reading an owner. As in gc-daemon, workers that need the same owner share one read.
 #[derive(Debug)]
-enum Owner {
+enum OwnerRead {
     None,
     Reads(Target),
     WaitsFor(Target),
@@ -65,9 +64,9 @@ pub(super) enum Traffic {
 }
 
 impl Traffic {
-    /// Sends a request. As in gc-daemon, writes fail while collection is paused. During an outage, the request fails at
-    /// once, unless it is a read and `Link::keeps_reads` is set. With a real server, a write may hang too; see "What
-    /// remains" in SAFETY.md.
+    /// Sends a request. As in gc-daemon, a write fails while the graph builder allows no attempts (S7). During an
+    /// outage, the request fails at once, unless it is a read and `Link::keeps_reads` is set. With a real server, a
+    /// write may hang too; see "What remains" in SAFETY.md.
     fn send(request: Request, collector: &Collector, link: &mut Link) -> Traffic {
         let is_read = matches!(request, Request::Read(_));
         if !is_read && !collector.builder.is_collecting() {
@@ -91,10 +90,11 @@ impl Worker {
     }
 
     fn reads(&self, owner: &Target) -> bool {
-        self.job.as_ref().is_some_and(|job| matches!(&job.owner, Owner::Reads(read) if read == owner))
+        self.job.as_ref().is_some_and(|job| matches!(&job.owner, OwnerRead::Reads(read) if read == owner))
     }
 
-    /// Whether the worker has a request in flight, which the server can handle even while the collector is paused.
+    /// Whether the worker has a request that can reach the server while the collector is paused. Requests in
+    /// `Job::releases` do not count.
     pub(super) fn has_sent(&self) -> bool {
         let job = self.job.as_ref().filter(|job| job.releases.is_empty());
         job.is_some_and(|job| matches!(job.traffic, Traffic::Sent(_)))
@@ -109,7 +109,7 @@ impl Worker {
     }
 
     /// The requests that may still reach the server after the collector was killed.
-    pub(super) fn under_way(self, life: u32) -> Vec<(Request, Cause)> {
+    pub(super) fn into_sent_requests(self, life: u32) -> Vec<(Request, Cause)> {
         let Some(job) = self.job else { return Vec::new() };
         let mut sent = Vec::new();
         let since = job.since;
@@ -202,7 +202,7 @@ impl Job {
         } else {
             Attempt::Delete(Box::new(DeleteAttempt::new(uid.clone())))
         };
-        Job { uid, since, attempt, traffic: Traffic::None, owner: Owner::None, releases: Vec::new() }
+        Job { uid, since, attempt, traffic: Traffic::None, owner: OwnerRead::None, releases: Vec::new() }
     }
 
     fn cause(&self, request: &Request, life: u32) -> Cause {
@@ -242,7 +242,7 @@ impl Job {
         };
         self.check(&request, link)?;
         self.owner = self.reading_or_waiting(&request, collector);
-        if let Owner::WaitsFor(owner) = &self.owner {
+        if let OwnerRead::WaitsFor(owner) = &self.owner {
             return Ok(StepResult::Step(text!(link, "lets another read {owner}")));
         }
         let text = text!(link, "sends {}", show_request(&request));
@@ -252,23 +252,23 @@ impl Job {
 
     /// Decides whether to read the owner or to wait for another worker's read. An attempt that has already waited reads
     /// the owner itself, because the other worker's read gave no usable result.
-    fn reading_or_waiting(&self, request: &Request, collector: &Collector) -> Owner {
+    fn reading_or_waiting(&self, request: &Request, collector: &Collector) -> OwnerRead {
         match (&self.attempt, request) {
             (Attempt::Delete(attempt), Request::Read(owner)) if attempt.reads_owner() => {
-                let has_waited = matches!(self.owner, Owner::WaitsFor(_));
+                let has_waited = matches!(self.owner, OwnerRead::WaitsFor(_));
                 let is_read = || collector.workers.iter().any(|other| other.reads(owner));
                 if !has_waited && is_read() {
-                    Owner::WaitsFor(owner.clone())
+                    OwnerRead::WaitsFor(owner.clone())
                 } else {
-                    Owner::Reads(owner.clone())
+                    OwnerRead::Reads(owner.clone())
                 }
             }
-            _ => Owner::None,
+            _ => OwnerRead::None,
         }
     }
 
     fn waits_for(&self, other: &Worker) -> bool {
-        matches!(&self.owner, Owner::WaitsFor(owner) if other.reads(owner))
+        matches!(&self.owner, OwnerRead::WaitsFor(owner) if other.reads(owner))
     }
 
     /// Checks a request before it is sent: a write must have preconditions, and must not remove a finalizer too early.
@@ -289,7 +289,7 @@ impl Job {
         Ok(())
     }
 
-    /// Runs the next step of removing the owner reference from one of the dependents.
+    /// Advances a random entry of `releases` by one step.
     fn release(
         &mut self,
         collector: &mut Collector,

@@ -15,12 +15,12 @@ use super::worker::{self, Worker};
 use super::{Failure, Mistake, Options, Report, Trace, faults, liveness, users};
 use crate::sim::{ApiServer, Snapshot};
 
-/// The deadline for finishing all work after the last fault, in virtual time. An item that failed throughout the fault
-/// injection phase backs off for up to 1,000 s (client-go's limit), and a cascade may have several such items in a row.
+/// The deadline for finishing all work after the last fault, in virtual time. An item that failed throughout the storm
+/// phase backs off for up to 1,000 s (client-go's limit), and a cascade may have several such items in a row.
 const REST_WITHIN: Duration = Duration::from_secs(3_600);
 /// The step limit for finishing all work. It detects endless loops in which no virtual time passes.
 const REST_STEPS_MAX: u64 = 200_000;
-/// The interval at which an idle collector runs discovery. Each run sends two requests.
+/// The interval at which an idle collector runs discovery. Each discovery sends two requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
 /// How many requests an idle collector may send per watch timeout, for all watches together. Each of the 7 watches
@@ -58,7 +58,7 @@ pub(super) struct World<'t> {
     jobs: Option<Random>,
     /// The collector's process is paused (SIGSTOP) until this time. Its in-flight requests still arrive.
     pub paused_until: Duration,
-    /// When the last fault ended.
+    /// When the storm phase ended.
     calm_since: Duration,
     step: u64,
     /// Whether a restore became undetectable, because the collector's writes raised the resourceVersion to a value that
@@ -190,8 +190,8 @@ impl<'t> World<'t> {
         self.idle()
     }
 
-    /// Runs for up to four minutes without user actions, while existing faults persist and requests keep failing. Half
-    /// of the time, first starts an Orphan deletion whose dependents the collector cannot list.
+    /// Runs for up to four minutes without user actions, while existing faults persist and requests keep failing. In
+    /// half of the cases, a user first starts an Orphan deletion whose dependents the collector cannot list.
     fn run_without_users(&mut self) -> Result<(), Violation> {
         if self.chance.permille(500) {
             let mut chance = Random::apart(self.seed, 1_000 + u64::from(self.disturbances));
@@ -251,7 +251,7 @@ impl<'t> World<'t> {
         }
     }
 
-    /// Runs a disturbance, unless its number is in [`Options::skip`].
+    /// Runs a disturbance (a user action or a fault), unless its number is in [`Options::skip`].
     fn disturb(
         &mut self,
         act: impl FnOnce(&mut World<'t>) -> Result<String, Violation>,
@@ -369,7 +369,7 @@ impl<'t> World<'t> {
         let (link, chance) = (&mut self.link, &mut self.chance);
         if let Move::Late(at) = chosen {
             let (request, cause) = link.late.swap_remove(at);
-            // Drop 30% of the delayed requests, as if they were lost in transit.
+            // 70% of the delayed requests arrive. The others are lost in transit.
             if chance.permille(700) {
                 let reply = link.arrive_late(&request, &cause)?;
                 let text =
@@ -427,7 +427,7 @@ impl<'t> World<'t> {
             .late_expiries
             .extend(collector.expirer.into_iter().flat_map(TtlController::into_sent_requests));
         for worker in collector.workers {
-            self.link.late.extend(worker.under_way(self.link.truth.life));
+            self.link.late.extend(worker.into_sent_requests(self.link.truth.life));
         }
         self.start_at = self.link.now + self.chance.millis(0, 10_000);
         self.paused_until = Duration::ZERO;
@@ -500,7 +500,7 @@ impl<'t> World<'t> {
         )
     }
 
-    /// Checks that the collector sends only watch and discovery requests while nothing happens.
+    /// Checks that an idle collector starts no delete or orphan attempt, writes nothing, and sends few requests.
     fn idle(&mut self) -> Result<(), Violation> {
         // First wait for the next discovery, because it requeues objects that wait for their owner's kind to be served.
         // That work must not count as activity in an idle cluster.

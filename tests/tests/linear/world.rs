@@ -228,7 +228,7 @@ impl World {
         Reply::Object(live)
     }
 
-    /// Updates the version of an object after a write, or removes the object, and sends the watch event.
+    /// Gives the object a new version, removes it if it is terminating without finalizers, and sends the watch event.
     fn record_write(&mut self, number: usize) {
         self.version += 1;
         let object = &mut self.objects[number];

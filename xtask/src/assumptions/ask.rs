@@ -14,11 +14,10 @@ use crate::poll::{Poll, eventually};
 
 /// The maximum number of tries for a write request that the server answers with 504 (timeout).
 const TRIES_MAX: usize = 3;
-/// The timeout of a GET request, and the time for which `list` retries. It exceeds the 3 s that an API server waits for
-/// a stale watch cache.
-const WITHIN: Duration = Duration::from_secs(10);
-/// The read timeout of a watch. It is short, so that the caller can check its deadline.
-const EVENT_WITHIN: Duration = Duration::from_secs(1);
+/// Longer than the 3 s that an API server waits for a stale watch cache. `list` also retries for this long.
+const GET_TIMEOUT: Duration = Duration::from_secs(10);
+/// Short, so that the caller of `Watch::next` can check its own deadline between events.
+const WATCH_READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 const JSON: &str = "application/json";
 const MERGE_PATCH: &str = "application/merge-patch+json";
@@ -30,7 +29,7 @@ pub enum Reply {
     Ok(Value),
     /// The server responded with an error status.
     Refused(Box<Status>),
-    /// No complete answer. The server may or may not have acted.
+    /// No complete response arrived, or every try timed out with 504. The server may or may not have acted.
     NoAnswer(String),
 }
 
@@ -82,21 +81,21 @@ impl fmt::Display for Reply {
 
 /// Lists a collection. Retries on 429, which a server returns while it initializes the resource's watch cache.
 pub fn list(api: &Api, collection: &str) -> Result<Value, Failure> {
-    eventually(&format!("a list of {collection}"), WITHIN, || match get(api, collection) {
+    eventually(&format!("a list of {collection}"), GET_TIMEOUT, || match get(api, collection) {
         Reply::Ok(list) => Ok(Poll::Done(list)),
         reply if reply.is_refused_with(&[429]) => Ok(Poll::NotYet(reply.to_string())),
         reply => Err(Failure::new(format!("{collection}: {reply}"))),
     })
 }
 
-/// Sends a GET once.
+/// Sends a GET request, without retries.
 pub fn get(api: &Api, path: &str) -> Reply {
     get_as(api, path, JSON)
 }
 
 /// Like [`get`], with `accept` as the `Accept` header.
 pub fn get_as(api: &Api, path: &str, accept: &str) -> Reply {
-    let mut stream = match api.client().open(path, accept, WITHIN) {
+    let mut stream = match api.client().open(path, accept, GET_TIMEOUT) {
         Ok(stream) => stream,
         Err(Error::Status(status)) => return Reply::Refused(status),
         Err(error) => return Reply::NoAnswer(error.to_string()),
@@ -172,8 +171,7 @@ pub fn version_of(object: &Value) -> u64 {
 /// An open watch.
 pub struct Watch {
     stream: Stream,
-    /// Received bytes that are not parsed yet.
-    line: Vec<u8>,
+    unparsed: Vec<u8>,
 }
 
 /// The result of waiting for a watch event.
@@ -194,23 +192,23 @@ impl Watch {
     pub fn open(api: &Api, collection: &str, from: u64, timeout_s: u64) -> Result<Watch, Error> {
         let query = format!("watch=true&allowWatchBookmarks=true&resourceVersion={from}");
         let path = format!("{collection}?{query}&timeoutSeconds={timeout_s}");
-        let stream = api.client().open_watch(&path, JSON, EVENT_WITHIN)?;
-        Ok(Watch { stream, line: Vec::new() })
+        let stream = api.client().open_watch(&path, JSON, WATCH_READ_TIMEOUT)?;
+        Ok(Watch { stream, unparsed: Vec::new() })
     }
 
     /// Waits for the next event, at most a second.
     pub fn next(&mut self) -> Next {
         loop {
-            if let Some(end) = self.line.iter().position(|byte| *byte == b'\n') {
-                let event = parse(&self.line[..end]);
-                self.line.drain(..=end);
+            if let Some(end) = self.unparsed.iter().position(|byte| *byte == b'\n') {
+                let event = parse(&self.unparsed[..end]);
+                self.unparsed.drain(..=end);
                 let kind = event["type"].as_str().unwrap_or_default().to_owned();
                 return Next::Event(kind, event["object"].clone());
             }
             let mut piece = [0; 4 << 10];
             match self.stream.read(&mut piece) {
                 Ok(0) => return Next::End,
-                Ok(count) => self.line.extend_from_slice(&piece[..count]),
+                Ok(count) => self.unparsed.extend_from_slice(&piece[..count]),
                 Err(error) if error.kind() == ErrorKind::TimedOut => return Next::Quiet,
                 Err(_) => return Next::Broken,
             }

@@ -16,8 +16,7 @@ use crate::failure::Failure;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// The polling interval while a server starts.
-const PAUSE: Duration = Duration::from_millis(20);
+const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long `definitions_while_starting` pauses between two rounds of listing all CRDs and APIServices.
 const LIST_EVERY: Duration = Duration::from_millis(200);
 const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
@@ -27,7 +26,7 @@ pub fn discovery_when_ready(servers: &Servers) -> Result<String, Failure> {
     let started = Instant::now();
     while !matches!(get(&servers.second, "/readyz"), Reply::Ok(_)) {
         ensure(!servers.is_over(), || "the second server was never ready".into())?;
-        thread::sleep(PAUSE);
+        thread::sleep(STARTUP_POLL_INTERVAL);
     }
     let missing = missing_definitions(&get_as(&servers.second, "/apis", DISCOVERY).expect("discovery")?);
     ensure(missing == 0, || {
@@ -46,7 +45,7 @@ pub fn discovery_while_starting(servers: &Servers) -> Result<String, Failure> {
             }
             incomplete += 1;
         }
-        thread::sleep(PAUSE);
+        thread::sleep(STARTUP_POLL_INTERVAL);
     }
     ensure(incomplete > 0, || "the first answer was complete".into())?;
     Ok(format!("{incomplete} incomplete answers"))
@@ -99,7 +98,7 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure>
     })?;
     get(&servers.second, &definition_path).expect("a definition that still has an object")?;
 
-    // Removing the CRD's finalizer deletes the CRD, and leaves the object behind in etcd.
+    // Removing the CRD's finalizer deletes the CRD, but leaves `kept` in etcd.
     patch(&servers.first, &definition_path, &json!({ "metadata": { "finalizers": [] } }))
         .expect(&definition_path)?;
     ensure_refused(&get(&servers.first, &definition_path), &[404], "the definition without finalizers")?;

@@ -104,7 +104,7 @@ fn close_after(_: io::Result<()>, client: &TcpStream, server: &TcpStream) {
     }
 }
 
-/// Forwards the client's bytes to etcd, and records which streams the client ends.
+/// Forwards the client's frames to etcd, and records in `sent` which streams the client has half-closed.
 fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) -> io::Result<()> {
     to.write_all(PREFACE)?;
     let mut frames = Frames::after(PREFACE.len());
@@ -122,7 +122,7 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
             }
             // Forward only after recording the stream's end, so that its response is never mistaken for a watch.
             to.write_all(&frame.bytes)?;
-            // The first frame of a connection must be the client's SETTINGS.
+            // Enlarge the window only now, because the first frame of a connection must be the client's SETTINGS.
             if let Some(frame) = window_update.take() {
                 to.write_all(&frame)?;
             }

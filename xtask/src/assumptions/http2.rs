@@ -26,7 +26,6 @@ pub struct Frame {
     pub bytes: Vec<u8>,
 }
 
-/// Encodes a frame.
 pub fn encode(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     let length = (payload.len() as u32).to_be_bytes();
     [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()

@@ -43,13 +43,13 @@ struct Check {
     run: Run,
 }
 
-/// A check on the shared servers. It returns a remark for the report.
+/// A check that runs on the shared servers. If it passes, it returns a short summary for the report.
 type OnServers = fn(&Servers) -> Result<String, Failure>;
 
 /// When a check runs.
 #[derive(Clone, Copy)]
 enum Run {
-    /// From before the second server answers until it has stopped.
+    /// Starts before the second server answers, and may continue until that server has stopped.
     Throughout(OnServers),
     /// While both servers are ready, in parallel with the other `Healthy` checks.
     Healthy(OnServers),

@@ -19,7 +19,7 @@ use crate::kinds;
 /// The pause in each loop iteration of the checks that run continuously. It leaves server capacity for the other
 /// checks.
 const PAUSE: Duration = Duration::from_millis(10);
-/// The interval between updates of a CRD. Each update makes the server replace the handler for its objects.
+/// How often `keep_changing` updates a CRD. Each update makes the server replace the handler for the CRD's objects.
 const CHANGE_EVERY: Duration = Duration::from_secs(2);
 const METADATA_LIST: &str =
     "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
@@ -227,8 +227,8 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
                 ensure(seen == names, || format!("{collection}: {seen:?} on all pages"))?;
                 break;
             }
-            // All pages must show the state at the time of the first page. So create objects that sort before and after
-            // the continue token, which must not appear, and delete an object of a later page, which must still appear.
+            // All pages must show the state at the time of the first page. So the two new objects, which sort before
+            // and after the continue token, must not appear. The deleted object must still appear on a later page.
             create(&format!("page-{}x", 10 + 5 * round))?;
             create(&format!("page-{}x", 28 - round))?;
             let last = format!("{collection}/page-{}", 29 - round);

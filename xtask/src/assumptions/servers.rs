@@ -23,14 +23,14 @@ use crate::rig::{Replica, Rig};
 pub const DEFINITIONS: usize = 300;
 /// The namespace in which the checks create most of their objects.
 pub const NAMESPACE: &str = "assumptions";
-/// The longest wait for anything that a server does in the background.
+/// How long a check waits for anything that a server does in the background.
 pub const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Two kube-apiservers in front of one etcd.
 pub struct Servers {
     /// The server that runs the whole time.
     pub first: Api,
-    /// The server that starts, gets a stale watch cache and stops while the checks run.
+    /// The server that is disrupted: while the checks run, it starts, its watch cache becomes stale, and it stops.
     pub second: Api,
     etcd: SocketAddr,
     /// The storage backend of the servers: etcd or kine.
@@ -101,7 +101,7 @@ impl Servers {
         let name = self.fresh_name("made");
         let object = object(resource, &name, metadata);
         let collection = resource.path(NAMESPACE, "");
-        // For a CRD, `object` does not use `name` as it is, because a CRD must be named `PLURAL.GROUP`.
+        // Read the name back, because `object()` changes the name of a CRD to the required form `PLURAL.GROUP`.
         let name = meta(&object, "name").to_owned();
         let value = ask::create(&self.first, &collection, &object).expect(&format!("create {collection}"))?;
         Ok(CreatedObject { path: resource.path(NAMESPACE, &name), name, value })

@@ -16,7 +16,7 @@ use crate::flags::Storage;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// The pause between two writes, and between two lists or watches of a `Follower`.
+/// The pause in `write` after a creation or a change, and in a `Follower` after a list or a watch.
 const PAUSE: Duration = Duration::from_millis(20);
 /// gc-daemon reopens a watch if no bookmark arrives within this time.
 const BOOKMARK_WITHIN: Duration = Duration::from_secs(75);
@@ -27,7 +27,7 @@ pub fn watches(servers: &Servers) -> Result<String, Failure> {
     let namespace = servers.create(&kinds::namespace(), Value::Null)?.name;
     let collection = resource.path(&namespace, "");
     let last_change = AtomicU64::new(0);
-    let follow = |watch_s| Follower::new(servers, &collection, watch_s).follow(&last_change);
+    let follow = |timeout_s| Follower::new(servers, &collection, timeout_s).follow(&last_change);
     thread::scope(|scope| {
         // A server sends a bookmark 2 s before a watch times out. Test an 8 s timeout, which leaves time for that
         // bookmark, and a 2 s timeout, which does not.
@@ -53,7 +53,7 @@ struct Changes {
     /// The resourceVersions of all creations and changes.
     versions: Vec<u64>,
     deleted: Vec<String>,
-    /// The resourceVersion of the last object, which `write` does not delete, by UID.
+    /// The UID and resourceVersion of the only object that `write` does not try to delete: the last one.
     existing: BTreeMap<String, u64>,
 }
 
@@ -90,13 +90,12 @@ fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes 
 struct Follower<'s> {
     servers: &'s Servers,
     collection: &'s str,
-    /// How long each watch lasts.
-    watch_s: u64,
+    timeout_s: u64,
     /// The newest resourceVersion from a list or an event.
     last: u64,
     seen: BTreeSet<u64>,
-    /// For each list, the resourceVersion before the list and that of the list. No watch covered such a range, so no
-    /// events are expected for it.
+    /// The ranges of resourceVersions that lists have skipped, each from `last` to the version of the list. No watch
+    /// covers these ranges, so `check` expects no events in them.
     gaps: Vec<(u64, u64)>,
     existing: BTreeMap<String, u64>,
     watches: usize,
@@ -104,9 +103,9 @@ struct Follower<'s> {
 }
 
 impl<'s> Follower<'s> {
-    fn new(servers: &'s Servers, collection: &'s str, watch_s: u64) -> Follower<'s> {
+    fn new(servers: &'s Servers, collection: &'s str, timeout_s: u64) -> Follower<'s> {
         let (seen, gaps, existing) = Default::default();
-        Follower { servers, collection, watch_s, last: 0, seen, gaps, existing, watches: 0, bookmarks: 0 }
+        Follower { servers, collection, timeout_s, last: 0, seen, gaps, existing, watches: 0, bookmarks: 0 }
     }
 
     /// Lists and watches until the resourceVersion `last_change` is reached. `last_change` is 0 while objects are still
@@ -147,7 +146,7 @@ impl<'s> Follower<'s> {
 
     /// Watches the collection. Returns true if the resourceVersion has expired, which requires a relist.
     fn watch(&mut self, api: &Api, last_change: &AtomicU64) -> Result<bool, Failure> {
-        let mut watch = match Watch::open(api, self.collection, self.last, self.watch_s) {
+        let mut watch = match Watch::open(api, self.collection, self.last, self.timeout_s) {
             Ok(watch) => watch,
             Err(Error::Status(status)) => return Ok(status.is_expired()),
             Err(_) => return Ok(false),
@@ -368,7 +367,7 @@ pub fn quiet_watch(servers: &Servers) -> Result<String, Failure> {
                         quiet_since.elapsed().as_secs()
                     ));
                 }
-                // Tolerate one bookmark. An earlier check's reads may have made the API server request a progress
+                // Tolerate one bookmark. Another check's reads may have made the API server request a progress
                 // notification from etcd, which causes a bookmark.
                 has_bookmark = true;
                 quiet_since = Instant::now();

@@ -59,8 +59,8 @@ pub fn delete_preconditions(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{} kinds, {RACES} races each", kinds_with_own_deletion().len()))
 }
 
-/// Checks that both servers reject a DELETE with a stale resourceVersion or a wrong UID. `made` is the object as it was
-/// created, and `current` is its current state, or a replacement with the same name.
+/// Checks that both servers reject a DELETE with a stale resourceVersion or a wrong UID, and then deletes the object.
+/// `made` is the object as it was created. `current` is its current state, or a replacement with the same name.
 pub fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<(), Failure> {
     let other = json!({ "uid": OTHER_UID, "resourceVersion": meta(current, "resourceVersion") });
     for policy in POLICIES {
@@ -349,8 +349,8 @@ pub fn background_delete_refused(servers: &Servers) -> Result<String, Failure> {
             ensure_refused(&reply, &[409], &format!("delete of {} with {finalizer}", made.path))?;
             let only_uid = json!({ "uid": meta(&made.value, "uid") });
             delete(&servers.first, &made.path, Policy::Background, &only_uid).expect(&made.path)?;
-            // The same preconditions cause no 409 if the policy matches the object's finalizer. This is how gc-daemon
-            // deletes such objects (D10).
+            // A DELETE with both preconditions succeeds if the policy matches the object's finalizer. This is how
+            // gc-daemon deletes such objects (D10).
             let made = servers.create(&resource, json!({ "finalizers": [finalizer] }))?;
             delete(&servers.first, &made.path, policy, &identity(&made.value)).expect(&made.path)?;
             is_gone_without_finalizers(servers, &made)?;

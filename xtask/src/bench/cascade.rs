@@ -16,8 +16,7 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::kinds;
 
-/// The polling interval. It is much shorter than the shortest cascade, but long enough to put little load on the
-/// server.
+/// Much shorter than the shortest cascade, but long enough to put little load on the server.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The timeout of a cascade, with a margin for busy machines. kube-controller-manager needs up to 20 s, or a minute
 /// with its default rate limit.
@@ -25,8 +24,7 @@ const DEADLINE: Duration = Duration::from_secs(300);
 /// The timeout for creating the first object of a new CRD. The server usually accepts it after a second or two.
 const SERVED_WITHIN: Duration = Duration::from_secs(30);
 
-/// How many objects are created and deleted before the first measurement.
-const WARM_UP: usize = 2_000;
+const WARM_UP_OBJECTS: usize = 2_000;
 
 /// A cascade whose rate or duration is measured.
 #[derive(Clone, Copy)]
@@ -39,7 +37,7 @@ struct Cascade {
 /// Runs the selected cascade benchmarks.
 pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     plan.print_progress("warm-up: plain DELETEs");
-    plain(testbed, WARM_UP, false)?;
+    plain(testbed, WARM_UP_OBJECTS, false)?;
     let [one, many] = if plan.is_quick { [(1, 1_000), (100, 10)] } else { [(1, 5_000), (500, 10)] };
     let shape = |(owners, each), blocking| Shape { owners, each, blocking };
     let cascades = [
@@ -63,7 +61,9 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     }
     for who in CONTENDERS {
         let rate = results.median("background", who);
-        for (row, limit) in [("plain-delete", results.limit()), ("watched-delete", results.watched_limit())] {
+        for (row, limit) in
+            [("plain-delete", results.plain_rate()), ("watched-delete", results.watched_rate())]
+        {
             if let (Some(rate), Some(limit)) = (rate, limit) {
                 results.add(row, who, 100.0 * rate / limit);
             }
@@ -135,7 +135,7 @@ impl Cascade {
     }
 
     /// Deletes the owners, and waits until the namespace has no ConfigMaps left. With the Orphan policy, waits only for
-    /// the owner. Returns the duration, and the collector's peak resident memory during it.
+    /// the owner. Returns the elapsed time, and the collector's peak resident memory during that time.
     fn time(
         self,
         testbed: &Testbed<'_>,
@@ -189,9 +189,9 @@ fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<(), Fail
 fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Results) -> Result<(), Failure> {
     let count = background(plan).dependents();
     plan.print_progress(&format!("the server alone: plain DELETEs, round {round}"));
-    results.limits.push(plain(testbed, count, false)?);
+    results.plain_rates.push(plain(testbed, count, false)?);
     plan.print_progress(&format!("the same, watched: round {round}"));
-    results.watched_limits.push(plain(testbed, count, true)?);
+    results.watched_rates.push(plain(testbed, count, true)?);
     Ok(())
 }
 
@@ -211,7 +211,7 @@ fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f6
     }
 }
 
-/// Defines a new kind and deletes an owner of this kind. Returns the seconds until its dependent is deleted.
+/// Creates a CRD with an owner and a dependent, and deletes the owner. Returns the seconds until the dependent is gone.
 fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64, Failure> {
     let running = testbed.start_quiet(who)?;
     let namespace = testbed.fresh_name();

@@ -22,7 +22,7 @@ const LEASE_DURATION: Duration = Duration::from_secs(15);
 /// How long to wait until a new follower has seen the leader renew the Lease, which happens every two seconds. The
 /// follower computes the Lease's expiry from that renewal.
 const RENEWED_WITHIN: Duration = Duration::from_secs(5);
-/// The maximum polling interval while a failover is timed. `rate` uses four times this interval.
+/// The maximum polling interval while a failover is timed.
 const PRECISION: Duration = Duration::from_millis(5);
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The workload for measuring the deletion rate with and without a recording.

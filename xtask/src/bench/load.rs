@@ -16,8 +16,8 @@ use crate::threads::in_parallel;
 
 /// The number of connections per loader. More connections did not increase throughput on the test machines.
 pub const CONNECTIONS: usize = 32;
-/// The page size of lists. Larger pages could exceed the client's response size limit.
-const PAGE: usize = 1_000;
+/// Larger pages could exceed the client's response size limit.
+const PAGE_SIZE: usize = 1_000;
 
 const JSON: &str = "application/json";
 /// An `Accept` header that requests only metadata, because the loader needs only names, UIDs and resourceVersions.
@@ -204,7 +204,7 @@ pub fn each_page(
 ) -> Result<(), Failure> {
     let mut next = String::new();
     loop {
-        let path = format!("{}?limit={PAGE}&continue={next}", resource.path(namespace, ""));
+        let path = format!("{}?limit={PAGE_SIZE}&continue={next}", resource.path(namespace, ""));
         let page = api.get(&path)?.unwrap_or_default();
         page["items"].as_array().into_iter().flatten().for_each(&mut each);
         match page["metadata"]["continue"].as_str() {

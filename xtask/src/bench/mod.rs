@@ -35,7 +35,7 @@ use crate::failure::{Doing, Failure};
 use crate::flags;
 use crate::rig::{self, Binaries};
 
-/// Whether this program was built with optimization. Only the profile `dev` has debug assertions.
+/// Whether this program was built with a profile other than `dev`, the only one that has debug assertions.
 const IS_OPTIMIZED: bool = !cfg!(debug_assertions);
 /// The two programs that most benchmarks compare.
 pub const CONTENDERS: [Contender; 2] = [Contender::Ours, Contender::Reference];
@@ -94,7 +94,7 @@ impl Plan {
         turns.collect()
     }
 
-    /// Prints a line about the progress.
+    /// Prints `what` to stderr, after the seconds since the run began.
     pub fn print_progress(&self, what: &str) {
         eprintln!("{:>5.0} s  {what}", self.began.elapsed().as_secs_f64());
     }
@@ -105,9 +105,9 @@ impl Plan {
 pub struct Results {
     samples: BTreeMap<(&'static str, Contender), Vec<f64>>,
     /// The API server's deletion rate without a collector, in requests per second. One value per round.
-    pub limits: Vec<f64>,
+    pub plain_rates: Vec<f64>,
     /// The API server's deletion rate while gc-daemon only watches, in requests per second. One value per round.
-    pub watched_limits: Vec<f64>,
+    pub watched_rates: Vec<f64>,
     notes: Vec<String>,
 }
 
@@ -131,14 +131,14 @@ impl Results {
         self.median(row, Contender::Reference).or_else(|| self.median(row, Contender::Limited))
     }
 
-    /// How many objects per second the server can delete.
-    pub fn limit(&self) -> Option<f64> {
-        median(&self.limits)
+    /// The median of `plain_rates`.
+    pub fn plain_rate(&self) -> Option<f64> {
+        median(&self.plain_rates)
     }
 
-    /// How many objects per second the server can delete while it also sends each deletion to a collector.
-    pub fn watched_limit(&self) -> Option<f64> {
-        median(&self.watched_limits)
+    /// The median of `watched_rates`.
+    pub fn watched_rate(&self) -> Option<f64> {
+        median(&self.watched_rates)
     }
 }
 

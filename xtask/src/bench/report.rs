@@ -43,9 +43,9 @@ pub fn table(plan: &Plan, results: &Results, conditions: &str) -> String {
         text += &format!("|{}\n", cells.collect::<String>());
     }
     text += &format!("\n{conditions}.\n");
-    if let Some(limit) = results.limit() {
+    if let Some(limit) = results.plain_rate() {
         text += &format!("The server's limit: {limit:.0} plain DELETEs a second");
-        if let Some(watched) = results.watched_limit() {
+        if let Some(watched) = results.watched_rate() {
             text += &format!("; {watched:.0} while a collector watches");
         }
         text += ".\n";
@@ -111,7 +111,7 @@ fn goal_of(row: &Row) -> String {
     }
 }
 
-/// Describes the rows whose ratio is below the floor, which gc-daemon must reach even on a noisy machine.
+/// Returns a message for each row in which gc-daemon misses its minimum ratio (`Row::floor`).
 pub fn below_floor(plan: &Plan, results: &Results) -> Vec<String> {
     let below = |row: &'static Row| {
         let floor = row.floor?;

@@ -26,9 +26,9 @@ pub enum Unit {
 pub enum Goal {
     /// In the same run, gc-daemon must be this many times as good as kube-controller-manager.
     Times(f64),
-    /// An upper bound, in the unit of the row.
+    /// An upper bound, in the unit that is measured: for example bytes for [`Unit::Megabytes`].
     AtMost(f64),
-    /// A lower bound, in the unit of the row.
+    /// A lower bound, in the unit that is measured.
     AtLeast(f64),
     /// No goal. The row is only for comparison.
     None,
@@ -72,7 +72,7 @@ pub fn find(name: &str) -> Option<&'static Row> {
     ROWS.iter().find(|row| row.name == name)
 }
 
-/// Returns the row called `name`, or else all rows whose names start with `name` and a hyphen.
+/// Expands a value of `--rows`: `name` itself if it is a row, or else all names that start with `name` and a hyphen.
 pub fn named(name: &str) -> Vec<&'static str> {
     let is_in = |row: &Row| row.name.strip_prefix(name).is_some_and(|rest| rest.starts_with('-'));
     match find(name) {

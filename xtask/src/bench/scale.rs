@@ -49,7 +49,7 @@ pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> R
     Ok(())
 }
 
-/// The custom resource with the index `number`.
+/// Describes one of the benchmark's custom resources. Each `number` gives a different kind.
 pub fn resource(number: usize) -> ApiResource {
     let group = format!("group-{}.example.com", number % GROUPS);
     kinds::namespaced(&group, "v1", &format!("widgets{number}"), &format!("Widget{number}"))

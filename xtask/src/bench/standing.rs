@@ -10,12 +10,11 @@ use crate::bench::{CONTENDERS, Plan, Results};
 use crate::failure::Failure;
 use crate::kinds;
 
-/// How many dependents each owner has in the populated cluster.
-const EACH: usize = 20;
+const DEPENDENTS_PER_OWNER: usize = 20;
 /// How long a collector runs in the empty cluster before its memory is measured.
-const EMPTY: Duration = Duration::from_secs(10);
+const EMPTY_RUN_TIME: Duration = Duration::from_secs(10);
 
-const FILLED: [&str; 8] = [
+const FILLED_ROWS: [&str; 8] = [
     "memory-filled",
     "memory-peak",
     "bytes-per-object",
@@ -28,17 +27,18 @@ const FILLED: [&str; 8] = [
 
 /// Runs the selected benchmarks of an idle collector.
 pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
-    let (wants_empty, wants_filled) = (plan.selects(&["memory-empty"]), plan.selects(&FILLED));
+    let (wants_empty, wants_filled) = (plan.selects(&["memory-empty"]), plan.selects(&FILLED_ROWS));
     if wants_empty || plan.selects(&["bytes-per-object"]) {
         for (round, who) in plan.turns() {
             plan.print_progress(&format!("{who}: an empty cluster, round {round}"));
             let mut running = testbed.start(who)?;
-            running.rest(EMPTY)?;
+            running.rest(EMPTY_RUN_TIME)?;
             results.add("memory-empty", who, running.resident()?);
         }
     }
     if wants_filled || instances::is_selected(plan) {
-        let shape = Shape { owners: plan.objects.div_ceil(EACH + 1), each: EACH, blocking: false };
+        let owners = plan.objects.div_ceil(DEPENDENTS_PER_OWNER + 1);
+        let shape = Shape { owners, each: DEPENDENTS_PER_OWNER, blocking: false };
         let objects = shape.owners + shape.dependents();
         let namespace = testbed.fresh_name();
         plan.print_progress(&format!("filling a cluster with {objects} objects"));

@@ -19,9 +19,9 @@ const NO_AUDIT: &str =
     r#"{ "apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{ "level": "None" }] }"#;
 
 /// A collector is idle if it uses at most this much CPU time per `POLL_INTERVAL`, twice in a row.
-const QUIET: Duration = Duration::from_millis(10);
+const QUIET_CPU_TIME_MAX: Duration = Duration::from_millis(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The timeout for becoming idle. kube-controller-manager stays busy for several seconds after its initial lists.
+/// How long a collector may take to become idle. kube-controller-manager stays busy for seconds after it is ready.
 const QUIET_DEADLINE: Duration = Duration::from_secs(90);
 
 /// A program that is measured.
@@ -96,7 +96,7 @@ impl<'b> Testbed<'b> {
         self.rig.api()
     }
 
-    /// Returns a name that was not used before.
+    /// Returns a new name on each call, for example for a namespace.
     pub fn fresh_name(&mut self) -> String {
         self.count += 1;
         format!("bench-{}", self.count)
@@ -158,7 +158,7 @@ impl Running {
             }
             self.rest(POLL_INTERVAL)?;
             let now = self.cpu()?;
-            quiet = if now.saturating_sub(before) <= QUIET { quiet + 1 } else { 0 };
+            quiet = if now.saturating_sub(before) <= QUIET_CPU_TIME_MAX { quiet + 1 } else { 0 };
             before = now;
         }
         Ok(())

@@ -1,5 +1,4 @@
-//! Measures how expired Jobs are deleted: the delay, the requests and the memory. There are two thousand Jobs, and most
-//! of them expire.
+//! Measures the deletion of expired Jobs: the delay, the number of requests, the memory and the CPU time.
 //!
 //! No garbage collector runs in this benchmark. A Job that is deleted with the Foreground policy therefore stays, with
 //! a deletionTimestamp, until the benchmark removes its finalizer.
@@ -22,11 +21,10 @@ use crate::rig::Audit;
 use crate::threads::in_parallel;
 use crate::ttl_kinds::{End, TtlKind};
 
-/// The names of the TTL benchmarks.
 const ROWS: [&str; 6] = ["ttl-late", "ttl-late-p99", "ttl-late-max", "ttl-requests", "ttl-memory", "ttl-cpu"];
 const JOBS: usize = 2_000;
 const QUICK_JOBS: usize = 400;
-/// The minimum time between marking the first Job as finished and the first TTL expiry.
+/// A fixed margin that is added to the time allowed for marking the Jobs as finished, before the first TTL expires.
 const LEAD: Duration = Duration::from_secs(5);
 /// The expiry times are spread over this many seconds. Like finish times and TTLs, they are whole seconds.
 const WINDOW_S: i64 = 10;
@@ -226,7 +224,7 @@ fn due_s(n: usize, base_s: i64) -> i64 {
     base_s + i64::try_from(n / 20).unwrap_or_default() % WINDOW_S
 }
 
-/// A Job with a realistic template, which takes 3 KB on the server.
+/// A Job with a realistic Pod template. The Job takes 3 KB on the server.
 fn job(n: usize) -> Value {
     let variables: Vec<Value> = (0..16)
         .map(|i| json!({ "name": format!("PIPELINE_SETTING_{i}"), "value": "s3://artifacts.example/checkout/2.14.3" }))

@@ -64,8 +64,8 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
     Ok(is_met)
 }
 
-/// Creates `objects` custom objects, and a ConfigMap `owner` whose dependent has a finalizer. Then deletes the owner,
-/// its dependent and the namespace, which all stay terminating. Returns the UID of the owner.
+/// Creates `objects` custom objects and the ConfigMaps `gone`, `owner` and `held`, a dependent of `owner`. Then deletes
+/// `owner`, `held` and the namespace, which finalizers keep terminating. Returns the UID of `owner`.
 fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String, Failure> {
     let api = testbed.api();
     api.create_namespace(NAMESPACE)?;

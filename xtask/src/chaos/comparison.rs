@@ -10,7 +10,7 @@ use crate::chaos::users::Users;
 use crate::failure::Failure;
 
 /// How many example objects a message lists for each category.
-const NAMED: usize = 5;
+const EXAMPLES_MAX: usize = 5;
 
 /// The differences between the objects and the plan.
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub struct Comparison {
     pub unreleased: Vec<String>,
     /// Objects that must stay, but were deleted or replaced, are being deleted, or lack a required owner reference.
     pub wronged: Vec<String>,
-    /// How many objects exist exactly as planned.
+    /// How many objects must stay, and still exist with exactly the planned owners.
     pub alive: usize,
 }
 
@@ -36,7 +36,7 @@ impl Comparison {
         let parts =
             [("lingering", &self.lingering), ("unreleased", &self.unreleased), ("WRONGED", &self.wronged)];
         let parts = parts.iter().filter(|(_, names)| !names.is_empty()).map(|(what, names)| {
-            let first: Vec<&str> = names.iter().take(NAMED).map(String::as_str).collect();
+            let first: Vec<&str> = names.iter().take(EXAMPLES_MAX).map(String::as_str).collect();
             format!("{} {what}, such as {}", names.len(), first.join("; "))
         });
         parts.collect::<Vec<_>>().join("; ")

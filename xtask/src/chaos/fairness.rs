@@ -28,15 +28,15 @@ const CASCADE_MAX: Duration = Duration::from_secs(1);
 /// The limit for the slowest cascade. It is higher than the limit for the median, because the attacker, the servers and
 /// gc-daemon share two cores.
 const LONGEST_CASCADE_MAX: Duration = Duration::from_secs(3);
-/// How much gc-daemon's resident memory may grow during an attack, in bytes.
-const MEMORY_MAX: u64 = 64 << 20;
-/// How many cascades each call of `Attack::measure` times.
+/// How many bytes of resident memory an attack may add to gc-daemon.
+const MEMORY_GROWTH_MAX: u64 = 64 << 20;
+/// How many cascades `Attack::measure` runs per call.
 const SAMPLES: usize = 9;
 /// The timeout for one cascade in the namespace that is not attacked, and for an attack to take effect.
-const STOPPED_AFTER: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_secs(60);
 /// How many threads the attacker uses.
 pub(super) const ATTACKERS: usize = 8;
-/// The delay that the proxy adds to each request in some scenarios. It is typical for two nearby cloud regions.
+/// The delay that the proxy adds to each request in some scenarios. It is typical between nearby cloud regions.
 const LATENCY: Duration = Duration::from_millis(10);
 /// The namespace that is not attacked.
 const OTHERS: &str = "fair-others";
@@ -94,7 +94,7 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
             "rules": [rule],
         } }),
     )?;
-    eventually("the server applies the FlowSchema", STOPPED_AFTER, || {
+    eventually("the server applies the FlowSchema", DEADLINE, || {
         let schema = attack.api.get(&format!("{schemas}/fair-busy"))?.unwrap_or_default();
         let conditions = schema["status"]["conditions"].as_array().map_or(&[][..], Vec::as_slice);
         let is_applied = conditions.iter().any(|c| c["type"] == "Dangling" && c["status"] == "False");
@@ -113,11 +113,11 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// One object takes the API server seconds of CPU time to read. A ConfigMap names it as its owner with 900 wrong UIDs,
-/// each of which causes a read.
+/// The API server needs seconds of CPU time to read one object. A ConfigMap has 900 owner references to that object,
+/// each with a different wrong UID, and each of them causes a read.
 pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const UIDS: usize = 900;
-    // One read is for the slow object. The others are those of the cascades and of the API server itself.
+    // Allows one read of the slow object, plus the reads for the cascades and the API server's own reads.
     const READS_IN_FLIGHT_MAX: f64 = 6.0;
     let mut attack = Attack::start(setup, "fair-slow", false)?;
     let gadgets = kinds::namespaced("fair-slow.example", "v1", "gadgets", "Gadget");
@@ -190,8 +190,8 @@ pub fn large_cascade(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// Six ConfigMaps get thousands of new owner references several times per second. Half of the owners have kinds that do
-/// not exist.
+/// The owner references of six ConfigMaps are replaced with thousands of new ones about once per second. Half of the
+/// owners have kinds that do not exist.
 pub fn rewritten_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OWNERS: usize = 2_500;
     const WRITERS: usize = 6;
@@ -286,8 +286,8 @@ impl<'p> Attack<'p> {
         create(&self.api, self.namespace, name, owners)
     }
 
-    /// Calls `write` in a loop on `threads` threads, with an increasing counter, for at least the duration `lasts`.
-    /// Meanwhile, times cascades in the namespace that is not attacked. Returns the number of calls.
+    /// Calls `write` with an increasing counter on `threads` threads, and measures cascades in the namespace that is
+    /// not attacked. Stops once the time `lasts` has passed, and returns the number of calls.
     pub(super) fn while_writing(
         &mut self,
         threads: usize,
@@ -316,7 +316,7 @@ impl<'p> Attack<'p> {
         Ok(writes.load(Ordering::Relaxed))
     }
 
-    /// The number of GET requests that gc-daemon has sent.
+    /// The number of GET requests that gc-daemon has sent, not counting lists and watches.
     fn reads(&self) -> Result<f64, Failure> {
         self.collector.metric("gc_requests_total", "verb=\"GET\"")
     }
@@ -327,7 +327,7 @@ impl<'p> Attack<'p> {
     }
 
     fn wait_for_metric(&self, name: &str, label: &str, least: f64) -> Result<(), Failure> {
-        eventually(&format!("{name} reaches {least}"), STOPPED_AFTER, || {
+        eventually(&format!("{name} reaches {least}"), DEADLINE, || {
             let value = self.collector.metric(name, label)?;
             Ok(if value >= least { Poll::Done(()) } else { Poll::NotYet(value.to_string()) })
         })
@@ -342,7 +342,7 @@ impl<'p> Attack<'p> {
         Ok(())
     }
 
-    /// Times cascades in the namespace that is not attacked, until gc-daemon has sent `objects` finalizer patches.
+    /// Waits until gc-daemon has sent `objects` finalizer patches. Meanwhile, measures cascades in `OTHERS`.
     pub(super) fn wait_for_finalizers(&mut self, objects: usize) -> Result<(), Failure> {
         let start = Instant::now();
         while self.collector.metric("gc_patches_total", "op=\"finalizers\"")? < objects as f64 {
@@ -364,14 +364,14 @@ impl<'p> Attack<'p> {
         self.api.delete(&path("owner"), Policy::Background)?;
         let start = Instant::now();
         let collector = &mut self.collector;
-        eventually_to(Duration::from_millis(5), "others' cascade", STOPPED_AFTER, || {
+        eventually_to(Duration::from_millis(5), "others' cascade", DEADLINE, || {
             collector.check_alive()?;
             self.api.is_gone(&path("dependent"))
         })?;
         Ok(start.elapsed())
     }
 
-    /// Times cascades in the namespace that is not attacked, until the attacker's garbage is deleted.
+    /// Waits until the attacker's garbage is deleted. Meanwhile, measures cascades in `OTHERS`.
     fn wait_until_collected(&mut self) -> Result<(), Failure> {
         let path = format!("{}?limit=1", kinds::config_map().path(self.namespace, ""));
         let start = Instant::now();
@@ -406,13 +406,13 @@ impl<'p> Attack<'p> {
             longest.as_millis(),
             LONGEST_CASCADE_MAX.as_millis(),
             grown >> 20,
-            MEMORY_MAX >> 20
+            MEMORY_GROWTH_MAX >> 20
         );
-        if median > CASCADE_MAX || longest > LONGEST_CASCADE_MAX || grown > MEMORY_MAX {
+        if median > CASCADE_MAX || longest > LONGEST_CASCADE_MAX || grown > MEMORY_GROWTH_MAX {
             return Err(Failure::new(format!("{figures}\n# its logs: {}", self.dir.display())));
         }
         self.notes.push(figures);
-        let recovered = (self.began.elapsed(), STOPPED_AFTER + self.collected_within);
+        let recovered = (self.began.elapsed(), DEADLINE + self.collected_within);
         Ok(Figures { faults: self.notes, peak_bytes, recovered, ..Figures::default() })
     }
 }

@@ -18,15 +18,13 @@ use crate::kubeconfig;
 use crate::poll::{Poll, eventually};
 use crate::process::check_log;
 
-/// The size of each list.
-const BODY_BYTES: u64 = 300 << 20;
-/// The UID of the first object in `List::OfManyObjects`. All objects, including the first, name this UID as their
-/// owner. This makes the test harder, because owner references need memory in the graph.
+const LIST_BYTES: u64 = 300 << 20;
+/// The UID of the first object in `List::OfManyObjects`, which owns all objects, including itself. The owner references
+/// make the test harder, because they need memory in the graph.
 const OWNER: &str = "00000000-0000-4000-8000-000000000000";
-/// The size of the filler in each object of `List::OfManyObjects`. It makes the object about as large as a real one
-/// with its managed fields.
-const OBJECT_BYTES: usize = 1_600;
-/// The timeout for gc-daemon to read or reject a list, which usually takes seconds.
+/// Makes each object in `List::OfManyObjects` about as large as a real object with its managed fields.
+const FILLER_BYTES: usize = 1_600;
+/// How long gc-daemon may take to read or reject a list. It usually needs only seconds.
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The maximum CPU time that gc-daemon may use to read a list.
 const LIST_CPU_MAX: Duration = Duration::from_secs(60);
@@ -166,8 +164,8 @@ impl Server {
         send(br#"{"kind":"ConfigMapList","apiVersion":"v1","metadata":{"resourceVersion":"9"},"items":["#)?;
         match self.list {
             List::OfManyObjects => {
-                let filler = "x".repeat(OBJECT_BYTES);
-                let count = BODY_BYTES / OBJECT_BYTES as u64;
+                let filler = "x".repeat(FILLER_BYTES);
+                let count = LIST_BYTES / FILLER_BYTES as u64;
                 for number in 0..count {
                     let comma = if number == 0 { "" } else { "," };
                     send(
@@ -181,7 +179,7 @@ impl Server {
             List::OfOneObject => {
                 send(br#"{"metadata":{"uid":"u","resourceVersion":"8","name":""#)?;
                 let piece = [b'x'; 64 << 10];
-                for _ in 0..BODY_BYTES / piece.len() as u64 {
+                for _ in 0..LIST_BYTES / piece.len() as u64 {
                     send(&piece)?;
                 }
                 send(br#""}}"#)?;

@@ -1,15 +1,15 @@
 //! `cargo xtask chaos`: users create and delete thousands of objects on a real API server while gc-daemon, its servers
 //! and its connections fail. A seed chooses the moments of the failures.
 //!
-//! Most faults are tested with a *plan* (see [`plan`]): groups of objects whose final state does not depend on timing.
-//! Each such scenario (see [`scenarios`]) has its own namespace, gc-daemon and plan. Threads that act as users (see
+//! A scenario with users has a *plan* (see [`plan`]): groups of objects whose final state does not depend on timing.
+//! Each such scenario (see [`scenarios`]) has its own namespace and gc-daemon. Threads that act as users (see
 //! [`users`]) carry out the plan while the scenario injects faults. After the last fault, all objects must be as
 //! planned within [`RECOVERY`]. Then the scenario checks that:
 //!
 //! - every object whose owners are all gone is deleted, and references to deleted owners are removed
 //! - every other object still exists, with the same UID and the planned references
-//! - each DELETE request in the API server's audit log named the UID and the resourceVersion of an object that the plan
-//!   expects to be deleted, even if the server refused the request
+//! - each DELETE request of gc-daemon, even a refused one, had UID and resourceVersion preconditions and was for an
+//!   object that the plan expects to be deleted
 //! - memory, CPU time and the number of requests are within their limits
 //! - gc-daemon has not panicked or exited unexpectedly
 
@@ -51,8 +51,8 @@ pub const PEAK_BYTES_MAX: u64 = 128 << 20;
 pub const QUIET_CPU_MAX: f64 = 0.1;
 /// The maximum CPU usage of gc-daemon when it has nothing to do, as a share of one core.
 pub const IDLE_CPU_MAX: f64 = 0.05;
-/// The request budget: an allowance per planned object, plus an allowance per second. Without faults, an object needs
-/// only a few requests. While connections are cut, each of about sixty watches may restart every second.
+/// How many requests gc-daemon may send per planned object, and how many more per second. Without faults, an object
+/// needs only a few requests. While connections are cut, each of about sixty watches may restart every second.
 pub const REQUESTS_MAX: (usize, usize) = (12, 100);
 
 /// An audit policy that records each deletion with its body, and the metadata of all other requests of gc-daemon.

@@ -18,19 +18,19 @@ pub struct Pki {
     dir: PathBuf,
     servers: [Authority; 2],
     clients: [Authority; 2],
-    /// The index of the active server CA.
-    server: Cell<usize>,
-    client: Cell<usize>,
+    server_index: Cell<usize>,
+    client_index: Cell<usize>,
 }
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
 impl Pki {
-    /// Creates the authorities, and a server certificate that is signed by the first one.
+    /// Creates the four CAs, and a server certificate that is signed by the first server CA.
     pub fn new(dir: &Path) -> Result<Pki, Failure> {
         let servers = [authority("servers 0")?, authority("servers 1")?];
         let clients = [authority("clients 0")?, authority("clients 1")?];
-        let pki = Pki { dir: dir.into(), servers, clients, server: Cell::new(0), client: Cell::new(0) };
+        let pki =
+            Pki { dir: dir.into(), servers, clients, server_index: Cell::new(0), client_index: Cell::new(0) };
         write(&pki.both_authorities(), &format!("{}{}", pki.servers[0].pem(), pki.servers[1].pem()))?;
         pki.set_server(0)?;
         pki.set_client_authority(0)?;
@@ -59,18 +59,18 @@ impl Pki {
 
     /// The index of the CA that signed the current server certificate.
     pub fn server_authority(&self) -> usize {
-        self.server.get()
+        self.server_index.get()
     }
 
     /// The index of the client CA that the server trusts.
     pub fn client_authority(&self) -> usize {
-        self.client.get()
+        self.client_index.get()
     }
 
     /// Creates a server certificate that is signed by the CA with index `which`. The server uses it after its next
     /// start.
     pub fn set_server(&self, which: usize) -> Result<(), Failure> {
-        self.server.set(which);
+        self.server_index.set(which);
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, "kube-apiserver");
         params.subject_alt_names.push(SanType::IpAddress(IpAddr::from([127, 0, 0, 1])));
@@ -78,13 +78,13 @@ impl Pki {
         self.issue(&params, &self.servers[which], &self.dir.join("server.crt"), &self.dir.join("server.key"))
     }
 
-    /// Chooses the authority whose client certificates the server accepts after its next start.
+    /// Chooses the client CA that the server trusts after its next start.
     pub fn set_client_authority(&self, which: usize) -> Result<(), Failure> {
-        self.client.set(which);
+        self.client_index.set(which);
         write(&self.dir.join("clients.crt"), &self.clients[which].pem())
     }
 
-    /// Writes a client certificate for gc-daemon, signed by the client CA with index `which`, and its key.
+    /// Writes a client certificate and key for gc-daemon. The client CA with index `which` signs the certificate.
     pub fn write_client(&self, which: usize, certificate: &Path, key: &Path) -> Result<(), Failure> {
         let mut params = CertificateParams::default();
         // The common name is the user name, which alone determines gc-daemon's permissions.

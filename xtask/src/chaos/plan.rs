@@ -17,7 +17,7 @@ pub enum Kind {
     Secret,
     /// A namespaced custom resource.
     Widget,
-    /// A cluster-scoped kind. ClusterRoles grant nothing without a binding.
+    /// A cluster-scoped kind. ClusterRoles are safe to create, because they grant nothing without a binding.
     ClusterRole,
 }
 
@@ -54,7 +54,7 @@ pub enum Owner {
 #[derive(Clone, Debug)]
 pub struct Member {
     pub kind: Kind,
-    /// The name, which contains the numbers of the family and of the object.
+    /// `<prefix>-<index of the family>-<index in the family>`
     pub name: String,
     /// The owners at creation.
     pub owners: Vec<Owner>,
@@ -138,8 +138,7 @@ impl Maker<'_> {
         }
     }
 
-    /// Adds an owner with a chain of eight dependents below it. The owner is deleted, so the whole chain must be
-    /// deleted.
+    /// Adds an owner that is deleted, with a chain of eight dependents below it. The whole chain must be deleted.
     fn chain(&mut self) {
         let mut last = self.add(Kind::Widget, &[], None);
         self.family[last].deleted =
@@ -176,7 +175,7 @@ impl Maker<'_> {
         }
     }
 
-    /// Namespaced objects with a cluster-scoped owner, which is deleted.
+    /// Adds a cluster-scoped owner that is deleted. Its namespaced dependents must be deleted too.
     fn cluster_scoped_owner(&mut self) {
         let root = self.add(Kind::ClusterRole, &[], None);
         self.family[root].deleted = Some(Policy::Background);
@@ -185,7 +184,7 @@ impl Maker<'_> {
         }
     }
 
-    /// Objects whose owner never existed, so they are garbage from the start.
+    /// Adds objects whose owner never existed, each with one dependent. All of them must be deleted.
     fn owner_never_existed(&mut self) {
         for _ in 0..3 {
             let kind = self.any();

@@ -26,14 +26,13 @@ pub enum Mode {
     Pass,
     /// Forwards everything, but delays each request by this time.
     Far(Duration),
-    /// Closes all connections, and each new one immediately.
+    /// Closes all existing connections, and closes new ones as soon as they are accepted.
     Cut,
     /// Accepts connections, but delays all data until the mode changes.
     Stall,
     /// Closes each connection after a random number of bytes from the server.
     Truncate,
-    /// After a random number of bytes from the server, forwards nothing more on a connection in either direction. The
-    /// connection stays open.
+    /// Stops forwarding in both directions after a random number of bytes from the server. The connection stays open.
     FallSilent,
 }
 
@@ -112,7 +111,7 @@ impl Proxy {
         }
     }
 
-    /// Stops forwarding on all existing connections, but keeps them open.
+    /// Stops forwarding on all existing connections, but keeps them open. New connections are not affected.
     pub fn forget(&self) {
         for connection in &self.shared.lock().connections {
             connection.is_silent.store(true, Ordering::Relaxed);
@@ -236,7 +235,7 @@ impl Shared {
 impl Connection {
     fn take_budget(&self, mode: Mode, random: &mut Random) {
         let left = match mode {
-            // Draw the byte budget from a logarithmic range, so that faults hit both TLS handshakes and long lists.
+            // Choose the order of magnitude at random, so that faults hit both TLS handshakes and long lists.
             Mode::Truncate | Mode::FallSilent => {
                 let magnitude = 6 + random.below(12);
                 random.below(1 << magnitude)

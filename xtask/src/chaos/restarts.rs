@@ -20,7 +20,7 @@ use crate::rig::Rig;
 
 /// The number of CRDs. After a start, the server needs about six seconds until it serves all of them.
 const DEFINITIONS: usize = 300;
-/// The number of owners that are deleted with each policy in a round. Each has a dependent of another kind.
+/// How many owners a round deletes with the Orphan policy, and how many with the Foreground policy.
 const OWNERS: usize = 6;
 /// The timeout of each wait: for a restarted server to become ready, for a resource to be served, and for an object to
 /// be deleted.
@@ -45,7 +45,7 @@ enum Restart {
     Apart,
 }
 
-/// An owner and its dependent, a custom resource.
+/// The paths of a ConfigMap and of the custom object that it owns, and the UID of the custom object.
 struct Family {
     owner: String,
     dependent: String,

@@ -19,10 +19,10 @@ use crate::kinds;
 /// How long each phase lasts in which gc-daemon cannot use the server. Also the limit for the random wait before a
 /// rotation.
 const IN_BETWEEN: Duration = Duration::from_secs(4);
-/// How long to wait after revoking a token. The server's cache may accept the token for up to 10 s.
-const REVOKED: Duration = Duration::from_secs(12);
+/// The API server caches tokens, so it may accept a revoked token for up to 10 s.
+const REVOCATION_DELAY: Duration = Duration::from_secs(12);
 /// The delay between replacing a certificate and replacing its key.
-const HALF_WAY: Duration = Duration::from_millis(500);
+const KEY_DELAY: Duration = Duration::from_millis(500);
 
 /// Revokes gc-daemon's token. Then writes an invalid token to the token file, and later a valid token.
 pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
@@ -34,7 +34,7 @@ pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     run.start_daemon()?;
     run.wait_random_time(IN_BETWEEN)?;
     run.setup.api.delete(&secret, Policy::Background)?;
-    sleep(REVOKED)?;
+    sleep(REVOCATION_DELAY)?;
     let late = late_garbage(run)?;
     run.quiet(IN_BETWEEN)?;
     write(&file, "invalid")?;
@@ -66,7 +66,7 @@ pub fn certificate(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
         fs::rename(&from, &to).doing(|| format!("cannot replace {}", to.display()))
     };
     rename(new_certificate, certificate)?;
-    sleep(HALF_WAY)?;
+    sleep(KEY_DELAY)?;
     rename(new_key, key)?;
     check_collection(run, &late)
 }

@@ -30,7 +30,7 @@ const READY_DEADLINE: Duration = Duration::from_secs(90);
 /// The rate at which the users create objects. At this rate, they are busy for about as long as the faults last in a
 /// run without `--minutes`.
 const OBJECTS_PER_SECOND: f64 = 200.0;
-/// The grace period between the start of a fault and the measurement of gc-daemon's CPU usage.
+/// How long gc-daemon gets to back off after a fault begins, before its CPU usage is measured.
 const UNTIL_QUIET: Duration = Duration::from_millis(1_500);
 /// How long the CPU usage of an idle gc-daemon is measured.
 const IDLE: Duration = Duration::from_secs(2);
@@ -53,7 +53,7 @@ pub struct Setup<'g> {
     pub objects: usize,
     /// How long a process is paused, or a proxy fault lasts.
     pub pause: Duration,
-    /// How many times the API server restarts in the scenario `restarts`.
+    /// The number of rounds in the scenario `restarts`. Each round restarts the API server once or twice.
     pub restarts: u32,
 }
 
@@ -70,14 +70,14 @@ pub struct ScenarioRun<'s, 'g> {
     figures: Figures,
 }
 
-/// The results of a scenario, which are printed.
+/// The results that are printed after a scenario.
 #[derive(Default)]
 pub struct Figures {
     /// Descriptions of the faults, and other notes about the run.
     pub faults: Vec<String>,
     /// How many objects had to be deleted, and how many had to stay.
     pub objects: (usize, usize),
-    /// The recovery time and its limit, counted from the last fault or user request.
+    /// The time from the last fault or user request until the recovery was complete, and the limit for this time.
     pub recovered: (Duration, Duration),
     /// The peak memory of gc-daemon, over all its processes in the scenario.
     pub peak_bytes: u64,
@@ -183,8 +183,7 @@ impl ScenarioRun<'_, '_> {
     /// After the recovery, checks that gc-daemon becomes idle and that the objects still match the plan.
     fn rest(&mut self, namespace: &str, plan: &[Family], users: &Users<'_>) -> Result<(), Failure> {
         let api = self.setup.api.clone();
-        // Create one garbage object per kind. Its deletion shows that gc-daemon has processed the kind's earlier
-        // events.
+        // Once gc-daemon deletes a new garbage object of a kind, it has processed the earlier events of that kind.
         for kind in KINDS {
             self.collects(namespace, kind, RECOVERY)?;
         }
@@ -225,14 +224,13 @@ impl ScenarioRun<'_, '_> {
     }
 }
 
-/// Controls gc-daemon.
 impl ScenarioRun<'_, '_> {
     /// Adds a note, such as the description of a fault, to the printed results.
     pub fn note(&mut self, what: impl Into<String>) {
         self.figures.faults.push(what.into());
     }
 
-    /// Changes the time limit for the recovery.
+    /// Sets how long gc-daemon may take to reach the planned state. The default is `RECOVERY`.
     pub fn recovers_within(&mut self, limit: Duration) {
         self.recovery = limit;
     }

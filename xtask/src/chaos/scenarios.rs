@@ -10,16 +10,16 @@ use crate::chaos::{fairness, hostile, restarts, rotation, tenant};
 use crate::failure::Failure;
 use crate::interrupt::sleep;
 
-/// The longest wait before a fault. It is short, so that the users are still active when the fault begins.
+/// The limit for the random wait before a fault. It is short, so that the users are still active when the fault begins.
 const FAULT_DELAY_MAX: Duration = Duration::from_millis(1_500);
 
 pub struct Scenario {
     /// The name that `--only` selects.
     pub name: &'static str,
-    /// What the scenario does.
+    /// The description that `--list` prints.
     pub sentence: &'static str,
     pub run: Run,
-    /// Whether the scenario runs only with `--minutes` or by name, because it takes long.
+    /// Long scenarios run only with `--minutes`, or if `--only` selects them.
     pub is_long: bool,
 }
 
@@ -88,8 +88,8 @@ const fn long(name: &'static str, sentence: &'static str, fault: Fault) -> Scena
     Scenario { is_long: true, ..with_users(name, sentence, fault) }
 }
 
-/// Kills and pauses each of gc-daemon, etcd and the API server once, in random order. gc-daemon must recover from each
-/// fault before the next one, so that a later fault cannot hide a failure.
+/// gc-daemon, etcd and the API server are each killed once and paused once, in random order. gc-daemon must recover
+/// from each fault before the next one, so that a later fault cannot hide a failure.
 fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     run.start_daemon()?;
     let mut faults = Vec::new();
@@ -110,8 +110,8 @@ fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The API server is down for so long that the back-off of each watch grows to up to half a minute. Garbage must still
-/// be deleted soon after the server is ready.
+/// The API server is down for 20 s, so the watches reach a long back-off. gc-daemon must still delete garbage soon
+/// after the server is ready again.
 fn apiserver_killed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     const AWAY: Duration = Duration::from_secs(20);
     const COLLECTS_WITHIN: Duration = Duration::from_secs(12);

@@ -29,16 +29,16 @@ use crate::suite::Tally;
 
 /// The time limit for each step. It is long, because this command does not measure speed, and the machine may be busy.
 const DEADLINE: Duration = Duration::from_secs(300);
-/// The minimum duration of a round. A faster round waits for the rest of this time.
+/// The minimum duration of a round.
 const ROUND: Duration = Duration::from_secs(30);
 /// The number of objects in a round, and the time in which users create them.
 const OBJECTS: (usize, Duration) = (2_000, Duration::from_secs(10));
 /// The number of kinds that are defined and removed in a round.
 const NEW_KINDS: usize = 3;
-/// The allowed growth of resident memory. A leak of ten bytes per object reaches it in half an hour.
+/// The allowed growth of resident memory. A leak of ten bytes per object exceeds this limit in half an hour.
 const MEMORY_GROWTH_MAX: f64 = (1 << 20) as f64;
 /// The allowed growth of each count, such as threads or open files. It is not zero, because retries and watches of
-/// removed kinds can last into the next round. A leak of one item every third round reaches it in half an hour.
+/// removed kinds can last into the next round. A leak of one item every third round exceeds it in half an hour.
 const COUNT_GROWTH_MAX: f64 = 10.0;
 
 /// Runs the soak test for `--minutes`. Returns true if no leak was found.

@@ -1,4 +1,4 @@
-//! Attacks by a tenant who can only change the metadata of their own objects (F1 to F3). Each attack once stalled
+//! Attacks by a tenant who can only create, change and delete their own objects (F1 to F3). Each attack used to stall
 //! garbage collection, for one kind or for all.
 
 use std::collections::BTreeMap;
@@ -94,18 +94,17 @@ pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 /// An owner outside the attacker's namespace is deleted with the Orphan policy, while the attacker keeps adding
 /// references to it. The references are invalid, because they cross namespaces.
 pub fn foreign_dependents(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
-    name_again(setup, "fair-foreign", &kinds::config_map(), "default")
+    orphan_under_attack(setup, "fair-foreign", &kinds::config_map(), "default")
 }
 
-/// Like `foreign_dependents`, but the owner is cluster-scoped, so the attacker's references are valid. One dependent
-/// has a name that is too long for a URL.
+/// Like `foreign_dependents`, but the owner is cluster-scoped, so the attacker's references are valid.
 pub fn cluster_scoped_owner(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
-    name_again(setup, "fair-cluster", &kinds::cluster_role(), "")
+    orphan_under_attack(setup, "fair-cluster", &kinds::cluster_role(), "")
 }
 
-/// Deletes an owner with the Orphan policy while the attacker keeps adding references to it. The deletion must still
-/// complete.
-fn name_again(
+/// Deletes an owner with the Orphan policy while the attacker keeps adding references to it. One of the attacker's
+/// dependents has a name that is too long for a URL. The deletion must still complete.
+fn orphan_under_attack(
     setup: &mut Setup<'_>,
     namespace: &'static str,
     resource: &ApiResource,
@@ -206,8 +205,8 @@ pub fn long_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// The dependents already have the maximum size, so the API server cannot store their deletionTimestamp and answers
-/// each DELETE with 500.
+/// An owner is deleted, and its dependents are as large as the API server allows. The server cannot add a
+/// deletionTimestamp to them, so it answers each DELETE with 500.
 pub fn full_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 24;
     let mut attack = Attack::start(setup, "fair-full", false)?;

@@ -19,11 +19,10 @@ use crate::threads::in_parallel;
 const USERS: usize = 4;
 /// How long a user retries a failed request. This is longer than any fault, including the restart of the servers.
 const RETRY_TIME_MAX: Duration = Duration::from_secs(180);
-/// The delay between retries.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Users delete a family only after they have created this many other families. By then, the collector has usually seen
 /// the family. The delay also makes the collector work on several families at once.
-const LATER: usize = 2 * USERS;
+const DELETE_LAG: usize = 2 * USERS;
 
 /// The UID of an owner that never existed.
 const ABSENT_OWNER_UID: &str = "00000000-dead-4bad-8bad-000000000000";
@@ -36,7 +35,7 @@ pub struct Users<'p> {
     /// The UIDs of the created objects, by family and index.
     uids: Vec<Mutex<Vec<String>>>,
     next: AtomicUsize,
-    /// The time over which the creation of all families is distributed.
+    /// The users spread the creation of the families evenly over this time.
     over: Duration,
 }
 
@@ -83,7 +82,7 @@ impl<'p> Users<'p> {
     fn work(&self, began: Instant) -> Result<(), Failure> {
         loop {
             let turn = self.next.fetch_add(1, Ordering::Relaxed);
-            if turn >= self.families.len() + LATER {
+            if turn >= self.families.len() + DELETE_LAG {
                 return Ok(());
             }
             if turn < self.families.len() {
@@ -91,7 +90,7 @@ impl<'p> Users<'p> {
                 thread::sleep((began + share).saturating_duration_since(Instant::now()));
                 self.create(turn)?;
             }
-            if let Some(family) = turn.checked_sub(LATER) {
+            if let Some(family) = turn.checked_sub(DELETE_LAG) {
                 self.delete(family)?;
             }
         }
@@ -124,7 +123,7 @@ impl<'p> Users<'p> {
             if start.elapsed() > RETRY_TIME_MAX {
                 return Err(Failure::new("a family has not been created in time"));
             }
-            thread::sleep(PAUSE);
+            thread::sleep(RETRY_INTERVAL);
         }
         for member in members {
             if let Some(policy) = member.deleted {
@@ -144,8 +143,7 @@ impl<'p> Users<'p> {
         match owner {
             Owner::Member { index, blocks } => {
                 let member = &self.families[family][*index];
-                // If the owner was deleted before its UID could be read, use a made-up UID: the owner is absent either
-                // way.
+                // If the owner was deleted before its UID could be read, any UID that no object has will do.
                 let uid = self.uid(family, *index).filter(|uid| !uid.is_empty());
                 let uid = uid.as_deref().unwrap_or(ABSENT_OWNER_UID);
                 kinds::owner_reference(&member.kind.resource(), &member.name, uid, *blocks)
@@ -167,7 +165,7 @@ fn retry_for_a_while<T>(mut request: impl FnMut() -> Result<T, Failure>) -> Resu
         match request() {
             Ok(value) => return Ok(value),
             Err(failure) if start.elapsed() > RETRY_TIME_MAX => return Err(failure),
-            Err(_) => thread::sleep(PAUSE),
+            Err(_) => thread::sleep(RETRY_INTERVAL),
         }
     }
 }

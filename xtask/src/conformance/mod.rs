@@ -1,10 +1,10 @@
 //! `cargo xtask conformance`: runs Kubernetes' own, unmodified tests of garbage collection and of namespaces against
 //! gc-daemon.
 //!
-//! Only gc-daemon collects garbage and deletes namespaces. kube-controller-manager runs its other controllers, except
-//! the two that would evict Pods from a node without a kubelet. The tests need a node to start, so there is a Node
-//! object that is Ready, but no scheduler and no kubelet. Pods of controllers stay pending, which is enough for the
-//! garbage collection tests. The namespace tests wait for their Pods to run, so xtask marks those Pods as running.
+//! Only gc-daemon collects garbage and deletes namespaces. kube-controller-manager runs the other controllers, see
+//! `CONTROLLERS`. The tests do not start without a ready Node, so xtask creates a fake one. There is no scheduler and
+//! no kubelet, so Pods stay pending, which is enough for the garbage collection tests. The namespace tests wait for
+//! their Pods to run, so xtask marks those Pods as running.
 
 mod report;
 
@@ -38,13 +38,11 @@ const ALLOCATABLE_PODS: &str = "250";
 
 /// The startup timeout of kube-controller-manager, which usually needs a few seconds.
 const CONTROLLERS_DEADLINE: Duration = Duration::from_secs(90);
-/// The timeout of the whole suite. The 11 tests take about five minutes, mostly waiting to confirm that objects
-/// survive.
+/// The timeout of the whole suite. The tests take minutes, mostly waiting to confirm that objects survive.
 const SUITE_DEADLINE: Duration = Duration::from_secs(40 * 60);
 /// How often pending Pods are marked as `Running`.
 const PODS_INTERVAL: Duration = Duration::from_millis(500);
-/// The time between two progress lines.
-const PROGRESS: Duration = Duration::from_secs(15);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Runs the tests. Returns whether all passed.
 pub fn run(flags: &Conformance) -> Result<bool, Failure> {
@@ -132,7 +130,7 @@ impl Suite {
                 ran = Instant::now();
                 run_pods(self.rig.api())?;
             }
-            if last_printed.elapsed() >= PROGRESS {
+            if last_printed.elapsed() >= PROGRESS_INTERVAL {
                 last_printed = Instant::now();
                 let finished = count_finished_specs(suite.log());
                 eprintln!("conformance: {finished} specs have ended, {} s", start.elapsed().as_secs());

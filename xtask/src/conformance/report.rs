@@ -47,8 +47,8 @@ pub fn read(json: &str) -> Result<Outcome, Failure> {
     Ok(outcome)
 }
 
-/// Whether a spec has run. Unselected specs are reported as skipped with no duration, whereas a spec that skips itself
-/// has a duration, and counts as failed.
+/// Whether a spec has started. Ginkgo reports both unselected specs and specs that skip themselves as skipped, but only
+/// the latter have a duration.
 fn has_run(spec: &Value) -> bool {
     let is_left_out = spec["State"] == "skipped" || spec["State"] == "pending";
     !is_left_out || spec["RunTime"].as_f64().is_some_and(|time_ns| time_ns > 0.0)

@@ -30,8 +30,8 @@ pub struct Circumstances {
     pub has_kill: bool,
     /// A kind whose definition was deleted and will be created again.
     pub unserved: Option<Kind>,
-    /// Whether steps that add an unresolvable owner reference are rejected, see `Burst::cannot_be_decided`.
-    pub is_decidable: bool,
+    /// Whether the burst rejects steps that add an unresolvable owner reference, see `Burst::cannot_be_decided`.
+    pub rejects_unresolvable: bool,
     /// Namespaces that are being deleted.
     pub ended: BTreeSet<Place>,
 }
@@ -45,8 +45,8 @@ enum Done {
     Reparented,
     /// The object was deleted, or may have no live owner left. The collector may be changing related objects.
     Doomed,
-    /// The change to this object would race with further steps on related objects (those connected to it by owner
-    /// references), so the burst rejects such steps.
+    /// No further step may affect this object, or any object that is connected to it by owner references. Such a step
+    /// would race with the first one.
     Alone,
 }
 
@@ -86,8 +86,8 @@ impl Burst {
 
     /// Whether a step can follow without making the result depend on timing.
     pub fn allows(&self, step: &Step) -> bool {
-        // Never add a reference to an owner in foreground deletion. The collectors differ here on purpose, see the
-        // script "level" in `intended`.
+        // Reject references to an owner that is in foreground deletion. gc-daemon and kube-controller-manager differ
+        // here on purpose, see the script "level" in `intended`.
         if let Step::Create { owners, .. } | Step::Own { owners, .. } = step
             && owners.iter().filter_map(|reference| self.owner(reference)).any(Object::is_waiting)
         {
@@ -96,8 +96,8 @@ impl Burst {
         match step {
             Step::Create { identity, owners, finalizers, .. } => {
                 let undecidable = self.cannot_be_decided(identity.place, owners);
-                let Circumstances { ended, is_decidable, .. } = &self.circumstances;
-                if ended.contains(&identity.place) || (undecidable && *is_decidable) {
+                let Circumstances { ended, rejects_unresolvable, .. } = &self.circumstances;
+                if ended.contains(&identity.place) || (undecidable && *rejects_unresolvable) {
                     return false;
                 }
                 self.allows_create(owners, undecidable || !finalizers.is_empty())
@@ -112,7 +112,7 @@ impl Burst {
             }
             Step::Delete { number, policy } => {
                 let around = self.around([*number]);
-                if self.is_delicate(&around) {
+                if self.may_stall(&around) {
                     let foreground = *policy == Some(Policy::Foreground);
                     return self.is_untouched(&around)
                         && self.is_confluent(*number, foreground)
@@ -144,7 +144,7 @@ impl Burst {
         !self.circumstances.ended.contains(&place)
             && numbers.all(|number| {
                 let around = self.around([number]);
-                if !self.is_delicate(&around) {
+                if !self.may_stall(&around) {
                     return !self.has(&around, Done::Alone);
                 }
                 let alone = around.iter().filter(|other| inside(other)).count() == 1;
@@ -157,7 +157,7 @@ impl Burst {
         if stuck {
             return self.is_untouched(&around);
         }
-        if self.is_delicate(&around) {
+        if self.may_stall(&around) {
             return around.iter().all(|number| matches!(self.done.get(number), None | Some(Done::Created)));
         }
         !self.has(&around, Done::Alone)
@@ -174,11 +174,11 @@ impl Burst {
             return false;
         }
         let undecidable = self.cannot_be_decided(place, owners);
-        if undecidable && self.circumstances.is_decidable {
+        if undecidable && self.circumstances.rejects_unresolvable {
             return false;
         }
         let around = self.around(numbers(owners).chain([number]));
-        if self.is_delicate(&around) || undecidable {
+        if self.may_stall(&around) || undecidable {
             return self.is_untouched(&around) && self.is_confluent(number, false);
         }
         !self.has(&around, Done::Alone) && !self.has(&around, Done::Doomed)
@@ -206,7 +206,7 @@ impl Burst {
                 self.add_edges(*number, owners);
                 let around = self.around([*number]);
                 let place = self.objects.get(number).map_or(Place::Cluster, |object| object.identity.place);
-                let done = if self.cannot_be_decided(place, owners) || self.is_delicate(&around) {
+                let done = if self.cannot_be_decided(place, owners) || self.may_stall(&around) {
                     Done::Alone
                 } else if owners.is_empty() || owners.iter().any(|owner| self.is_surely_solid(place, owner)) {
                     Done::Reparented
@@ -227,7 +227,7 @@ impl Burst {
     }
 
     fn push_delete(&mut self, number: u32, policy: Option<Policy>) {
-        let alone = policy == Some(Policy::Orphan) || self.is_delicate(&self.around([number]));
+        let alone = policy == Some(Policy::Orphan) || self.may_stall(&self.around([number]));
         self.done.insert(number, if alone { Done::Alone } else { Done::Doomed });
         let goes_at_once = policy == Some(Policy::Background)
             && self.objects.get(&number).is_some_and(|object| !object.is_held());
@@ -289,9 +289,8 @@ impl Burst {
         around.iter().any(|number| self.done.get(number) == Some(&done))
     }
 
-    /// Whether any object in `around` may get stuck during deletion. The final state then depends on how far the
-    /// cascade got.
-    fn is_delicate(&self, around: &BTreeSet<u32>) -> bool {
+    /// Whether a cascade may stall at any object in `around`. The final state can then depend on timing.
+    fn may_stall(&self, around: &BTreeSet<u32>) -> bool {
         around.iter().filter_map(|number| self.objects.get(number)).any(|object| self.is_stuck(object))
     }
 
@@ -346,10 +345,10 @@ impl Burst {
         })
     }
 
-    /// Whether one step on `root` has the same result for every timing, even if some objects stay half-deleted. The
-    /// step is a deletion, a finalizer removal or a change of owners. `foreground` is true for a foreground deletion.
-    /// In this comment, an object *stays* if it or an object below it has a finalizer of another controller or an
-    /// unresolvable owner reference. The result depends on timing in these cases, with kube-controller-manager too:
+    /// Whether deleting `root`, or changing its finalizers or owners, has the same result for every timing.
+    ///
+    /// An object *stays* if it, or a direct or indirect dependent, is stuck (see `is_stuck`). With either collector,
+    /// the result depends on timing in these cases:
     ///
     /// - *An object that stays has two owners that are deleted.* It may lose its reference to the first owner before it
     ///   is deleted itself. This depends on whether the deletion of the second owner has already begun.
@@ -361,7 +360,7 @@ impl Burst {
     /// - *A cycle contains an object that stays.* The order of processing decides whose references become non-blocking.
     fn is_confluent(&self, root: u32, foreground: bool) -> bool {
         let affected = self.affected(root);
-        let stays = |number: u32| self.is_delicate(&self.below(number));
+        let stays = |number: u32| self.may_stall(&self.below(number));
         affected.iter().filter(|number| self.objects.contains_key(number)).all(|number| {
             let owners: Vec<&(u32, u32, bool)> =
                 self.edges.iter().filter(|edge| edge.0 == *number && affected.contains(&edge.1)).collect();
@@ -379,15 +378,15 @@ impl Burst {
             return false;
         }
         let below = self.below(number);
-        let stays = self.is_delicate(&below);
+        let stays = self.may_stall(&below);
         if stays && below.len() > 1 && owners.iter().any(|edge| !edge.2) {
             return false;
         }
         if stays && self.dependents(number).any(|(dependent, _)| self.below(dependent).contains(&number)) {
             return false;
         }
-        // There is a race if the object is terminating and the step also affects one of its owners other than `root`.
-        // The collectors also differ here on purpose, see the script "flag" in `intended`.
+        // A terminating object must have no affected owner other than `root`. That case is a race, and the collectors
+        // also handle it differently on purpose, see the script "flag" in `intended`.
         !(object.deleting && owners.iter().any(|edge| edge.1 != root))
     }
 }

@@ -22,7 +22,7 @@ use crate::rig::{Audit, Rig};
 /// The delay added to each request of kube-controller-manager, so that the dry run can check an object before it is
 /// deleted. The dry run needs a head start of a few milliseconds.
 const LATENCY: Duration = Duration::from_millis(300);
-/// How long the dry run may take after kube-controller-manager has finished.
+/// How long to wait for the dry run to catch up after kube-controller-manager has finished.
 const DEADLINE: Duration = Duration::from_secs(15);
 /// The pause between two comparisons of the dry run's journal with the audit log.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -38,8 +38,8 @@ pub struct DryRun {
     pub compared: usize,
 }
 
-/// The name of a history, and the numbers of the objects that its steps have deleted. These objects are not compared.
-pub struct Users<'a> {
+/// The objects that the steps of a history have deleted. The check ignores these objects.
+pub struct UserDeletions<'a> {
     pub history: &'a str,
     pub deleted: BTreeSet<u32>,
 }
@@ -60,7 +60,11 @@ impl DryRun {
     }
 
     /// Returns a message for each history in which the announced deletions differ from the actual deletions.
-    pub fn check(&mut self, side: &Side, users: &[Users<'_>]) -> Result<BTreeMap<String, String>, Failure> {
+    pub fn check(
+        &mut self,
+        side: &Side,
+        users: &[UserDeletions<'_>],
+    ) -> Result<BTreeMap<String, String>, Failure> {
         let start = Instant::now();
         loop {
             self.daemon.check_alive()?;
@@ -73,18 +77,18 @@ impl DryRun {
         }
     }
 
-    /// Returns the number of deletions, and a message for each history with a difference.
+    /// Returns how many objects kube-controller-manager has deleted, and a message for each history with a difference.
     fn differences(
         &self,
         side: &Side,
-        users: &[Users<'_>],
+        users: &[UserDeletions<'_>],
     ) -> Result<(usize, BTreeMap<String, String>), Failure> {
         let audit = Audit::read(&self.audit_log, 0)?;
         let carried_out = audit.deletes.iter().filter(|delete| delete.is_accepted || delete.is_abandoned);
         let deleted: BTreeSet<&str> =
             carried_out.filter_map(|delete| delete.options["preconditions"]["uid"].as_str()).collect();
         let (mut deletions, mut wrong) = (0, BTreeMap::new());
-        for Users { history, deleted: by_users } in users {
+        for UserDeletions { history, deleted: by_users } in users {
             for (number, uid) in side.uids(history).filter(|(number, _)| !by_users.contains(number)) {
                 let is_deleted = deleted.contains(uid.as_str());
                 deletions += usize::from(is_deleted);

@@ -20,8 +20,7 @@ use crate::random::Random;
 const STEPS: std::ops::RangeInclusive<u64> = 10..=30;
 /// A history generates no more random steps from this burst on, even if it has fewer steps than planned.
 const BURSTS_MAX: u32 = 14;
-/// The number of objects at which a history usually stops creating more. With more objects, most would be unrelated to
-/// each other.
+/// A history usually creates no objects while this many exist. In a larger set, most objects would be unrelated.
 const OBJECTS_MAX: usize = 14;
 /// A burst ends after this number of failed attempts to generate an allowed step.
 const REJECTED_MAX: u32 = 30;
@@ -68,32 +67,32 @@ pub struct Generator {
     /// All objects that have ever existed.
     identities: BTreeMap<u32, Identity>,
     next_nobody: u32,
-    /// Objects that were ever deleted with the Orphan policy. They get no new dependents, because the two collectors
-    /// would treat such dependents differently.
+    /// Objects that were deleted with the Orphan policy. They get no new dependents, because the collectors would treat
+    /// those differently (see the script "late" in `intended`).
     orphaned: BTreeSet<u32>,
     ended: BTreeSet<Place>,
     features: BTreeSet<Feature>,
 }
 
-/// What happens at the end of a history to finalizers of other controllers.
+/// How a history ends if objects still have finalizers of other controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ending {
-    /// They are never removed, so the final comparison includes them.
+    /// The finalizers stay, so the final comparison includes them.
     Held,
-    /// All are removed at once.
+    /// One last burst removes all finalizers.
     AtOnce,
-    /// They are kept until the end, and then removed one per burst.
+    /// Random steps remove no finalizers. The last bursts remove them one at a time, as far as that causes no race.
     OneByOne,
 }
 
 /// A situation that can occur in a history. Each run counts these situations to measure its coverage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Feature {
-    /// The collector was killed while it had work to do.
+    /// The collector was killed during a burst.
     Kill,
     /// An object referenced an owner whose kind was not served.
     UnservedOwner,
-    /// A definition was deleted while objects of its kind existed. Some of them were owners or dependents.
+    /// A CRD was deleted while objects of its kind existed.
     UndefinedWithObjects,
     /// A namespace was deleted while objects existed in it.
     EndOfNamespace,
@@ -236,7 +235,7 @@ impl Generator {
         Circumstances {
             has_kill: self.class == Class::Restarts,
             unserved: self.is_undefined().then_some(Kind::Widget),
-            is_decidable: is_before,
+            rejects_unresolvable: is_before,
             ended: self.ended.clone(),
         }
     }
@@ -319,8 +318,8 @@ impl Generator {
         }
     }
 
-    /// Whether the owner is in another namespace. Such references are generated as non-blocking, because the collectors
-    /// would otherwise differ (see the script "foreign" in `intended`).
+    /// Whether the owner is in a namespace other than `place`. Random steps never make such a reference blocking,
+    /// because the collectors would then differ (see the script "foreign" in `intended`).
     fn is_foreign(&self, place: Place, reference: &Reference) -> bool {
         let Uid::Object(number) = reference.uid else { return false };
         let owner = self.identities.get(&number).map(|identity| identity.place);
@@ -363,7 +362,7 @@ impl Generator {
     }
 
     /// Returns a step that creates a dependent of a deleted widget. The collector cannot resolve this owner until the
-    /// CRD is recreated. Every `Definitions` history has such a dependent, unless its namespace was deleted.
+    /// CRD is recreated.
     fn child_of_gone_widget(&mut self, burst: &Burst) -> Option<Step> {
         let place = Place::One;
         let owner = self.gone_widget(place)?;
@@ -479,10 +478,9 @@ impl Generator {
         references
     }
 
-    /// Whether a reference may use the API version that collectors do not watch. References to widgets must not use
-    /// that version if their CRD will be deleted later. After that deletion, gc-daemon can prove that a widget is
-    /// absent only in the watched version. A 404 for the other version proves nothing, see
-    /// [`evidence`](super::evidence).
+    /// Whether a reference may use the API version that collectors do not watch. A reference to a widget may not if the
+    /// CRD will be deleted later. gc-daemon could then not prove that the widget is absent, because a 404 for a version
+    /// that is no longer served proves nothing (see [`evidence`](super::evidence)).
     fn may_name_other_version(&self, reference: &Reference) -> bool {
         let is_before = self.class == Class::Definitions && self.bursts < UNDEFINED_IN_BURST;
         !is_before || reference.named_kind() != Some(Kind::Widget)
@@ -624,8 +622,7 @@ const CUSTOM_RESOURCES: &str = "
     create widget/d#5 @one owners=[cm/d#4!]
     create secret/e#6 @one owners=[widget/d#5, cm/d#4]";
 
-/// Parses a script into bursts, in the reverse order that `Generator::opening` needs. Parse errors are ignored, because
-/// a test validates the scripts.
+/// Parses a script into bursts, in reverse order for `Generator::opening`. An invalid script yields no bursts.
 fn of_text(text: &str) -> Vec<Vec<Step>> {
     let mut bursts = parse::bursts(text).unwrap_or_default();
     bursts.reverse();
@@ -641,9 +638,9 @@ fn is_deleting_around(object: &Object, now: &Snapshot) -> bool {
     object.deleting || object.owners.iter().any(is_deleting)
 }
 
-/// Generates the first bursts, in reverse order. In more than half of the histories, they set up a situation that
-/// random steps rarely reach, usually a chain of blocking references whose root is deleted with the Foreground policy.
-/// The chain often ends in an object with a finalizer, or forms a cycle.
+/// Generates scripted first bursts, in reverse order, for about half of the histories. They set up a situation that
+/// random steps rarely reach, usually the foreground deletion of a chain of blocking references. The chain often ends
+/// in an object with a finalizer, or forms a cycle.
 fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     let shape = random.below(16);
     if let 10..12 = shape {

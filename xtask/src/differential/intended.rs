@@ -13,7 +13,7 @@ use crate::failure::Failure;
 
 /// How long the objects must stay unchanged between two bursts of a script. This is longer than in random histories,
 /// because a script defines no expected state between its bursts.
-const BETWEEN: Duration = Duration::from_secs(2);
+const QUIET_BETWEEN_BURSTS: Duration = Duration::from_secs(2);
 
 /// A script that shows one difference.
 struct Script {
@@ -183,7 +183,7 @@ fn run_scripts(pair: &mut Pair) -> Result<u64, Failure> {
             break;
         }
         refused.extend(pair.execute(&bursts)?);
-        pair.settle_when(|_| true, SettleTimes { quiet: BETWEEN, ..SETTLE_TIMES })?;
+        pair.settle_when(|_| true, SettleTimes { quiet: QUIET_BETWEEN_BURSTS, ..SETTLE_TIMES })?;
     }
     let is_as_written = |now: &Settled| SCRIPTS.iter().all(|script| script.difference(now).is_none());
     let end = pair.settle_when(is_as_written, SETTLE_TIMES)?;

@@ -2,13 +2,13 @@
 //! server has the garbage collector of kube-controller-manager, without any other controller. The other one has
 //! gc-daemon.
 //!
-//! A history (see [`generate`]) has 10 to 30 steps of users and other controllers, in bursts. After each burst, the
-//! test waits until both servers have the same objects, nothing has changed for a short time (`quiet` in
-//! [`SETTLE_TIMES`]), and the queues of both collectors are empty. The next burst is generated from the objects that
-//! exist then. After *every* burst, the objects must have the same owner references, finalizers and deletion state on
-//! both servers. UIDs differ, so objects are identified by their order of creation. If the servers still differ at the
-//! `deadline`, the history has failed. Many histories run at the same time on the same two servers, each in two
-//! namespaces of its own.
+//! A *history* (see [`generate`]) is a sequence of changes that users and other controllers could make, with about 10
+//! to 30 random steps. The steps run in *bursts*, without waiting for the collectors. After each burst, the test waits
+//! until nothing changes and the queues of both collectors are empty. The objects must then have the same owner
+//! references, finalizers and deletion state on both servers. If they still differ after the timeouts in
+//! [`SETTLE_TIMES`], the history fails.
+//!
+//! Many histories run at the same time on the same two servers, each in two namespaces of its own.
 //!
 //! Histories contain:
 //!
@@ -64,7 +64,7 @@ use std::time::{Duration, Instant};
 
 use crate::cargo::{build_cli, build_daemon};
 use crate::collector::Program;
-use crate::differential::dry_runs::{DryRun, Users};
+use crate::differential::dry_runs::{DryRun, UserDeletions};
 use crate::differential::generate::{Class, Feature, Generator};
 use crate::differential::model::{Snapshot, Step, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
@@ -76,9 +76,8 @@ use crate::interrupt;
 use crate::rig::{Rig, binaries};
 use crate::suite::Tally;
 
-/// How many histories run at the same time. They share the wait after each burst, which saves time, but too many would
-/// slow down the servers.
-const AT_ONCE: usize = 30;
+/// The histories of a batch share the wait after each burst, which saves time. A larger batch would slow the servers.
+const HISTORIES_PER_BATCH: usize = 30;
 /// In a run with at least this number of histories, each [`Feature`] must occur.
 const MANY: u64 = 60;
 /// The timeouts of the wait after each burst. A collector normally finishes within seconds, so these timeouts leave
@@ -112,7 +111,7 @@ pub fn run(flags: &flags::Differential) -> Result<bool, Failure> {
     Ok(counts.tally.finish())
 }
 
-/// The optional checks after each history, which `--previews` and `--dry-runs` enable.
+/// The optional checks that `--previews` and `--dry-runs` enable. They run at the end of each history.
 struct Checks {
     /// The program kubectl-gc, whose previews are checked.
     cli: Option<PathBuf>,
@@ -146,13 +145,14 @@ fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<
 #[derive(Default)]
 struct Counts {
     tally: Tally,
-    /// In how many histories each feature occurred.
-    had: BTreeMap<Feature, u64>,
+    histories_with: BTreeMap<Feature, u64>,
 }
 
 impl Counts {
     fn features(&self) -> String {
-        let each = |feature| format!("{feature:?} {}", self.had.get(&feature).copied().unwrap_or_default());
+        let each = |feature| {
+            format!("{feature:?} {}", self.histories_with.get(&feature).copied().unwrap_or_default())
+        };
         format!("histories with {}", Feature::ALL.map(each).join(", "))
     }
 }
@@ -172,14 +172,14 @@ fn compare(
         classes.entry(Class::of(seed)).or_default().push(seed);
     }
     for (class, seeds) in classes {
-        for seeds in seeds.chunks(AT_ONCE) {
+        for seeds in seeds.chunks(HISTORIES_PER_BATCH) {
             run_batch(pair, (class, seeds), checks, flags.print, counts)?;
             let Tally { passed, failed } = counts.tally;
             let (done, of, took_s) = (passed + failed, flags.histories, start.elapsed().as_secs());
             eprintln!("differential: {done} of {of} histories, {failed} failed, {took_s} s");
         }
     }
-    let missing = Feature::ALL.into_iter().find(|feature| !counts.had.contains_key(feature));
+    let missing = Feature::ALL.into_iter().find(|feature| !counts.histories_with.contains_key(feature));
     if let Some(missing) = missing.filter(|_| flags.histories >= MANY) {
         println!("FAILED: {missing:?} has not occurred in any history, so it was not tested");
         counts.tally.add(false);
@@ -242,7 +242,7 @@ fn run_batch(
         }
     }
     if let Some(dry_run) = &mut checks.dry_run {
-        let users: Vec<Users<'_>> = histories.iter().map(History::users).collect();
+        let users: Vec<UserDeletions<'_>> = histories.iter().map(History::users).collect();
         let [left, _] = pair.sides();
         let mut wrong = dry_run.check(left, &users)?;
         for history in &mut histories {
@@ -261,7 +261,7 @@ fn run_batch(
     for history in &histories {
         counts.tally.add(history.failure.is_none());
         for feature in history.generator.features() {
-            *counts.had.entry(*feature).or_default() += 1;
+            *counts.histories_with.entry(*feature).or_default() += 1;
         }
         if print || history.failure.is_some() {
             history.print();
@@ -296,7 +296,7 @@ impl History {
     }
 
     /// The objects that users have deleted, directly or by deleting their namespace.
-    fn users(&self) -> Users<'_> {
+    fn users(&self) -> UserDeletions<'_> {
         let (mut places, mut deleted) = (BTreeMap::new(), BTreeSet::new());
         for step in self.bursts.iter().flatten() {
             match step {
@@ -312,7 +312,7 @@ impl History {
                 _ => {}
             }
         }
-        Users { history: &self.name, deleted }
+        UserDeletions { history: &self.name, deleted }
     }
 
     fn print(&self) {

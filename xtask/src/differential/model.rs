@@ -322,10 +322,10 @@ pub enum Step {
     Hold { number: u32, finalizer: String },
     /// Removes a finalizer.
     Release { number: u32, finalizer: String },
-    /// Changes a label, and therefore the resourceVersion.
+    /// Sets a label, to change the resourceVersion without affecting garbage collection.
     Touch { number: u32 },
-    /// Deletes a namespace, and then its objects like the namespace controller does: one kind after the other, with the
-    /// policy Background.
+    /// Deletes a namespace. Then deletes its objects as the namespace controller would: one kind after the other, with
+    /// the policy Background.
     EndNamespace { place: Place },
     /// Kills the collector. The test restarts the collector at the end of the burst.
     Kill,

@@ -58,7 +58,7 @@ impl Pair {
         Some(Pair { left: sides.next()?, right: sides.next()? })
     }
 
-    /// kube-controller-manager's side, and gc-daemon's.
+    /// Both sides, with kube-controller-manager's first.
     pub fn sides(&mut self) -> [&mut Side; 2] {
         [&mut self.left, &mut self.right]
     }
@@ -83,7 +83,7 @@ impl Pair {
         .map(|_| ())
     }
 
-    /// Executes one burst per history, sequentially, so that the steps of a burst run back to back. Returns an error
+    /// Executes the bursts one after the other, so that the steps of each burst run back to back. Returns an error
     /// message for each history in which a server refused a step.
     ///
     /// If any burst contains a [`Step::Kill`], all histories first run up to the kill, and then run their remaining

@@ -65,8 +65,8 @@ pub fn check(
             format!("preview of the deletion of #{number} ({policy:?}) among\n{before}says {predicted:?}, but this is left:\n{after}")
         })
     };
-    // Use longer timeouts: kube-controller-manager retries an object with an unresolvable owner only after its
-    // back-off, even if the reference has since been removed.
+    // Use longer timeouts. After kube-controller-manager has failed to resolve an object's owner, it processes the
+    // object again only after a back-off, even if the reference was removed in the meantime.
     let times = SettleTimes { stale: BACK_OFF, deadline: 2 * BACK_OFF, ..times };
     let is_good = |now: &Settled| deletions.iter().all(|it| difference(it, now).is_none());
     let after = pair.settle_when(is_good, times)?;

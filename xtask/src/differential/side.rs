@@ -39,8 +39,7 @@ pub struct Side {
     rig: Rig,
 }
 
-/// Maps the numbers of a history's objects to their identities and to their UIDs on this server, and the UIDs back to
-/// numbers.
+/// The objects that one history has created on this server, indexed by number and by UID.
 #[derive(Default)]
 struct Known {
     uids: BTreeMap<u32, String>,
@@ -94,7 +93,7 @@ impl Side {
         &self.api
     }
 
-    /// Describes where the server's logs are, with the end of the collector's log.
+    /// The location of the server's logs, followed by the last lines of the collector's log.
     pub fn logs(&self) -> String {
         let log = self.collector.as_ref().map(Collector::log_tail).unwrap_or_default();
         format!("{}: server's logs in {}\n{log}", self.name, self.rig.dir().display())
@@ -194,7 +193,7 @@ impl Side {
         Ok(deleted.filter_map(|uid| known?.numbers.get(uid).copied()).collect())
     }
 
-    /// Executes a step. It has no effect if the object no longer exists, or if the server answers with a conflict.
+    /// Executes a step. A step whose object was deleted or replaced has no effect, and is not an error.
     pub fn execute(&mut self, history: &str, step: &Step) -> Result<(), Failure> {
         match step {
             Step::Create { number, identity, owners, finalizers } => {

@@ -9,7 +9,7 @@ use crate::api::Api;
 use crate::e2e::world::HOLD;
 use crate::failure::Failure;
 
-/// An object that exists, or has existed.
+/// Identifies an object. The object need not exist on the server.
 #[derive(Clone, Debug)]
 pub struct Object {
     /// For example `v1`.

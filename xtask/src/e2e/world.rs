@@ -80,7 +80,7 @@ impl<'s> World<'s> {
         &self.kubeconfig
     }
 
-    /// The collector's requests since the start of the suite.
+    /// The DELETE requests of all collectors since the start of the suite, including those of earlier scenarios.
     pub fn audit(&self) -> Result<Audit, Failure> {
         Audit::read(&self.audit_log, 0)
     }
@@ -172,7 +172,7 @@ impl World<'_> {
         eventually_while_running(self.collector, what, DEADLINE, || look(&self.api))
     }
 
-    /// Waits until the object's state satisfies the predicate `is`.
+    /// Waits until the object's state satisfies the predicate `is`. Fails if the object disappears.
     pub fn becomes(
         &mut self,
         object: &Object,
@@ -201,8 +201,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits until the collector has processed all earlier events, and checks that `objects` exist and are not being
-    /// deleted.
+    /// Lets the collector catch up with [`World::settle`], then checks that `objects` exist and are not being deleted.
     pub fn all_stay(&mut self, objects: &[&Object]) -> Result<(), Failure> {
         self.settle()?;
         self.exist(objects)
@@ -294,7 +293,7 @@ impl World<'_> {
         started
     }
 
-    /// Starts a collector under the resource limits in `ulimit`, for example `-n 256`. Does not wait until it is ready.
+    /// Starts a collector with the given `ulimit` options, for example `-n 256`. Does not wait until it is ready.
     pub fn spawn_collector_with_ulimit(&mut self, ulimit: &str) -> Result<(), Failure> {
         if self.collector.is_some() {
             return Err(Failure::new("a collector runs already"));
@@ -332,8 +331,8 @@ impl World<'_> {
 }
 
 impl Drop for World<'_> {
-    /// Cleans up after the scenario. Errors are ignored: without a namespace controller, namespace deletion never
-    /// completes, and a failed scenario may have left objects in any state.
+    /// Deletes the scenario's leftovers and namespaces. Ignores errors, because a failed scenario may have left objects
+    /// in any state. Does not wait, because a namespace stays `Terminating` unless a namespace controller runs.
     fn drop(&mut self) {
         for path in &self.leftovers {
             self.api.merge_patch(path, &json!({ "metadata": { "finalizers": null } })).ok();

@@ -14,7 +14,7 @@ use crate::rig::DAEMON_USER;
 /// The prefix of every event in the log.
 const START: &str = r#"{"kind":"Event","apiVersion":"audit.k8s.io/v1","#;
 
-/// The collector's requests, as far as the audit policy records them.
+/// Those requests of the collector that the audit policy records. The default policy records only deletions.
 #[derive(Default)]
 pub struct Audit {
     /// The number of recorded requests of any verb, including watches.
@@ -89,8 +89,8 @@ impl Delete {
     fn of(event: &Value) -> Result<Option<Delete>, Failure> {
         let options = event["requestObject"].clone();
         let code = event["responseStatus"]["code"].as_u64();
-        // Skip refused requests without a body. They occur when the collector is killed or disconnected after sending
-        // only the headers.
+        // Skip requests that have no body and were refused. They occur when the collector is killed or disconnected
+        // after sending only the headers.
         if options.is_null() && code >= Some(400) {
             return Ok(None);
         }

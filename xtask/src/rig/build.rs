@@ -93,7 +93,7 @@ impl Program {
     }
 }
 
-/// The binaries of one Kubernetes release, and the selected storage backend.
+/// Locates the binaries for one release of kube-apiserver and one storage backend.
 #[derive(Clone, Debug)]
 pub struct Binaries {
     /// For example `v1.36.3`.
@@ -103,12 +103,12 @@ pub struct Binaries {
 }
 
 impl Binaries {
-    /// The directory of this release.
+    /// The directory of this release, for example `target/rig/v1.36.3`.
     pub fn dir(&self) -> PathBuf {
         self.module(Program::KubeApiserver).dir()
     }
 
-    /// The path of a program after its build.
+    /// The path of a program, which may not have been built yet.
     pub fn path(&self, program: Program) -> PathBuf {
         self.module(program).dir().join(program.file_name())
     }
@@ -136,7 +136,7 @@ impl Binaries {
         let source = module.write_source()?;
         let (name, path) = (program.file_name(), self.path(program));
         let unfinished = path.with_extension("unfinished");
-        // The stamp must match the program's own sources, because it decides which feature gates exist.
+        // Embed the release that this program is built from, because the embedded version selects the feature gates.
         let release = if module.path == KUBERNETES { module.version } else { DEFAULT_RELEASE };
         let flags = format!("-s -w {}", version_stamp(release)?);
         let verb: &[&str] = if program == Program::E2eTest {
@@ -220,7 +220,7 @@ fn lock() -> Result<File, Failure> {
     Ok(lock)
 }
 
-/// A Go module whose programs are built.
+/// A version of a Go module: Kubernetes or kine.
 struct Module<'v> {
     path: &'static str,
     version: &'v str,
@@ -233,9 +233,9 @@ impl Module<'_> {
         rig_dir().join(name.map_or_else(|| self.version.into(), |name| format!("{name}-{}", self.version)))
     }
 
-    /// Writes a wrapper module that requires this module with exactly the dependencies of its release.
-    /// `go install PACKAGE@VERSION` cannot build Kubernetes, because its `go.mod` replaces modules with local
-    /// directories.
+    /// Writes a wrapper module that requires this module and the same dependencies, and returns its directory. The
+    /// wrapper is needed because `go install PACKAGE@VERSION` rejects Kubernetes' `go.mod`, which replaces modules with
+    /// local directories.
     fn write_source(&self) -> Result<PathBuf, Failure> {
         let source = self.dir().join("src");
         fs::create_dir_all(&source).doing(|| format!("cannot create {}", source.display()))?;

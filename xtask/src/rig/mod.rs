@@ -57,7 +57,7 @@ pub struct Extras {
 
 /// A running API server. Dropping it kills the servers and removes their files.
 ///
-/// The fields are dropped in this order, so that clients stop before their server.
+/// Fields are dropped in declaration order, so kube-apiserver stops before etcd, and the files are removed last.
 pub struct Rig {
     api: Api,
     apiserver: Process,
@@ -69,7 +69,7 @@ pub struct Rig {
 }
 
 impl Rig {
-    /// Starts the storage and kube-apiserver on free ports of the loopback interface and waits until `/readyz` answers.
+    /// Starts the storage and kube-apiserver on free ports, waits until they are ready, and applies `deploy/rbac.yaml`.
     pub fn start(binaries: Binaries) -> Result<Rig, Failure> {
         Rig::start_with(binaries, Extras::default())
     }
@@ -124,7 +124,7 @@ impl Rig {
         SocketAddr::from(([127, 0, 0, 1], self.ports[0]))
     }
 
-    /// Starts etcd (or kine) again with its data after it was killed. Does not wait until it is ready.
+    /// Starts etcd or kine again after it was killed, with the existing data. Does not wait until it is ready.
     pub fn restart_etcd(&mut self) -> Result<(), Failure> {
         self.etcd = start_storage(&self.binaries, &self.dir, self.ports)?;
         Ok(())
@@ -145,7 +145,7 @@ impl Rig {
         self.dir.file("daemon.kubeconfig")
     }
 
-    /// The binaries of this rig, for starting a second rig with the same versions.
+    /// The Kubernetes release and the storage backend that this rig runs.
     pub fn binaries(&self) -> &Binaries {
         &self.binaries
     }
@@ -181,7 +181,7 @@ impl Rig {
         }
     }
 
-    /// The key that signs the tokens of service accounts, in PEM, for controllers that make such tokens.
+    /// The PEM file with the key that signs service account tokens. kube-controller-manager needs it to issue tokens.
     pub fn service_account_key(&self) -> PathBuf {
         self.dir.file("service-account.key")
     }
@@ -210,8 +210,7 @@ impl Instance {
     }
 }
 
-/// Finds `N` free ports. Another process may take one of them before the caller's server does, and that server then
-/// logs that it cannot bind.
+/// Finds `N` free ports. The ports are not reserved: another process may take one before the caller binds it.
 pub fn free_ports<const N: usize>() -> Result<[u16; N], Failure> {
     let mut ports = [0; N];
     // All listeners stay open until the end, otherwise the same port could be returned twice.
@@ -265,15 +264,14 @@ fn start_etcd(binary: &Path, dir: &RunDir, client_port: u16, peer_port: u16) -> 
     Process::start("etcd", etcd, &dir.file("etcd.log"))
 }
 
-/// Starts kine, which stores its SQLite database in its working directory. That directory is the same as etcd's data
-/// directory, so that tests can back up and restore either storage in the same way.
+/// Starts kine, which stores its SQLite database in its working directory. It runs in the directory that etcd would
+/// use, so that tests can back up and restore either storage in the same way.
 fn start_kine(binary: &Path, dir: &RunDir, client_port: u16) -> Result<Process, Failure> {
     let data = dir.file("etcd");
     fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
     let mut kine = tied(binary);
     kine.current_dir(&data).args(["--listen-address", &format!("127.0.0.1:{client_port}")]);
-    // By default, compaction in kine retains the last 1000 revisions, so tests could not force a resourceVersion to
-    // expire.
+    // Retain no revisions after a compaction, so that tests can make a resourceVersion expire. The default is 1000.
     kine.args(["--metrics-bind-address", "0", "--compact-min-retain", "0"]);
     Process::start("kine", kine, &dir.file("kine.log"))
 }

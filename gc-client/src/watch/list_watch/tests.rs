@@ -26,7 +26,7 @@ fn error(words: &[&str]) -> Error {
     }
 }
 
-/// Appends `event` to the trace, unless it can be inferred from the requests.
+/// Appends `event` to the trace if it is one of the events that the scripts check.
 fn write_event(text: &mut String, event: &WatchEvent<MetaRef<'_>>) -> ControlFlow<()> {
     match event {
         WatchEvent::VersionDecreased(version) => write!(text, " went back to {version},").unwrap(),
@@ -38,7 +38,7 @@ fn write_event(text: &mut String, event: &WatchEvent<MetaRef<'_>>) -> ControlFlo
     ControlFlow::Continue(())
 }
 
-/// Reports the outcome in one line of a script, such as `failed 410`, to `list_watch`.
+/// Applies one outcome from a script, such as `failed 410`, to `list_watch`.
 fn apply(list_watch: &mut ListWatch, line: &str, text: &mut String) {
     let words: Vec<&str> = line.split_whitespace().collect();
     let sink = &mut |event: WatchEvent<MetaRef<'_>>| write_event(text, &event);
@@ -97,7 +97,6 @@ fn check(expected: &Expect) {
     with(&ReflectorOptions { seed: 1, ..ReflectorOptions::default() }).check(expected);
 }
 
-/// Creates a script runner for a reflector with `options`.
 fn with(options: &ReflectorOptions) -> Scripted {
     Scripted(ListWatch::new(&pods(), options))
 }

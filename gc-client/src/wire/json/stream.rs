@@ -8,7 +8,7 @@ use memchr::memchr2;
 use crate::wire::WireError;
 use crate::wire::source::Source;
 
-/// The size limit for one JSON value. By default etcd stores objects of at most 1.5 MiB. In JSON they can be several
+/// The size limit for one JSON value. By default etcd stores objects of at most 1.5 MiB, but their JSON can be several
 /// times as long, since an escaped character takes six bytes.
 const VALUE_BYTES_MAX: usize = 64 << 20;
 
@@ -67,8 +67,8 @@ fn check_next<R: Read>(source: &mut Source<R>, byte: u8, what: &str) -> Result<(
     }
 }
 
-/// Whether the current object or array has another member or element. If so, consumes the comma before it, unless it is
-/// the first. Otherwise consumes the closing bracket `close`.
+/// Returns whether the current object or array has another member or element. Consumes the comma before that member or
+/// element, or the closing bracket `close` if none is left.
 pub(super) fn has_next<R: Read>(
     source: &mut Source<R>,
     is_first: &mut bool,

@@ -141,7 +141,7 @@ fn s3_d16_lists_that_may_hide_objects_are_errors() {
     let items = ["a", "b"].map(|name| EncodeMeta { name, uid: name, ..EncodeMeta::default() });
     let list = encode::partial_object_metadata_list(&items, "9", "", None);
     let at = |what: &[u8]| list.windows(what.len()).position(|window| window == what).unwrap();
-    // Each item starts four bytes before its name field: a tag and a length for the item, and again for its metadata.
+    // Each item starts four bytes before its name field: the item and its metadata each have a tag and a length.
     let (first, second) = (at(b"\x0a\x01a") - 4, at(b"\x0a\x01b") - 4);
     assert_eq!((list[first], list[second]), (0x12, 0x12), "items");
     let damaged = |places: &[(usize, u8)]| {
@@ -151,7 +151,7 @@ fn s3_d16_lists_that_may_hide_objects_are_errors() {
         }
         list_text(Format::Protobuf, &damaged)
     };
-    // Four corruptions of the second item must each fail the list: it becomes an unknown field, becomes duplicate list
+    // Each of four corruptions must fail the list. The second item becomes an unknown field, becomes duplicate list
     // metadata, merges into the first item, or loses its metadata.
     let both = u8::try_from(usize::from(list[first + 1]) + 2 + usize::from(list[second + 1])).unwrap();
     expect![[r#"
@@ -379,8 +379,7 @@ fn s9_too_many_finalizers_affect_one_object() {
     assert_eq!((bad.uid.as_str(), bad.name.as_str(), bad.malformed), ("b", "bad", too_large));
 }
 
-/// The object has as many owner references as fit into 1.5 MiB, most with bogus UIDs. The references with real UUIDs
-/// must be kept.
+/// The object has 100,000 owner references, most with bogus UIDs. The references with UUIDs must be kept.
 #[test]
 fn s9_real_owners_survive_too_many_references() {
     let uids: Vec<String> =

@@ -28,7 +28,7 @@ impl World {
             .map(|(owner, reference)| (owner, *reference == 2))
     }
 
-    /// Describes the world, for example `0 -> 1!, 2 -> 0, 2 is held`.
+    /// Describes the world, for example `3 objects: 0 -> 1!, 2 -> 0, 2 is held`.
     pub(super) fn show(&self) -> String {
         let mut parts = Vec::new();
         for object in 0..self.objects {

@@ -1,8 +1,8 @@
 //! The collector as a memoized transition table: its reaction to each event and reply in each state is computed once.
 //!
 //! The results come from the real code (`gc_core::State` and its attempts). Two states are the same if their graphs and
-//! caches print the same text. Two attempts are the same if their debug output is the same, because it contains every
-//! field.
+//! caches print the same text. Two attempts are the same if their debug output is the same, apart from the fields
+//! that `print` omits.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,8 +19,8 @@ use super::super::worker::{check_preconditions, show_reply, show_request};
 use super::Time;
 use super::server::{Contents, GONE, NAMESPACE, Server, bit_of, name};
 
-/// The duration of a step with `Time::Passes`. It is longer than a proof that an owner is absent stays valid, and
-/// longer than the collector waits before it confirms a 404 with a second read.
+/// The duration of a step with `Time::Passes`. It exceeds both the lifetime of a proof that an owner is absent and the
+/// delay before the collector confirms a 404 with a second read.
 const TICK: Duration = Duration::from_secs(10);
 
 /// The items that a step has added to the queues, one bit per item.
@@ -28,7 +28,7 @@ const TICK: Duration = Duration::from_secs(10);
 pub(super) struct Due {
     pub delete: u8,
     pub orphan: u8,
-    /// Owners that were found absent.
+    /// The owners that a worker found absent. The graph receives each report in a later step.
     pub found: u8,
 }
 
@@ -131,8 +131,8 @@ impl CollectorTable {
         number
     }
 
-    /// A bit set of the owners that a read found in foreground deletion. As long as no time passes, other attempts may
-    /// reuse these reads (D15).
+    /// A bit set of the owners that a read found in foreground deletion. Other attempts may reuse these reads.
+    /// The set is empty with `Time::Passes`, because the reads have expired by the next step.
     pub(super) fn found_waiting(&self, number: u32) -> Result<u8, Violation> {
         let state = self.state(number)?;
         let found = |(_, uid): &(usize, &String)| {
@@ -335,8 +335,7 @@ impl CollectorTable {
         self.attempts.get(attempt as usize)?.request(which)
     }
 
-    /// The finalizer that the next request of an attempt removes.
-    pub(super) fn takes_finalizer(&self, attempt: u32) -> Option<&'static str> {
+    pub(super) fn finalizer_to_remove(&self, attempt: u32) -> Option<&'static str> {
         let is_patch =
             |request: &Request| matches!(request, Request::Patch { change: PatchedField::Finalizers, .. });
         match self.attempts.get(attempt as usize)? {
@@ -476,10 +475,9 @@ fn releasing(
     Ended::Goes(Box::new(Doing::Release(attempt, releases)))
 }
 
-/// Prints every field of an attempt that can matter later, with sets and maps sorted.
+/// Prints the fields of an attempt that can matter later, so that equivalent attempts give the same text.
 fn print(doing: &Doing) -> String {
-    // Omit the request time and the facts for the journal, so that attempts that differ only in these count as the same
-    // state.
+    // Omit the time of the request and the facts for the journal, and sort the released dependents.
     let printed = without(&format!("{doing:?}"), "request_evidence: Evidence", '}');
     in_order(&without(&printed, "facts: [", ']'), "released: {")
 }

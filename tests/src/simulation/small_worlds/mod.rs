@@ -1,10 +1,10 @@
-//! Tests every possible order of events in small clusters, called worlds: all ownership graphs up to a limit, all
-//! actions of users, all orders of watch events, and all interleavings of two workers.
+//! An exhaustive search of small clusters, called *worlds*. It covers all ownership graphs up to a limit, all actions
+//! of users, all orders of watch events, and all interleavings of two workers.
 //!
 //! # The worlds
 //!
 //! A world has up to three objects. Each object can have an owner reference to each object, including itself, and to an
-//! owner that never exists. References are blocking or not. One object may have a finalizer of another controller.
+//! owner that never exists. Each reference may be blocking. One object may have a finalizer of another controller.
 //!
 //! # The steps
 //!
@@ -13,12 +13,12 @@
 //! - A user deletes an object with any propagation policy, or deletes it again with a different policy. A user removes
 //!   the other controller's finalizer from an object that is being deleted.
 //! - The graph receives the next event of an object. The events of one object stay in order. Events of different
-//!   objects interleave freely, as if each object had a separate watch. At the start, no event has been received.
+//!   objects interleave freely, as if each object had a separate watch. At the start, the graph is empty.
 //! - If `Bound::relists` is set, a watch can break, and a relist replaces its undelivered events. The list contains
 //!   only the latest state of the object, or nothing if the object has been deleted.
 //! - One of two workers takes any item from either queue. The queues are sets here, because every order is tried and a
 //!   back-off can take any time.
-//! - A worker sends its request and receives the reply, in one step. In an Orphan deletion, it can release the
+//! - A worker sends its request and receives the reply, in one step. In an Orphan deletion, it can patch the
 //!   dependents in any order.
 //! - The graph receives the report of a worker that an owner is absent.
 //!
@@ -40,7 +40,7 @@
 //!
 //! From every state, the collector must be able to finish its work without any action of a user.
 //!
-//! # What is left out
+//! # How the search is kept small
 //!
 //! - Worlds that differ only in how their objects are numbered are tried once. The number determines only the name and
 //!   UID, which are just compared for equality. Workers are interchangeable too.

@@ -103,7 +103,7 @@ pub(super) struct Search<'w> {
 }
 
 impl<'w> Search<'w> {
-    /// Tries all sequences of steps.
+    /// Visits every reachable state of `world`, breadth first.
     pub(super) fn run(
         world: &'w World,
         bound: &'w Bound,
@@ -422,8 +422,8 @@ impl Search<'_> {
         }
     }
 
-    /// Checks a deletion. Every owner must be absent, or have been in foreground deletion during the attempt. No owner
-    /// may have been deleted with the Orphan policy.
+    /// Checks a deletion. Every owner must be absent, or have been in foreground deletion during the attempt. The
+    /// collector must not have completed the Orphan deletion of any owner.
     fn judge_deletion(
         &self,
         node: &Node,
@@ -462,7 +462,7 @@ impl Search<'_> {
     /// If the next request of `job` removes a finalizer from an owner, checks that the owner has no dependent left that
     /// it must wait for. Dependents with undelivered events are exempt, because the collector's view of them is stale.
     fn judge_finalizer(&self, node: &Node, job: &Job) -> Result<(), Violation> {
-        let Some(finalizer) = self.machine.takes_finalizer(job.attempt) else { return Ok(()) };
+        let Some(finalizer) = self.machine.finalizer_to_remove(job.attempt) else { return Ok(()) };
         let owner = 1_u8.checked_shl(job.item.into()).unwrap_or_default();
         for (object, content) in self.machine.server.present(node.contents) {
             let is_shown = node.events.get(object).is_some_and(|events| events.len == 0);
@@ -536,8 +536,8 @@ impl Search<'_> {
         if held { Ok(()) } else { Err(Violation::new(Check::FinalizerLeft, what)) }
     }
 
-    /// Whether an object in foreground deletion waits for a dependent that has a finalizer of another controller,
-    /// directly or through other blocking dependents.
+    /// Whether `object` is blocked, directly or through other dependents, by a dependent that has a finalizer of
+    /// another controller. Only dependents that are being deleted count.
     fn held(&self, node: &Node, object: usize) -> bool {
         let mut below = 0;
         loop {

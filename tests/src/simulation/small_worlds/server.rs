@@ -66,7 +66,7 @@ pub(super) enum Act {
     RemoveFinalizer(usize),
 }
 
-/// See the [module](self).
+/// The API server of one world, with a snapshot of each state that it has been in.
 pub(super) struct Server {
     pub kind: &'static Kind,
     /// The UIDs of the objects, followed by that of the owner that never exists.

@@ -67,7 +67,7 @@ pub fn versions_restart(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// T3: the response to the first read of an expired object has a `Date` header from 1970. The object must still be
+/// T6: the response to the first read of an expired object has a `Date` header from 1970. The object must still be
 /// deleted.
 pub fn wrong_date_header(world: &mut World<'_>) -> Result<(), Failure> {
     let tasks = TtlKind::custom_kind();
@@ -96,9 +96,9 @@ struct Store {
     /// Whether discovery lists a second resource with the same kind before `resource`. That resource supports only
     /// `create`.
     has_twin: bool,
-    /// The `Date` header for the next response that contains a single object.
+    /// Overrides the `Date` header of the next successful GET of a single object.
     date: Option<&'static str>,
-    /// The duration of each watch. Watches send no events.
+    /// How long the server keeps each watch open. It sends no events.
     watch_lasts: Duration,
 }
 

@@ -43,7 +43,7 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&cascade)?;
     let release = release_in_log(world, &second)?;
     annotate_lease(world, &release)?;
-    // `parent` also has more dependents than the limit. Releasing the cascade of `owner` must release them too.
+    // `parent` alone has more dependents than the limit allows, but they must not need a second release.
     world.all_gone(&cascade)?;
     keeps_annotation(world, &release)?;
     second.terminate(DEADLINE)

@@ -98,14 +98,14 @@ impl Chain {
             .controller(&deployment)
             .create()?;
         world.set_owners(&pod, &[replica_set.controller_reference()])?;
-        is_seen(world, name, &pod_spec)?;
+        wait_until_seen(world, name, &pod_spec)?;
         Ok(Chain { deployment, replica_set, pod })
     }
 }
 
 /// Waits until the collector has seen the chain's ReplicaSet and Pod. Each watch delivers events in order, so it is
 /// enough to create one more object of each kind, with a nonexistent owner, and to wait for its deletion.
-fn is_seen(world: &mut World<'_>, name: &str, pod_spec: &Value) -> Result<(), Failure> {
+fn wait_until_seen(world: &mut World<'_>, name: &str, pod_spec: &Value) -> Result<(), Failure> {
     let nobody = Object::nonexistent(&kinds::config_map(), world.namespace());
     let name = format!("{name}-later");
     let labels = json!({ "app": name });

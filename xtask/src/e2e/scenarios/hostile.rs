@@ -40,7 +40,7 @@ pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
     expired
 }
 
-/// O1, F1: orphaning completes even if the dependents' other owners cannot be verified. One such owner is a
+/// O1, F1: orphaning completes even if the collector cannot verify the dependents' other owners. One such owner is a
 /// ComponentStatus, which has no UID. The others have names that are too long for a request.
 pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
     let name = world.namespace().to_owned();
@@ -77,8 +77,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
     let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
     in_parallel(16, PAGE_SIZE - 1, create)?;
-    // One more object fits on the first page. In the first round, this is `c~`, whose `~` becomes a byte
-    // that is not valid UTF-8. In the second round, it is the long name, which sorts before `c~`.
+    // The first page has room for one more object. In the first round, it ends with `c~`, whose `~` is replaced by an
+    // invalid UTF-8 byte. In the second round, it ends with the long name, which sorts before `c~`.
     for (round, name) in ["c~".to_owned(), "b".repeat(7_000)].iter().enumerate() {
         let meta =
             EncodeMeta { api_version: "policy/v1", kind: &budgets.kind, name, ..EncodeMeta::default() };
@@ -102,8 +102,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// S11: collection must continue despite an object that is nested so deeply that the API server can store it, but not
-/// decode it.
+/// S11: an object is nested so deeply that the API server can store it, but not decode it. The collector must still
+/// collect other objects.
 pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
     // Do not use `World::define`, which deletes the CRD after the scenario: one of its objects cannot be deleted.

@@ -87,8 +87,8 @@ fn everything_else_is_collected(
 
 type Form = (&'static str, fn(&mut Metadata));
 
-/// The ways in which an object can be malformed. An object with 80,000 owner references is covered by the decoder tests
-/// instead, because the server needs half a minute to create it.
+/// The ways in which an object can be malformed. The case of too many owner references is left to the decoder tests,
+/// because the server needs half a minute to create such an object.
 const FORMS: [Form; 5] = [
     ("owner-version", |it| it.owners[0][0] += INVALID),
     ("owner-kind", |it| it.owners[0][1] += INVALID),

@@ -1,4 +1,4 @@
-//! Checks that the API server accepts the manifests in `deploy/`. No controller runs here, so they start no Pods.
+//! Checks that the API server accepts the manifests in `deploy/`. No workload controller runs, so no Pods start.
 
 use std::fs;
 

@@ -68,7 +68,7 @@ pub const ALL: &[Scenario] = &[
     own("unconvertible_object", trouble::unconvertible_object).not_for_reference(),
     own("busy_object_during_outage", trouble::busy_object_during_outage).not_for_reference(),
     own("aggregated_api_down", trouble::aggregated_api_down),
-    // kube-controller-manager has neither these flags nor these log lines.
+    // The next two scenarios test flags and log lines that only gc-daemon has.
     own("ttl_for_namespaces", input::ttl_for_namespaces).not_for_reference(),
     own("misspelled_resource", input::misspelled_resource).not_for_reference(),
     // kube-controller-manager deletes malformed objects.
@@ -85,7 +85,7 @@ pub const ALL: &[Scenario] = &[
     own("orphan_with_an_absent_owner", survival::orphan_with_absent_owner).not_for_reference(),
     // kube-controller-manager does not report its leader status in `/readyz`.
     own("leader_election", leader_election::takes_over).not_for_reference(),
-    // In this test setup, kube-controller-manager lets anyone read its metrics.
+    // kube-controller-manager has no live page, and in this test setup it lets anyone read its metrics.
     own("live_page", secure_port::hides_objects).not_for_reference(),
     own("secure_port", secure_port::checks_permissions).not_for_reference(),
     // kube-controller-manager has no limit for cascades.
@@ -98,8 +98,8 @@ pub const ALL: &[Scenario] = &[
     own("dry_run", dry_run::changes_nothing).not_for_reference(),
     // kube-controller-manager sometimes sends only the UID precondition.
     own("every_delete_is_conditional", safety::every_delete_is_conditional).not_for_reference(),
-    // Regression tests for former bugs of gc-daemon. They must run after `every_delete_is_conditional`, which would
-    // otherwise fail: the audit log does not record the preconditions of requests to aggregated APIs.
+    // The next four scenarios must run after `every_delete_is_conditional`. It would fail otherwise, because the audit
+    // log does not record the preconditions of requests to aggregated APIs.
     own("aggregated_object_without_uid", aggregated::object_without_uid).not_for_reference(),
     own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind).not_for_reference(),
     own("aggregated_versions_restart", aggregated::versions_restart).not_for_reference(),

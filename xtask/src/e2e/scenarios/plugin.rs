@@ -1,4 +1,4 @@
-//! `kubectl gc`, which kubectl finds as a plugin (X5, X7).
+//! Runs kubectl-gc through the installed kubectl, as the plugin `kubectl gc` (X5, X7).
 
 use std::path::Path;
 use std::process::Command;
@@ -54,8 +54,8 @@ fn check(
     let plugins = program.parent().map(Path::to_owned).into_iter().chain([workspace().join("deploy")]);
     let path = std::env::join_paths(plugins.chain(std::env::split_paths(&path)));
     let mut kubectl = Command::new("kubectl");
-    // Put the flags after `gc`, because kubectl forwards only the arguments that follow the plugin's name.
     kubectl.env("PATH", path.doing(|| "PATH".into())?).env("KUBECONFIG", world.kubeconfig());
+    // Put the flags after `gc`, because kubectl forwards only the arguments that follow the plugin's name.
     let (plugin, arguments) = command.split_once("gc ").unwrap_or_default();
     kubectl.args(plugin.split_whitespace()).args(["gc", "--namespace", world.namespace(), "--context", "it"]);
     let output = kubectl.args(arguments.split(' ')).output().doing(|| "cannot run kubectl".into())?;

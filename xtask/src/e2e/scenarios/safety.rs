@@ -10,7 +10,7 @@ use crate::ttl_kinds::TtlKind;
 /// Every DELETE must have UID and resourceVersion preconditions, or it could hit an object that was replaced or changed
 /// after the check (D11). The audit log contains all DELETE requests, even if the server refused them.
 pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure> {
-    // Cause some deletions, so that the audit log is not empty if this scenario runs alone.
+    // Cause some deletions, so that there is something to check even if this scenario runs alone.
     world.start_collector()?;
     for (policy, name) in [(Policy::Background, "background"), (Policy::Foreground, "foreground")] {
         let chain = Chain::create(world, name)?;
@@ -22,7 +22,7 @@ pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure>
     let audit = world.audit()?;
     audit.check_preconditions()?;
     let deletes = audit.deletes.len();
-    // Each chain causes at least two deletions, and the Job causes one. Other scenarios add more.
+    // The collector has deleted two ReplicaSets, two Pods and the Job. Earlier scenarios add more deletions.
     if deletes >= 5 {
         Ok(())
     } else {

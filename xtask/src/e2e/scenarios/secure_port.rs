@@ -87,8 +87,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: e2e-live
 subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
 ";
 
-/// R14b: every endpoint of the live page shows all objects on the plain HTTP port. On the secure port, the endpoints
-/// hide objects that the tenant may not list.
+/// R14b: on the secure port, the live page hides the objects that the tenant may not list. Their names contain
+/// "private". Each request also goes to the plain HTTP port, which hides nothing, to prove that there is data to hide.
 pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     for path in world.api().create_manifests(TENANT)? {
         world.remove_at_the_end(path);
@@ -108,7 +108,7 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     let [port] = free_ports::<1>()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
-    // A tenant references the UID of an owner that the tenant may not read. The journal must not reveal that owner's
+    // The tenant's object references the UID of `gone-private` under a made-up name. The journal must not reveal the
     // real name.
     let guessed = Object { name: "guessed".into(), ..gone[0].clone() };
     let probe = world.config_map("probe").owner(&guessed).create()?;

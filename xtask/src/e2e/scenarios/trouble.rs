@@ -13,7 +13,7 @@ use crate::poll::{self, Poll};
 const NO_WEBHOOK: &str = "https://127.0.0.1:1/convert";
 
 /// Collection must continue while one kind cannot be listed. Its objects are stored in a version that is no longer
-/// served, and the conversion webhook for the new version does not respond.
+/// served, and the webhook that converts them to the new version is down.
 pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-broken.example", "v1", "gadgets", "Gadget");
     world.start_collector()?;
@@ -49,8 +49,8 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     world.api().undefine(&gadgets)
 }
 
-/// S10: an object that the webhook cannot convert breaks the watch of the preferred version. The kind must still be
-/// collected.
+/// S10: the conversion webhook is down, so the first object of a kind breaks the watch of the preferred version. The
+/// collector must still delete and orphan objects of that kind.
 pub fn unconvertible_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-stored.example", "v1", "gadgets", "Gadget");
     world.define(&gadgets, &simple_definition(&gadgets))?;
@@ -116,8 +116,8 @@ pub fn aggregated_api_down(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&child])
 }
 
-/// F2: each change of an object causes an attempt. If these attempts fail during a short outage, the object must not wait
-/// for the longest back-off afterwards.
+/// D14: an object changes often while the API server refuses to delete it, and each change causes a failed attempt.
+/// These failures must not increase the back-off, so the object is deleted soon after the API server allows it.
 pub fn busy_object_during_outage(world: &mut World<'_>) -> Result<(), Failure> {
     const CHANGES: usize = 25;
     world.start_collector()?;

@@ -32,7 +32,7 @@ pub fn volcano(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Tests a TTL profile from a configuration file. The profile uses every option that is off by default.
+/// A custom resource expires as its profile in [`crate::ttl_kinds::TTL_CONFIG`] specifies.
 pub fn custom_kind(world: &mut World<'_>) -> Result<(), Failure> {
     let tasks = TtlKind::custom_kind();
     world.define(&tasks.resource, &tasks.definition())?;
