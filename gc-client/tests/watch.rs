@@ -701,7 +701,8 @@ fn s11_broken_watch_cache_prevents_cluster_wide_lists() {
         GET /api/v1/namespaces/kube-system/pods?limit=5000; listed {}
         GET /api/v1/namespaces/kube-system/pods?resourceVersion=0; list started
         >?limit=2; listed a; list done at 2
-    "#]].assert_eq(&reflect(script));
+    "#]]
+    .assert_eq(&reflect(script));
 }
 
 #[test]

@@ -26,9 +26,9 @@ const QUEUE_BYTES_MAX: usize = 64 << 20;
 /// A file is rotated when the lines after its snapshot take more bytes than both this limit and the snapshot itself.
 /// The snapshot is therefore at most half of a full file.
 const FILE_BYTES_MAX: usize = 64 << 20;
-/// The number of newest files that are always kept. Older files are deleted once the total size exceeds `2 * FILES_MIN
-/// * FILE_BYTES_MAX`. With a limit on the number alone, a few restarts would evict the history, because each restart
-/// begins a new file.
+/// The number of newest files that are always kept. Older files are deleted once the total size exceeds that of
+/// `2 * FILES_MIN` full files. With a limit on the number alone, a few restarts would evict the history, because each
+/// restart begins a new file.
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
