@@ -291,6 +291,9 @@ impl WatchProgress {
         limit: Option<Duration>,
         failed: Option<(Arc<ApiResource>, String)>,
     ) -> Option<Wait> {
+        if self.failed_kind.is_some() && self.orphaning().next().is_none() {
+            self.failed_kind = None;
+        }
         let waiting = self.waiting(owner, now, true);
         let missing = self.missing_kinds.iter().map(|kind| (kind.clone(), CHECK_AGAIN));
         let mut wait = waiting.wait_for(&missing.collect::<Vec<_>>());
@@ -689,6 +692,8 @@ mod tests {
         assert_eq!(progress.waited_for(), ["gadgets.example.com", "widgets.example.com"]);
         progress.forget(&Uid::new("o"));
         assert!(progress.waited_for().is_empty());
+        progress.check_orphaning(&Uid::new("later"), s(1_000), None, None);
+        assert_eq!(progress.waited_for(), ["gadgets.example.com"], "no search for this owner has failed");
     }
 
     #[test]

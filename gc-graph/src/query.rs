@@ -239,7 +239,8 @@ impl Graph {
         while let Some(at) = owners.pop() {
             for edge in self.store.dependents(at) {
                 let dependent = self.store.edge(edge).dependent;
-                if !is_possible(dependent) && roots.binary_search(&at).is_ok() {
+                let is_root = || roots.binary_search(&at).is_ok();
+                if self.is_outside_namespace(dependent, at) || !is_possible(dependent) && is_root() {
                     continue;
                 }
                 // Do not scan the references of a visited object again. An object with n owners in the cascade is
@@ -264,6 +265,12 @@ impl Graph {
             }
         }
         true
+    }
+
+    /// Whether `owner` is an observed, namespaced object, and `dependent` is not in its namespace.
+    fn is_outside_namespace(&self, dependent: u32, owner: u32) -> bool {
+        !self.store.is(owner, ABSENT | VIRTUAL)
+            && !["", self.store.namespace(dependent)].contains(&self.store.namespace(owner))
     }
 
     /// Whether the reference `edge` protects its dependent from garbage collection: the owner exists at the referenced

@@ -722,7 +722,7 @@ impl Store {
     pub(crate) fn blocks(&self, edge: &Edge) -> bool {
         let [dependent, owner] = [edge.dependent, edge.owner].map(|index| self.node(index).namespace);
         // The namespace of an unobserved owner is only a guess, so a mismatch does not invalidate the reference.
-        let is_guess = self.is(edge.owner, VIRTUAL | ABSENT) && !self.is(edge.owner, IN_FOREGROUND_DELETION);
+        let is_guess = self.is(edge.owner, VIRTUAL | ABSENT);
         edge.has(BLOCKS) && (dependent == owner || [dependent, owner].contains(&CLUSTER_SCOPED) || is_guess)
     }
 

@@ -443,11 +443,11 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
         }
         Outcome::NotDue { due_ms, again_ms, .. } => {
             job.consecutive_errors = 0;
+            // If the job is due by our clock but not by the server's, wait until `again_ms`.
+            let is_skewed = now_ms < *again_ms && *due_ms <= now_ms;
             let observed = job.due_ms.filter(|_| job.was_observed);
             let due_ms = observed.map_or(*due_ms, |observed| observed.get().min(*due_ms));
             job.due_ms = NonZero::new(due_ms);
-            // If the job is due by our clock but not by the server's, wait until `again_ms`.
-            let is_skewed = now_ms < *again_ms && due_ms <= now_ms;
             Some(if is_skewed { (Stage::Retrying, *again_ms) } else { (Stage::Waiting, due_ms) })
         }
         Outcome::NoFinishTime(_) | Outcome::Refused(_) => {

@@ -67,6 +67,13 @@ fn t2_ttl_changed_during_the_read_counts() {
         > 12:00:30 ns/a: read -> a v3; delete a v3 Foreground -> Deleted; = Deleted { due_ms: 12:00:30, lateness_ms: 0 }
         ---
         seen job/a @ns uid=a rv=1 Complete=12:00:00 ttl=10
+        live job/a @ns uid=a rv=2 Complete=12:00:00 ttl=3600
+        after #1 both job/a @ns uid=a rv=3 Complete=12:00:00 ttl=5
+        until 12:00:20
+        > 12:00:10 ns/a: read -> a v2; = NotDue { due_ms: 13:00:00, again_ms: 13:00:00, ahead_ms: None }
+        > 12:00:10 ns/a: read -> a v3; delete a v3 Foreground -> Deleted; = Deleted { due_ms: 12:00:05, lateness_ms: 5000 }
+        ---
+        seen job/a @ns uid=a rv=1 Complete=12:00:00 ttl=10
         live job/a @ns uid=a rv=3 Complete=12:00:00 ttl=30
         after #1 seen job/a @ns uid=a rv=2 Complete=12:00:00 ttl=3600
         until 12:00:20

@@ -123,6 +123,7 @@ fn r5_g11_cascade_excludes_objects_with_other_owners() {
         cm/a-b @ns owners=[cm/a, cm/nobody]
         cm/wrong-name @ns owners=[cm/o, deploy/x#other]
         cm/wrong-namespace @other owners=[cm/o]
+        cm/wrong-namespace-too @other owners=[cm/a#a]
         cm/kept @ns owners=[cm/o, deploy/other]
         cm/kept-too @ns owners=[cm/kept]
         cm/kept-by-another-version @ns owners=[cm/o, deployment.apps/v1beta1/other#other]
