@@ -666,29 +666,27 @@ fn s11_slow_failure_is_not_repeated_each_round() {
     .assert_eq(&reflect(script));
 }
 
-/// The first list fails slowly. The next one is sent only when the server's watch cache has loaded the resource.
+fn cache_cannot_list() -> Reply {
+    let message = "storage is (re)initializing: failed to list";
+    json(429, "", &format!(r#"{{"kind":"Status","apiVersion":"v1","code":429,"message":"{message}"}}"#))
+}
+
+/// A namespace keeps failing. The whole cluster is listed again only when the server's watch cache has loaded the resource.
 #[test]
 fn s11_broken_watch_cache_prevents_cluster_wide_lists() {
-    let (empty, failure) = (|| list(&[], "1", ""), || status(500, "InternalError"));
-    let message = "storage is (re)initializing: failed to list";
-    let refusal = || {
-        let body = format!(r#"{{"kind":"Status","apiVersion":"v1","code":429,"message":"{message}"}}"#);
-        json(429, "Retry-After: 30\r\n", &body)
-    };
-    let round = || [empty(), list(&["tenant"], "1", ""), failure(), empty()];
-    let Reply::Keep(slow) = failure() else { unreachable!() };
-    let mut script = vec![Reply::Late(Duration::from_secs(2), slow), refusal()];
-    script.extend(round().into_iter().chain(round()).chain([refusal()]));
-    script.extend(round().into_iter().chain([empty(), list(&["a"], "2", "")]));
+    let empty = || list(&[], "1", "");
+    let mut script = unreadable_object(3, &["tenant"]);
+    script.extend([status(500, "InternalError"), empty(), cache_cannot_list()]);
+    script.extend(unreadable_object(0, &["tenant"]));
+    script.extend([status(500, "InternalError"), empty(), empty(), list(&["a"], "2", "")]);
     expect![[r#"
         list started
         >?limit=2
-        failed: the server answered 500 InternalError: m
-        GET /api/v1/namespaces/kube-system/pods?resourceVersion=0
-        GET /api/v1/namespaces/kube-system/pods?limit=5000
-        GET /api/v1/namespaces?limit=5000; list started
-        GET /api/v1/namespaces/tenant/pods?limit=5000
-        GET /api/v1/namespaces/kube-system/pods?limit=5000; listed {}
+        failed: the server answered 500: cannot decode rpc error: x; list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x; list started
+        >?limit=2
+        failed: the server answered 500: cannot decode rpc error: x
         GET /api/v1/namespaces/kube-system/pods?limit=5000
         GET /api/v1/namespaces?limit=5000; list started
         GET /api/v1/namespaces/tenant/pods?limit=5000
@@ -701,6 +699,24 @@ fn s11_broken_watch_cache_prevents_cluster_wide_lists() {
         GET /api/v1/namespaces/kube-system/pods?limit=5000; listed {}
         GET /api/v1/namespaces/kube-system/pods?resourceVersion=0; list started
         >?limit=2; listed a; list done at 2
+    "#]]
+    .assert_eq(&reflect(script));
+}
+
+#[test]
+fn s11_one_slow_failure_suffices_if_the_cache_fails() {
+    let Reply::Keep(failure) = status(504, "Timeout") else { unreachable!() };
+    let mut script = vec![Reply::Late(Duration::from_secs(2), failure), cache_cannot_list()];
+    script.extend(unreadable_object(0, &["victim"]));
+    script.push(list(&["a"], "1", ""));
+    expect![[r#"
+        list started
+        >?limit=2
+        failed: the server answered 504 Timeout: m
+        GET /api/v1/namespaces/kube-system/pods?resourceVersion=0
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/victim/pods?limit=5000; listed a; listed {"victim"}; list started
     "#]]
     .assert_eq(&reflect(script));
 }
@@ -736,15 +752,34 @@ fn s11_broken_storage_ends_the_lists_by_namespace() {
     .assert_eq(&reflect(script));
 }
 
+/// The probe takes as long as the server waits for its watch cache. The reflector then asks the cache itself, in order
+/// to warn about it. It must not relist, which could make the server decode a very slow object again.
+#[test]
+fn s5_slow_probe_leads_to_a_check_of_the_watch_cache() {
+    let Reply::Keep(probe) = list(&[], "9", "") else { unreachable!() };
+    let probe = Reply::Late(Duration::from_secs(3), probe);
+    let script = vec![list(&[], "5", ""), whole(PROTOBUF_WATCH, b""), probe, cache_is_behind()];
+    expect![[r#"
+        list started
+        >?limit=2; list done at 5
+        >?watch timeoutSeconds=1&resourceVersion=5; watching; ended; probing
+        >?limit=1
+        >?limit=1&resourceVersionMatch=NotOlderThan&resourceVersion=9; resumed
+    "#]]
+    .assert_eq(&reflect(script));
+}
+
+fn cache_is_behind() -> Reply {
+    let message = "Timeout: Too large resource version: 9, current: 5";
+    let body = format!(
+        r#"{{"kind":"Status","apiVersion":"v1","code":504,"reason":"Timeout","message":"{message}"}}"#
+    );
+    json(504, "", &body)
+}
+
 #[test]
 fn s5_stale_cache_leads_to_lists_without_pages() {
-    let script = || {
-        let message = "Timeout: Too large resource version: 9, current: 5";
-        let body = format!(
-            r#"{{"kind":"Status","apiVersion":"v1","code":504,"reason":"Timeout","message":"{message}"}}"#
-        );
-        vec![list(&["a"], "9", "next"), json(504, "", &body), list(&["a", "b"], "9", "")]
-    };
+    let script = || vec![list(&["a"], "9", "next"), cache_is_behind(), list(&["a", "b"], "9", "")];
     expect![[r#"
         list started
         >?limit=2; listed a

@@ -536,8 +536,13 @@ impl<'s> ReadBudget<'s> {
     /// Takes a slot of `long_attempts`, or of `brief_attempts` if other namespaces occupy all of the former.
     fn take_slot(&mut self, shared: &'s Shared, flow: u64) -> Result<(), Duration> {
         let now = shared.now();
-        self.slot = Some(match shared.long_attempts.begin(flow, now) {
-            Err(delay) if !shared.long_attempts.is_running(flow) => {
+        let slots = if shared.brief_attempts.is_running(flow) {
+            &shared.brief_attempts
+        } else {
+            &shared.long_attempts
+        };
+        self.slot = Some(match slots.begin(flow, now) {
+            Err(delay) if !slots.is_running(flow) => {
                 self.deadline = Some(now + BRIEF_TIME_MAX);
                 shared.brief_attempts.begin(flow, now).map_err(|brief| brief.min(delay))?
             }

@@ -175,7 +175,7 @@ impl Graph {
 
     /// Discards all proofs of absence, or only the proofs for owners in the API group `group`, because the server was
     /// restored from a backup and deleted objects may exist again (S7). Absent owners become virtual and are added to
-    /// the attempt-to-delete queue.
+    /// the attempt-to-delete queue. Observed nodes lose their resourceVersion, because the server can use it again.
     ///
     /// All other nodes whose last decision depended on a read are queued too: virtual nodes, objects whose owner
     /// references do not match the graph, and dependents of owners in foreground deletion. The restore may have undone
@@ -188,6 +188,8 @@ impl Graph {
             if is_in_group && self.store.is(index, VIRTUAL | ABSENT) {
                 self.store.set_proof_time(index, 0);
                 self.store.change_flags(index, ABSENT, VIRTUAL);
+            } else if is_in_group {
+                self.store.clear_version(index);
             }
         }
         for index in indexes {

@@ -224,8 +224,9 @@ impl Graph {
         self.cascade_of(&roots, roots.iter().copied().collect(), |_| true, references_max, visit)
     }
 
-    /// Visits the objects in the cascading deletion of `roots`, which must be sorted. `is_possible` filters only the
-    /// direct dependents of `roots`. The nodes in `visited` count as deleted.
+    /// Visits the objects in the cascading deletion of `roots`, which must be sorted. `is_possible` filters the direct
+    /// dependents of `roots`. The other owners count only in their own namespace, or everywhere if they have none. The
+    /// nodes in `visited` count as deleted.
     fn cascade_of<'g>(
         &'g self,
         roots: &[u32],
@@ -239,8 +240,11 @@ impl Graph {
         while let Some(at) = owners.pop() {
             for edge in self.store.dependents(at) {
                 let dependent = self.store.edge(edge).dependent;
-                let is_root = || roots.binary_search(&at).is_ok();
-                if self.is_outside_namespace(dependent, at) || !is_possible(dependent) && is_root() {
+                let is_foreign = match roots.binary_search(&at) {
+                    Ok(_) => !is_possible(dependent),
+                    Err(_) => !["", self.store.namespace(dependent)].contains(&self.store.namespace(at)),
+                };
+                if is_foreign {
                     continue;
                 }
                 // Do not scan the references of a visited object again. An object with n owners in the cascade is
@@ -265,12 +269,6 @@ impl Graph {
             }
         }
         true
-    }
-
-    /// Whether `owner` is an observed, namespaced object, and `dependent` is not in its namespace.
-    fn is_outside_namespace(&self, dependent: u32, owner: u32) -> bool {
-        !self.store.is(owner, ABSENT | VIRTUAL)
-            && !["", self.store.namespace(dependent)].contains(&self.store.namespace(owner))
     }
 
     /// Whether the reference `edge` protects its dependent from garbage collection: the owner exists at the referenced

@@ -62,13 +62,11 @@ impl Reflector {
             let factor = 2_u32.saturating_pow(self.slow_failures).min(RETRY_FACTOR_MAX);
             retry_at += list_time.min(LIST_WITHIN) * factor;
         }
-        // The `Retry-After` of a watch cache does not apply to paged lists, which the server reads from etcd.
-        let retry_after = match error {
-            Error::Status(status) if !is_cache_initializing(error) => status.retry_after,
-            _ => None,
-        };
+        let retry_after = if let Error::Status(status) = error { status.retry_after } else { None };
+        // The watch cache's `Retry-After` does not apply to the rounds, because the server reads their lists from etcd.
+        let pause_min = retry_after.filter(|_| !is_cache_initializing(error)).unwrap_or_default();
         while let Some(Round { pause, is_complete }) = self.list_round(stop, sink)? {
-            let pause = pause.max(retry_after.unwrap_or_default().min(RETRY_AFTER_MAX));
+            let pause = pause.max(pause_min.min(RETRY_AFTER_MAX));
             if is_complete || retry_at <= Instant::now() + pause && self.may_list_cluster(sink)? {
                 if retry_after.is_none() {
                     self.list_watch.shorten_wait(pause);

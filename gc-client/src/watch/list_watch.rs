@@ -481,6 +481,11 @@ impl ListWatch {
         FAILURES_BEFORE_LIST <= self.failures
     }
 
+    /// Whether the current request only reads the server's resourceVersion, before the watch resumes.
+    pub(super) fn is_probing(&self) -> bool {
+        self.phase == Phase::Probe
+    }
+
     /// Limits the back-off before the next request.
     pub(super) fn shorten_wait(&mut self, max: Duration) {
         self.wait = self.wait.map(|wait| wait.min(max));

@@ -13,10 +13,13 @@ use std::ops::{ControlFlow, RangeInclusive};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
+use gc_core::api::escape_into;
 
+use crate::api::ACCEPT_METADATA_LIST;
 use crate::gate::Permit;
 use crate::http::format_of;
-use crate::wire::{WatchReader, WireError};
+use crate::list::is_cache_behind;
+use crate::wire::{ListEnd, WatchReader, WireError};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
 use list_watch::{Call, Close, ListWatch, Sink};
 use slow_namespaces::SlowNamespaces;
@@ -32,6 +35,9 @@ const LIST_WITHIN: Duration = Duration::from_secs(65);
 /// The timeout for reading one page of a list. The API server times out a request after one minute by default
 /// (`--request-timeout`), but a slow network may need longer to deliver the data.
 const LIST_MAX: Duration = Duration::from_secs(600);
+
+/// How long kube-apiserver waits for its watch cache to catch up, before it reads a list from etcd instead.
+const CACHE_WAIT: Duration = Duration::from_secs(3);
 
 /// The options of a [`Reflector`].
 #[derive(Clone, Debug)]
@@ -217,10 +223,29 @@ impl Reflector {
 
     fn list(&mut self, path: &str, accept: &str, stop: &Receiver<()>, sink: Sink<'_>) -> Result<(), Error> {
         self.ended_outages = self.client.ended_outages();
-        let limits = (LIST_WITHIN, LIST_MAX);
+        let (limits, began) = ((LIST_WITHIN, LIST_MAX), Instant::now());
         let item = &mut |meta: MetaRef<'_>| self.list_watch.item(meta, sink);
         let end = self.client.read_page(path, accept, self.options.fields.as_ref(), limits, stop, item)?;
-        or_stop(self.list_watch.page(end.ok_or(Error::ShutDown)?, sink))
+        let end = end.ok_or(Error::ShutDown)?;
+        if self.list_watch.is_probing() && CACHE_WAIT <= began.elapsed() && self.is_cache_stalled(&end) {
+            log::warn!(
+                "{}: the API server's watch cache is stalled, so changes are not noticed; check the server's log, \
+                 and look for an object that takes very long to read",
+                self.resource
+            );
+        }
+        or_stop(self.list_watch.page(end, sink))
+    }
+
+    /// Whether the server's watch cache fails to reach the resourceVersion of `list`. Watches then stay open, but get no
+    /// events. Polling is no remedy: each list could make the server decode the object that stalls the cache again.
+    fn is_cache_stalled(&self, list: &ListEnd) -> bool {
+        let mut path =
+            self.resource.path("", "") + "?limit=1&resourceVersionMatch=NotOlderThan&resourceVersion=";
+        escape_into(&mut path, &list.resource_version);
+        self.client
+            .open(&path, ACCEPT_METADATA_LIST, 2 * CACHE_WAIT)
+            .is_err_and(|error| is_cache_behind(&error))
     }
 
     /// Watches until the stream ends.

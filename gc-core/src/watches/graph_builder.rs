@@ -261,7 +261,7 @@ impl GraphBuilder {
         state.end_list(id.source, &mut out.effects);
         let were_all_lost = self.monitors.are_all_lost();
         let Some(monitor) = self.monitors.get_mut(id) else { return };
-        let listed = monitor.listed(version, &mut out.notices);
+        let listed = monitor.listed(version, state.now(), &mut out.notices);
         if listed == Listed::VersionDecreased {
             return self.start_again(state, id, version, out);
         }
@@ -273,7 +273,7 @@ impl GraphBuilder {
     /// new writes, mostly by this program, could raise the resourceVersion again and hide the restore.
     fn version_decreased(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
         let Some(monitor) = self.monitors.get_mut(id) else { return };
-        if monitor.version_decreased(version, &mut out.notices) {
+        if monitor.version_decreased(version, state.now(), &mut out.notices) {
             self.start_again(state, id, version, out);
         }
     }

@@ -20,9 +20,10 @@ const MISSING_FOR: Duration = Duration::from_secs(3);
 /// is longer because an API server that has just started omits its custom resources from discovery for several seconds.
 const MISSING_FOR_WITHOUT_DEFINITIONS: Duration = Duration::from_secs(15);
 /// How many resourceVersion decreases of one watch count as restores from a backup. Further decreases are ignored, so
-/// that a server with one counter per replica cannot keep pausing collection. A real restore affects all resources, so
-/// another watch still detects it.
+/// that a server with one counter per replica cannot keep pausing collection.
 const RESTORES_MAX: u32 = 3;
+/// After this time without a decrease, the count for [`RESTORES_MAX`] starts again.
+const RESTORES_FORGOTTEN_AFTER: Duration = Duration::from_secs(3_600);
 /// A watch considers its server unreachable after this many consecutive connection errors. A single error is normal:
 /// proxies close idle connections, and servers close all connections during a failover.
 const LOST_MIN: u32 = 2;
@@ -61,6 +62,8 @@ pub struct Monitor {
     version: u64,
     /// How often the resourceVersion has decreased.
     restores: u32,
+    #[serde(default)]
+    last_decrease_at: Duration,
     /// The number of connection errors since the watch last completed a list or reconnected.
     lost: u32,
     missing_since: Option<Duration>,
@@ -136,13 +139,13 @@ impl Monitor {
     }
 
     /// Records that a list is complete, with its resourceVersion.
-    pub(crate) fn listed(&mut self, version: &str, notices: &mut Vec<Notice>) -> Listed {
+    pub(crate) fn listed(&mut self, version: &str, now: Duration, notices: &mut Vec<Notice>) -> Listed {
         self.last_error = None;
         self.lost = 0;
         self.needs_new_reader = false;
         let version = parse_version(version).unwrap_or(self.version);
         let is_older = version < std::mem::replace(&mut self.version, version);
-        let version_decreased = is_older && self.is_restore(notices);
+        let version_decreased = is_older && self.is_restore(now, notices);
         let is_first = !std::mem::replace(&mut self.is_synced, true);
         match (version_decreased, is_first) {
             (true, _) => Listed::VersionDecreased,
@@ -153,13 +156,21 @@ impl Monitor {
 
     /// Records that the server returned a lower resourceVersion than this watch has seen. Returns whether this counts
     /// as a restore.
-    pub(crate) fn version_decreased(&mut self, version: &str, notices: &mut Vec<Notice>) -> bool {
+    pub(crate) fn version_decreased(
+        &mut self,
+        version: &str,
+        now: Duration,
+        notices: &mut Vec<Notice>,
+    ) -> bool {
         self.version = parse_version(version).unwrap_or_default();
-        self.is_restore(notices)
+        self.is_restore(now, notices)
     }
 
     /// Counts a resourceVersion decrease, and returns whether to treat it as a restore.
-    fn is_restore(&mut self, notices: &mut Vec<Notice>) -> bool {
+    fn is_restore(&mut self, now: Duration, notices: &mut Vec<Notice>) -> bool {
+        if std::mem::replace(&mut self.last_decrease_at, now) + RESTORES_FORGOTTEN_AFTER <= now {
+            self.restores = 0;
+        }
         self.restores = self.restores.saturating_add(1);
         if self.restores == RESTORES_MAX + 1 {
             notices.push(Notice::VersionsKeepDecreasing(self.id));
@@ -516,7 +527,7 @@ impl Monitors {
     /// Starts a watch. An existing reader is replaced if the resource has changed, if the watch is marked
     /// `needs_new_reader`, or if `is_restart` is set.
     fn start(&mut self, resource: ApiResource, is_restart: bool, notices: &mut Vec<Notice>) {
-        let (mut version, mut restores) = (0, 0);
+        let (mut version, mut restores, mut last_decrease_at) = (0, 0, Duration::ZERO);
         let mut is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);
         let source = match self.monitor_of(&resource) {
             Some(monitor) if monitor.resource == resource && !monitor.needs_new_reader && !is_restart => {
@@ -526,7 +537,7 @@ impl Monitors {
             // the objects that are missing from the new reader's first list.
             Some(monitor) => {
                 version = if is_restart { 0 } else { monitor.version };
-                restores = monitor.restores;
+                (restores, last_decrease_at) = (monitor.restores, monitor.last_decrease_at);
                 is_aggregated |= monitor.is_aggregated;
                 monitor.id.source
             }
@@ -548,6 +559,7 @@ impl Monitors {
             lost: 0,
             version,
             restores,
+            last_decrease_at,
             missing_since: None,
             needs_new_reader: false,
             is_aggregated,
@@ -605,28 +617,29 @@ mod tests {
         let (mut monitors, _) = one_watch();
         let (mut restores, mut notices) = (0, Vec::new());
         for _ in 0..10 {
-            only(&mut monitors).listed("20", &mut notices);
-            if only(&mut monitors).listed("10", &mut notices) == Listed::VersionDecreased {
+            only(&mut monitors).listed("20", Duration::ZERO, &mut notices);
+            if only(&mut monitors).listed("10", Duration::ZERO, &mut notices) == Listed::VersionDecreased {
                 restores += 1;
                 monitors.restart(|_| true, &mut Vec::new());
             }
         }
         assert_eq!(restores, RESTORES_MAX);
         assert!(matches!(notices[..], [Notice::VersionsKeepDecreasing(_)]), "told once: {notices:?}");
+        assert!(only(&mut monitors).version_decreased("5", RESTORES_FORGOTTEN_AFTER, &mut notices));
     }
 
     #[test]
     fn s7_list_older_than_an_event_is_a_restore() {
         let (mut monitors, _) = one_watch();
         let (monitor, mut notices) = (only(&mut monitors), Vec::new());
-        assert_eq!(monitor.listed("10", &mut notices), Listed::First);
+        assert_eq!(monitor.listed("10", Duration::ZERO, &mut notices), Listed::First);
         monitor.record_version("20");
         monitor.record_version("19");
         monitor.record_version("not a number");
-        assert_eq!(monitor.listed("20", &mut notices), Listed::Again);
+        assert_eq!(monitor.listed("20", Duration::ZERO, &mut notices), Listed::Again);
         monitor.record_version("30");
-        assert_eq!(monitor.listed("25", &mut notices), Listed::VersionDecreased);
-        assert_eq!(monitor.listed("25", &mut notices), Listed::Again);
+        assert_eq!(monitor.listed("25", Duration::ZERO, &mut notices), Listed::VersionDecreased);
+        assert_eq!(monitor.listed("25", Duration::ZERO, &mut notices), Listed::Again);
     }
 
     #[test]
@@ -636,7 +649,7 @@ mod tests {
         only(&mut monitors).failed(&refused);
         only(&mut monitors).failed(&refused);
         assert!(!monitors.are_all_lost(), "it has never been listed");
-        only(&mut monitors).listed("5", &mut Vec::new());
+        only(&mut monitors).listed("5", Duration::ZERO, &mut Vec::new());
         let fail = |monitors: &mut Monitors| {
             let (_, is_newly_lost) = only(monitors).failed(&refused);
             (is_newly_lost, monitors.are_all_lost())

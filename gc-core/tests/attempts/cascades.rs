@@ -84,6 +84,21 @@ fn r5_f2_objects_in_another_namespace_do_not_hold_a_cascade() {
     "#]]);
 }
 
+/// A namespace was copied with its owner references. The owner still exists in the original namespace.
+#[test]
+fn r5_copies_in_another_namespace_are_a_cascade() {
+    check_with_cascade_limits(expect![[r#"
+        both cm/owner @ns uid=o
+        both cm/1 @copy uid=1 owners=[cm/owner#o]
+        both cm/2 @copy uid=2 owners=[cm/owner#o]
+        both cm/3 @copy uid=3 owners=[cm/owner#o]
+        both cm/4 @copy uid=4 owners=[cm/owner#o]
+        attempt 1
+        > read copy/owner -> 404
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+    "#]]);
+}
+
 /// A cascade that shrinks to the limit must stay held, because a user may be rescuing the dependents one by one.
 #[test]
 fn r5_a_held_cascade_stays_held_when_it_shrinks() {

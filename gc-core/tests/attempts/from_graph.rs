@@ -274,6 +274,20 @@ fn s7_d15_proof_in_the_graph_expires() {
     "#]]);
 }
 
+/// After a restore, and before ConfigMaps are relisted, the dependent gets a new owner. This change happens to get the
+/// resourceVersion that the graph has from before the restore, so the precondition of a DELETE would not protect it.
+#[test]
+fn s7_d15_version_from_before_a_restore_is_not_trusted() {
+    check_from_graph(expect![[r#"
+        graph cm/child @ns uid=c rv=7 owners=[cm/owner#o]
+        restored
+        live cm/new @ns uid=n
+        live cm/child @ns uid=c rv=7 owners=[cm/new#n]
+        attempt c
+        > read ns/child -> c v7; read ns/new -> n v1; = has an existing owner
+    "#]]);
+}
+
 /// Found by simulation. The process was suspended after a watch had received an owner's deletion, but before the graph
 /// had processed it. A restore during the suspension brought the owner back, so the proof's age must count from the
 /// event's arrival.

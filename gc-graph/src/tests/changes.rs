@@ -304,7 +304,7 @@ fn s7_forgotten_absence_queues_the_owner() {
         delete cm/owner @ns  => absent ConfigMap.v1 ns/owner (owner); attempt-to-delete a
         forget  => attempt-to-delete owner
         ---
-        as observed: a
+        ConfigMap.v1 ns/a (a) rv=0 owners=[owner]
         ConfigMap.v1 ns/owner (owner) virtual
     "#]]);
 }
@@ -320,8 +320,9 @@ fn s7_restore_queues_dependents_of_waiting_owners() {
         rs/apart @ns uid=d
         forget  => attempt-to-delete c
         ---
-        as observed: c, d
-        ConfigMap.v1 ns/owner (o) rv=1 being-deleted deleting-dependents
+        ReplicaSet.apps/v1 ns/child (c) rv=0 owners=[o]
+        ReplicaSet.apps/v1 ns/apart (d) rv=0
+        ConfigMap.v1 ns/owner (o) rv=0 being-deleted deleting-dependents
     "#]]);
 }
 
@@ -339,8 +340,12 @@ fn s7_restore_queues_objects_with_questionable_references() {
         rs/waits @ns uid=d owners=[cm/unseen#u]  => attempt-to-delete u
         forget  => attempt-to-delete a, c, u
         ---
-        as observed: b, c, d, o, s
-        ReplicaSet.apps/v1 ns/misnames (a) rv=1 owners=[o, s as Secret.v1 n4]
+        ReplicaSet.apps/v1 ns/misnames (a) rv=0 owners=[o, s as Secret.v1 n4]
+        ReplicaSet.apps/v1 ns/fine (b) rv=0 owners=[o, s]
+        ReplicaSet.apps/v1 other/elsewhere (c) rv=0 owners=[s]
+        ReplicaSet.apps/v1 ns/waits (d) rv=0 owners=[u]
+        ConfigMap.v1 ns/n0 (o) rv=0
+        Secret.v1 ns/n1 (s) rv=0
         ConfigMap.v1 ns/unseen (u) virtual
     "#]]);
 }

@@ -381,7 +381,7 @@ pub const KNOWN: &[Known] = &[
             Edit::Replace { file: MONITORS, old: "self.version = self.version.max(version);", new: "" },
             Edit::Replace {
                 file: GRAPH_BUILDER,
-                old: "monitor.version_decreased(version, &mut out.notices)",
+                old: "monitor.version_decreased(version, state.now(), &mut out.notices)",
                 new: "false",
             },
         ],

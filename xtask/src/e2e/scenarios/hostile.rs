@@ -126,7 +126,8 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let lists = cluster_wide_lists(world, &gadgets)?;
     world.all_gone(&[&grandchild])?;
     world.all_stay(&[&kept])?;
-    // With slow objects in front of the undecodable one, each of these lists would block the kind for a minute.
+    // The collector must not repeat the cluster-wide list. A tenant can make it take a minute to fail, during which no
+    // Gadget would be collected.
     if lists == 0.0 || lists != cluster_wide_lists(world, &gadgets)? {
         return Err(Failure::new(format!("the whole cluster is listed again after {lists} failures")));
     }
