@@ -35,9 +35,9 @@ use crate::ttl::{self, TtlController};
 /// How long workers may take to finish their current request before connections are closed. R6 allows 5 s for the whole
 /// shutdown.
 const WORKERS_STOP_WITHIN: Duration = Duration::from_secs(3);
-/// The deadline for all threads to end, measured from the start of the shutdown. R6 allows 5 s, and the process needs
-/// the remaining time to exit.
-const STOP_WITHIN: Duration = Duration::from_millis(4_500);
+/// The deadline for all threads to end, measured from the start of the shutdown. The rest of
+/// [`STOP_WITHIN`](crate::daemon::STOP_WITHIN) is needed to release the Lease and to flush the files.
+pub(crate) const THREADS_STOP_WITHIN: Duration = Duration::from_millis(3_400);
 /// A controller's watch counts as broken after failing for this long, which tolerates an API server restart. If the
 /// garbage collector is disabled, a broken watch makes the daemon unready.
 const FAILING_MAX: Duration = Duration::from_secs(60);
@@ -128,7 +128,7 @@ impl Context {
         threads::wait_for(&workers, start + WORKERS_STOP_WITHIN);
         self.client.shut_down();
         workers.extend(others);
-        threads::join_within(workers, start + STOP_WITHIN);
+        threads::join_within(workers, start + THREADS_STOP_WITHIN);
     }
 
     /// The body of a worker thread: processes the keys of a queue until the queue is shut down or the daemon stops. If

@@ -13,7 +13,8 @@ use gc_core::ttl::Profile;
 use log::{info, warn};
 use serde_json::json;
 
-use crate::controller::{Context, Controllers};
+use crate::backlog::FLUSH_WITHIN;
+use crate::controller::{Context, Controllers, THREADS_STOP_WITHIN};
 use crate::events::Recorder;
 use crate::flags::{Controller, Flags};
 use crate::leader_election::{Election, Leadership};
@@ -34,6 +35,14 @@ const IN_FLIGHT_PER_WORKER: usize = 2;
 
 /// The timeout for releasing the Lease at shutdown.
 const RELEASE_WITHIN: Duration = Duration::from_millis(500);
+/// How long the main thread waits for [`daemon`] after a signal. Flushing the log afterwards takes up to 0.3 s, and the
+/// process must exit within 5 s (R6) even if a thread hangs, for example on an unresponsive file system.
+pub const STOP_WITHIN: Duration = Duration::from_millis(4_600);
+// Even if a thread hangs, there must be time to release the Lease, and to flush the journal and the recording.
+const _: () = assert!(
+    THREADS_STOP_WITHIN.as_millis() + RELEASE_WITHIN.as_millis() + 2 * FLUSH_WITHIN.as_millis()
+        < STOP_WITHIN.as_millis()
+);
 
 /// Runs the controllers until `stop` receives a message or is disconnected, then stops within 5 s (R6).
 ///

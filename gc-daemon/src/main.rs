@@ -4,22 +4,16 @@
 use std::io;
 use std::process::ExitCode;
 use std::thread::Builder;
-use std::time::Duration;
 
 use clap::Parser;
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
-use gc_daemon::daemon::daemon;
+use gc_daemon::daemon::{STOP_WITHIN, daemon};
 use gc_daemon::flags::Flags;
 use gc_daemon::{logging, open_files, replay, threads};
 use log::{info, warn};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::raise;
-
-/// How long the main thread waits for the daemon after a signal. The process must exit within 5 s (R6) even if a thread
-/// hangs, for example on an unresponsive file system. The daemon waits up to 4.5 s for its own threads, and flushing
-/// the log afterwards takes up to 0.3 s.
-const STOP_WITHIN: Duration = Duration::from_millis(4_600);
 
 /// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8).
 fn main() -> ExitCode {
