@@ -309,7 +309,7 @@ pub struct Flags {
     pub leader_elect_resource_name: String,
 
     /// The namespace of the Lease.
-    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = "kube-system", value_parser = object_name)]
+    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = "kube-system", value_parser = namespace_name)]
     pub leader_elect_resource_namespace: String,
 
     /// The address for metrics, health checks and the debug graph; 0 turns them off.
@@ -828,7 +828,17 @@ fn context_name(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Validates the name of an object or a namespace (RFC 1123).
+fn namespace_name(text: &str) -> Result<String, String> {
+    if !is_dns_label(text) {
+        return Err(
+            "must be a name of at most 63 lowercase letters, digits and hyphens, such as kube-system"
+                .to_owned(),
+        );
+    }
+    Ok(text.to_owned())
+}
+
+/// Validates the name of an object (RFC 1123).
 fn object_name(text: &str) -> Result<String, String> {
     let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     let is_label = |it: &str| !it.is_empty() && it.trim_matches('-') == it && it.chars().all(is_allowed);
@@ -1220,6 +1230,7 @@ mod tests {
             --leader-elect-retry-period 6s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them
             --leader-elect-retry-period 0: --leader-elect-retry-period 0s: must be above zero and at most half of --leader-elect-renew-deadline 10s; change one of them
             --leader-elect-resource-name a/b: must be a name of lowercase letters, digits, hyphens and dots, such as my-name.example
+            --leader-elect-resource-namespace a.b: must be a name of at most 63 lowercase letters, digits and hyphens, such as kube-system
             --v 11: must be a whole number from 0 to 10
             -v loud: --v loud: must be a whole number from 0 to 10
             --log-format yaml: must be text or json
