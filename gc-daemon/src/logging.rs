@@ -146,7 +146,7 @@ impl Line<'_> {
         }
     }
 
-    /// Formats the line as in `2026-11-30T03:15:00.123Z INFO gc_daemon::workers deleted …`. Only the level is colored.
+    /// Formats the line as in `2026-11-30T03:15:00.123Z INFO gc_daemon stopped`. Only the level is colored.
     fn text(&self, color: &str, reset: &str) -> String {
         let Line { timestamp, level, target, .. } = self;
         // Escape control characters, or an object name could forge a log line or control the terminal.
