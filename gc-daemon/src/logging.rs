@@ -21,7 +21,6 @@
 //! later line reports the number of repeats. This avoids the log flood of kubernetes/kubernetes#108373, with a hundred
 //! thousand identical lines a day.
 
-use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -150,7 +149,7 @@ impl Line<'_> {
     fn text(&self, color: &str, reset: &str) -> String {
         let Line { timestamp, level, target, .. } = self;
         // Escape control characters, or an object name could forge a log line or control the terminal.
-        let message = printable(&shortened(self.message));
+        let message = printable(self.message);
         format!("{timestamp:.3} {color}{level}{reset} {target} {message}")
     }
 
@@ -162,16 +161,16 @@ impl Line<'_> {
             self.timestamp,
             self.level.as_str().to_ascii_lowercase(),
             quoted(self.target),
-            quoted(&shortened(self.message))
+            quoted(self.message)
         )
     }
 }
 
-fn shortened(message: &str) -> Cow<'_, str> {
+fn shortened(message: String) -> String {
     if message.len() <= MESSAGE_BYTES_MAX {
-        return message.into();
+        return message;
     }
-    format!("{}… (cut, {} bytes in all)", truncate(message, MESSAGE_BYTES_MAX), message.len()).into()
+    format!("{}… (cut, {} bytes in all)", truncate(&message, MESSAGE_BYTES_MAX), message.len())
 }
 
 /// A logger that suppresses repeated lines.
@@ -212,12 +211,11 @@ impl Log for Logger {
         if !self.enabled(record.metadata()) {
             return;
         }
+        let message = shortened(record.args().to_string());
         // Debug and trace lines are never suppressed: users who enable them want to see everything.
         if record.level() > Level::Info {
-            return self.print(record.level(), record.target(), &record.args().to_string());
+            return self.print(record.level(), record.target(), &message);
         }
-        // Truncate the message before storing it, because it may contain megabytes of metadata.
-        let message = shortened(&record.args().to_string()).into_owned();
         let key = Key { level: record.level(), target: record.target().to_owned(), message };
         let lines = lock(&self.repeats).seen(key, Instant::now());
         lines.iter().for_each(|(key, repeated)| self.print_repeated(key, *repeated));
@@ -325,12 +323,23 @@ mod tests {
     }
 
     #[test]
-    fn r2_truncated_log_line_is_valid_json() {
+    fn r2_truncated_log_line_has_size_and_repeats() {
+        let (sender, written) = std::sync::mpsc::channel();
+        let write = move |lines: &[u8]| _ = sender.send(String::from_utf8(lines.to_vec()).unwrap());
+        let backlog = Backlog::start("log", Arc::default(), write).ok();
+        let logger =
+            Logger { format: LogFormat::Json, has_colors: false, repeats: Mutex::default(), backlog };
         let message = "é".repeat(MESSAGE_BYTES_MAX);
-        let line = line(Level::Trace, &message);
-        let value: serde_json::Value = serde_json::from_str(&line.json()).unwrap();
-        assert!(value["msg"].as_str().unwrap().ends_with("é… (cut, 16384 bytes in all)"));
-        assert!(line.text("", "").len() < MESSAGE_BYTES_MAX + 200);
+        for _ in 0..2 {
+            logger.log(&Record::builder().level(Level::Warn).args(format_args!("{message}")).build());
+        }
+        logger.flush();
+        let mut lines = written.iter().flat_map(|lines| lines.lines().map(str::to_owned).collect::<Vec<_>>());
+        for repeats in ["", " (repeated once)"] {
+            let value: serde_json::Value = serde_json::from_str(&lines.next().unwrap()).unwrap();
+            let rest = value["msg"].as_str().unwrap().split_at(MESSAGE_BYTES_MAX).1;
+            assert_eq!(rest, format!("… (cut, 16384 bytes in all){repeats}"));
+        }
     }
 
     #[test]
