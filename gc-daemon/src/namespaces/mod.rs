@@ -18,7 +18,7 @@ use gc_client::{ApiResource, MetaRef, ReflectorOptions, WatchEvent, Writer};
 use gc_core::namespaces::Termination;
 use gc_graph::Uid;
 use gc_queue::Queue;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use log::{debug, warn};
 
 use crate::controller::{Context, WatchStatus};
@@ -75,8 +75,9 @@ impl NamespaceController {
     /// A one-line message if the thread could not be started.
     pub fn watch(self: &Arc<Self>) -> Result<Watch, String> {
         let controller = Arc::clone(self);
+        let mut unlisted = HashSet::new();
         Watch::start(&self.context.client, &namespaces(), ReflectorOptions::default(), move |event| {
-            controller.observe(&event);
+            controller.observe(&event, &mut unlisted);
             ControlFlow::Continue(())
         })
     }
@@ -98,11 +99,16 @@ impl NamespaceController {
         self.queue.shut_down();
     }
 
-    fn observe(&self, event: &WatchEvent<MetaRef<'_>>) {
+    /// `unlisted` has the terminating namespaces that the current list has not returned yet.
+    fn observe(&self, event: &WatchEvent<MetaRef<'_>>, unlisted: &mut HashSet<Uid>) {
         let was_listed = lock(&self.status).update(event);
         match event {
+            WatchEvent::ListStarted => *unlisted = lock(&self.terminations).keys().cloned().collect(),
+            // The watch has missed these deletions. On a standby instance, no worker would remove the entries (F3).
+            WatchEvent::ListDone(_) => lock(&self.terminations).retain(|uid, _| !unlisted.contains(uid)),
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) if meta.being_deleted => {
                 let uid = Uid::new(meta.uid);
+                unlisted.remove(&uid);
                 let mut terminations = lock(&self.terminations);
                 // Queue each namespace only once. Later events, such as our own status updates, can be ignored, because
                 // the worker rereads the namespace.

@@ -3,6 +3,7 @@
 use expect_test::expect;
 use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 
+use crate::process::Daemon;
 use crate::world::{World, define_things, write};
 
 const BOTH: &[&str] = &[
@@ -109,4 +110,26 @@ fn n5_s8_a_404_does_not_prove_that_definitions_are_unserved() {
     world.becomes(&expect![[r#"
         crd/things.example.com
     "#]]);
+}
+
+#[test]
+fn f3_standby_forgets_namespaces_missing_from_a_relist() {
+    // The leader does not run the namespace controller.
+    let world = world("ns/old\nns/stuck", &["--leader-elect"]);
+    let mut standby =
+        Daemon::start(&world.front.url(), &["--leader-elect", "--controllers=namespace-controller"]);
+    standby.wait_until_ready();
+    let queued = || standby.metric("workqueue_depth{name=\"namespace\"}");
+    delete_namespace(&world, "old");
+    delete_namespace(&world, "stuck");
+    world.until("the standby has queued both", |_| queued() == Some(2.0));
+    world.server(|server| {
+        server.close_all_watches();
+        let mut old = server.handle(Timestamp::now(), &Request::get("/api/v1/namespaces/old")).value();
+        old["spec"]["finalizers"] = serde_json::json!([]);
+        write(server, &Request::put("/api/v1/namespaces/old/finalize", &old));
+        server.compact(server.resource_version());
+    });
+    is_gone(&world, "old");
+    world.until("the standby has forgotten one", |_| queued() == Some(1.0));
 }
