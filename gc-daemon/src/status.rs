@@ -18,8 +18,8 @@ use crate::threads::lock;
 
 /// The maximum number of items in each section of `/status`. `Failures` also tracks at most this many objects.
 const NAMED_MAX: usize = 100;
-/// `/status` lists an object as failing once this many retries in a row have failed. Workers also log a warning at each
-/// multiple of this number.
+/// `/status` lists an object as failing once this many attempts in a row have failed. Workers also log a warning at
+/// each multiple of this number.
 pub const FAILURES_MIN: u32 = 8;
 
 /// The content of `/status`.
@@ -196,8 +196,8 @@ impl Failures {
         lock(&self.0).keys().filter(|uid| graph.get(uid).is_some()).count()
     }
 
-    /// Records the outcome of an attempt: its error, or `None` if no retry is needed. `count` is the number of earlier
-    /// failures in a row.
+    /// Records the outcome of an attempt: its error, or `None` if no retry is needed. `count` is the number of attempts
+    /// since the last success, including this one.
     pub fn record(&self, uid: &Uid, count: u32, error: Option<&str>) {
         if count < FAILURES_MIN {
             return;

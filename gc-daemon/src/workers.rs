@@ -373,17 +373,17 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Optio
             return shared.wait_while_paused();
         }
         let Some(outcome) = attempt(shared, &item) else { return };
-        let failures = item.num_requeues();
-        log_outcome(&item, &outcome, failures);
+        let attempts = item.num_requeues() + 1;
+        log_outcome(&item, &outcome, attempts);
         match outcome {
             Outcome::Retry(reason) => {
-                shared.sources.failures.record(&item, failures, Some(&reason));
+                shared.sources.failures.record(&item, attempts, Some(&reason));
                 item.retry();
             }
             // The object may fail again, so its last error stays on the status page.
             Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
             outcome => {
-                shared.sources.failures.record(&item, failures, None);
+                shared.sources.failures.record(&item, attempts, None);
                 item.finish_ok();
                 settle(shared, outcome);
             }
@@ -391,10 +391,10 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Optio
     });
 }
 
-fn log_outcome(uid: &Uid, outcome: &Outcome, failures: u32) {
+fn log_outcome(uid: &Uid, outcome: &Outcome, attempts: u32) {
     match outcome {
-        Outcome::Retry(reason) if 0 < failures && failures.is_multiple_of(FAILURES_MIN) => {
-            warn!("{uid} has failed {failures} times and will be tried again: {reason}");
+        Outcome::Retry(reason) if attempts.is_multiple_of(FAILURES_MIN) => {
+            warn!("{uid} has failed {attempts} times and will be tried again: {reason}");
         }
         Outcome::Retry(_) | Outcome::RetryAfter(..) => debug!("{uid}: {outcome}"),
         _ => trace!("{uid}: {outcome}"),

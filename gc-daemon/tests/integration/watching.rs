@@ -344,3 +344,11 @@ fn d14_workers_wait_after_a_429() {
         assert!(waited >= 1_000, "{waited} ms between {before} and {after}");
     }
 }
+
+#[test]
+fn d14_warning_has_the_number_of_failures() {
+    let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
+    world.fault(FaultRule::new("*/secrets/child", status(403, None)).for_method(Method::Delete).times(8));
+    world.delete("cm/owner @ns", "Background");
+    world.until("it has warned", |world| world.daemon.log_count("has failed 8 times") == 1);
+}
