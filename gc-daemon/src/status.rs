@@ -99,7 +99,7 @@ impl Status {
         });
         let failing: Vec<Problem> = failing.collect();
         let unserved = state.awaited_kinds(NAMED_MAX).into_iter().map(|(name, count)| {
-            let message = format!("{count} objects stay, because it is not known whether their owners exist");
+            let message = format!("{count} objects wait until this kind is served");
             Problem { name, message, ..Problem::default() }
         });
         let waits_for = format!("waits for {}", state.watches().waited_for().join(", "));
@@ -153,7 +153,7 @@ impl fmt::Display for Status {
         self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
         for (title, problems) in [
             ("kinds that cannot be listed or watched", &self.failing_kinds),
-            ("kinds of owners that are not served", &self.unserved_kinds),
+            ("kinds that are not served", &self.unserved_kinds),
             ("objects that fail again and again", &self.failing_objects),
             ("orphaned owners that wait", &self.waiting_orphaned_owners),
             ("deletions that are held", &self.held_cascades),
@@ -257,7 +257,7 @@ mod tests {
             kinds that cannot be listed or watched: 1
               widgets since <script>\n\u{1b}[31m
 
-            kinds of owners that are not served: 0
+            kinds that are not served: 0
 
             objects that fail again and again: 1
               Pod.v1 ns/"a\nready: no" (u) since has failed 8 times and will be tried again: refused
