@@ -200,7 +200,7 @@ impl Shared {
         }
         let references = u32::try_from(references).unwrap_or(u32::MAX);
         let delay = DELAY_PER_REFERENCE.saturating_mul(references).max(RECHECK_DELAY_MIN);
-        self.sources.to_delete.add_after(owner, delay);
+        self.sources.to_delete.add_after_to_flow(owner, delay, flow);
     }
 
     /// The flow ID of each object. Every namespace is a flow, and flows share the workers equally (F2).

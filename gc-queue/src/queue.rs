@@ -196,6 +196,11 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.change(true, |queue, now| queue.add_after(now, item, delay));
     }
 
+    /// Like [`add_after`](Self::add_after), for an item of a flow. See [`WorkQueue::add_after_to_flow`].
+    pub fn add_after_to_flow(&self, item: T, delay: Duration, flow: u64) {
+        self.change(true, |queue, now| queue.add_after_to_flow(now, item, delay, flow));
+    }
+
     /// Adds the item after the delay that the rate limiter returns. See [`WorkQueue::add_rate_limited`]. Workers call
     /// [`Guard::retry`] instead.
     pub fn add_rate_limited(&self, item: T) {

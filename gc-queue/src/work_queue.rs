@@ -187,8 +187,13 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     ///
     /// Returns whether this call has made the item ready.
     pub fn add_after(&mut self, now: Duration, item: T, delay: Duration) -> bool {
+        self.add_after_to_flow(now, item, delay, flows::DEFAULT)
+    }
+
+    /// Like [`add_after`](Self::add_after), for an item of a flow; see [`add_to_flow`](Self::add_to_flow).
+    pub fn add_after_to_flow(&mut self, now: Duration, item: T, delay: Duration, flow: u64) -> bool {
         let hash = Hash32::of(&self.hasher, &item);
-        self.admit(now, item, hash, flows::DEFAULT).is_some_and(|slot| self.delay_slot(slot, delay))
+        self.admit(now, item, hash, flow).is_some_and(|slot| self.delay_slot(slot, delay))
     }
 
     /// Adds the item after the delay that the rate limiter returns. This is for retries of a failed item, not for

@@ -438,6 +438,17 @@ fn q1_queue_works_after_a_poisoned_lock() {
 }
 
 #[test]
+fn f2_delayed_item_waits_in_its_flow() {
+    let queue = manual();
+    queue.add_to_flow("first", 1);
+    queue.add_to_flow("second", 1);
+    queue.add_after_to_flow("delayed", HOUR, 1);
+    queue.advance(HOUR);
+    let items: Vec<_> = std::iter::from_fn(|| queue.try_get().map(|item| *item)).collect();
+    assert_eq!(items, ["first", "second", "delayed"]);
+}
+
+#[test]
 fn q4_delays_work_without_timing_metrics() {
     let queue = Queue::new(Config { timing: false, ..Config::default() });
     let start = Instant::now();
