@@ -324,7 +324,7 @@ fn s5_expired_watch_relists_and_finds_deletions() {
 /// The daemon deletes twenty objects, two at a time. After a 429 with `Retry-After`, it must send no request for
 /// another object of this kind before that time has passed.
 #[test]
-fn d14_workers_wait_after_a_429() {
+fn f1_429_postpones_requests_for_the_kind() {
     use std::fmt::Write;
     let text = (0..20).fold("cm/owner @ns".to_owned(), |mut text, i| {
         let _ = write!(text, "\nsecret/{i} @ns owners=[cm/owner]");
