@@ -522,6 +522,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             }
             hash_table::Entry::Vacant(vacant) => vacant,
         };
+        // `take` calls the item's `Hash` and `Eq`, which may panic, so it runs before the table changes.
+        let requeues = self.remembered.take(&item).unwrap_or(0).try_into().unwrap_or(u16::MAX);
         let slot = match self.free.pop() {
             Some(slot) => slot,
             // `u32::MAX` is reserved for "no slot".
@@ -529,7 +531,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         };
         vacant.insert(Place { hash, slot });
         let entry = Entry {
-            requeues: self.remembered.take(&item).unwrap_or(0).try_into().unwrap_or(u16::MAX),
+            requeues,
             elapsed_delays: 0,
             flow: self.ready.join(flow),
             item: Some(item),

@@ -438,6 +438,27 @@ fn q1_queue_works_after_a_poisoned_lock() {
 }
 
 #[test]
+fn q1_panic_in_eq_leaves_the_queue_consistent() {
+    #[derive(Clone, Eq)]
+    struct Incomparable;
+    impl PartialEq for Incomparable {
+        fn eq(&self, _: &Self) -> bool {
+            std::panic::resume_unwind(Box::new("eq"))
+        }
+    }
+    impl Hash for Incomparable {
+        fn hash<H: std::hash::Hasher>(&self, _: &mut H) {}
+    }
+    let queue = manual();
+    queue.add_rate_limited(Incomparable);
+    queue.advance(HOUR / 2);
+    drop(queue.try_get().unwrap());
+    // The item has left the queue. Adding it again looks up its requeue count.
+    assert!(catch_unwind(AssertUnwindSafe(|| queue.add(Incomparable))).is_err());
+    assert_eq!(queue.items_len(), 0);
+}
+
+#[test]
 fn f2_delayed_item_waits_in_its_flow() {
     let queue = manual();
     queue.add_to_flow("first", 1);
