@@ -75,7 +75,8 @@ pub struct Sources {
     pub failures: Arc<Failures>,
 }
 
-/// Creates a queue with client-go's rate limits for controllers, and the given maximum back-off.
+/// Creates a queue with client-go's rate limits for controllers, and the given maximum back-off. The maximum does not
+/// apply to the token bucket, or a tenant could raise its rate of retries by creating more failing objects (F2).
 fn queue(back_off_max: Duration) -> Queue<Uid> {
     let back_off = Limit::Exponential { base: Duration::from_millis(5), max: back_off_max };
     let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
