@@ -18,8 +18,8 @@ use crate::threads::lock;
 
 /// The maximum number of items in each section of `/status`. `Failures` also tracks at most this many objects.
 const NAMED_MAX: usize = 100;
-/// `/status` lists an object as failing once this many retries in a row have failed. Workers also log a warning at each
-/// multiple of this number.
+/// `/status` lists an object as failing once this many attempts in a row have failed. Workers also log a warning at
+/// each multiple of this number.
 pub const FAILURES_MIN: u32 = 8;
 
 /// The content of `/status`.
@@ -99,7 +99,7 @@ impl Status {
         });
         let failing: Vec<Problem> = failing.collect();
         let unserved = state.awaited_kinds(NAMED_MAX).into_iter().map(|(name, count)| {
-            let message = format!("{count} objects stay, because it is not known whether their owners exist");
+            let message = format!("{count} objects wait until this kind is served");
             Problem { name, message, ..Problem::default() }
         });
         let waits_for = format!("waits for {}", state.watches().waited_for().join(", "));
@@ -153,7 +153,7 @@ impl fmt::Display for Status {
         self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
         for (title, problems) in [
             ("kinds that cannot be listed or watched", &self.failing_kinds),
-            ("kinds of owners that are not served", &self.unserved_kinds),
+            ("kinds that are not served", &self.unserved_kinds),
             ("objects that fail again and again", &self.failing_objects),
             ("orphaned owners that wait", &self.waiting_orphaned_owners),
             ("deletions that are held", &self.held_cascades),
@@ -196,8 +196,8 @@ impl Failures {
         lock(&self.0).keys().filter(|uid| graph.get(uid).is_some()).count()
     }
 
-    /// Records the outcome of an attempt: its error, or `None` if no retry is needed. `count` is the number of earlier
-    /// failures in a row.
+    /// Records the outcome of an attempt: its error, or `None` if no retry is needed. `count` is the number of attempts
+    /// since the last success, including this one.
     pub fn record(&self, uid: &Uid, count: u32, error: Option<&str>) {
         if count < FAILURES_MIN {
             return;
@@ -257,7 +257,7 @@ mod tests {
             kinds that cannot be listed or watched: 1
               widgets since <script>\n\u{1b}[31m
 
-            kinds of owners that are not served: 0
+            kinds that are not served: 0
 
             objects that fail again and again: 1
               Pod.v1 ns/"a\nready: no" (u) since has failed 8 times and will be tried again: refused

@@ -324,7 +324,7 @@ fn s5_expired_watch_relists_and_finds_deletions() {
 /// The daemon deletes twenty objects, two at a time. After a 429 with `Retry-After`, it must send no request for
 /// another object of this kind before that time has passed.
 #[test]
-fn d14_workers_wait_after_a_429() {
+fn f1_429_postpones_requests_for_the_kind() {
     use std::fmt::Write;
     let text = (0..20).fold("cm/owner @ns".to_owned(), |mut text, i| {
         let _ = write!(text, "\nsecret/{i} @ns owners=[cm/owner]");
@@ -343,4 +343,12 @@ fn d14_workers_wait_after_a_429() {
         let waited = deletes[after].time.duration_since(deletes[before].time).as_millis();
         assert!(waited >= 1_000, "{waited} ms between {before} and {after}");
     }
+}
+
+#[test]
+fn d14_warning_has_the_number_of_failures() {
+    let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
+    world.fault(FaultRule::new("*/secrets/child", status(403, None)).for_method(Method::Delete).times(8));
+    world.delete("cm/owner @ns", "Background");
+    world.until("it has warned", |world| world.daemon.log_count("has failed 8 times") == 1);
 }
