@@ -310,7 +310,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
         };
         // Report only webhook and validation errors; other errors are specific to this request or user. The space in
         // "webhook " avoids matching a 403 about a resource such as `validatingwebhookconfigurations`.
-        let is_of_webhook = status.code != 400 && status.message.contains("webhook ");
+        let is_of_webhook =
+            status.message.contains("webhook ") && !status.message.ends_with("does not support dry run");
         if is_of_webhook || status.code == 422 {
             let fix = if is_of_webhook {
                 "start the program behind the webhook; if it was uninstalled, delete its webhook configuration"

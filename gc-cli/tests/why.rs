@@ -25,6 +25,19 @@ fn x1_namespace_with_a_broken_conversion_webhook() {
     "#]]);
 }
 
+/// kube-apiserver returns 400 both for a denial without a code and for a webhook that does not support dry runs.
+#[test]
+fn x1_webhook_denial_without_a_code_is_reported() {
+    for (words, is_stuck) in [("denied the request: no", true), ("does not support dry run", false)] {
+        let (front, _) = start("cm/a @shop finalizers=[example.com/hold] deleting");
+        let message = format!("admission webhook \"example.com\" {words}");
+        let effect = Effect::Status { code: 400, reason: String::new(), message, retry_after_s: None };
+        front.with(|server| server.faults.push(FaultRule::new("*/a", effect).for_method(Method::Patch)));
+        let (output, _) = run(&front, "why cm/a");
+        assert_eq!(output.contains("every change is refused"), is_stuck, "{output}");
+    }
+}
+
 #[test]
 fn x1_foreground_deletion_without_a_garbage_collector() {
     check(&expect![[r#"
