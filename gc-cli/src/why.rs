@@ -41,8 +41,12 @@ pub(crate) fn why(
     holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
-    // If an unavailable API already explains why the target waits, drop the causes that concern only the target.
-    let is_explained = |found: &FoundCause| !sections.is_empty() && found.objects == [target.clone()];
+    // If an unavailable API already explains why the target waits, drop the causes that concern only the target. An
+    // error that may be temporary replaces only the claim that nothing holds the target.
+    let is_explained = |found: &FoundCause| {
+        let replaces = |it: &Section| it.outlook == Outlook::Stuck || found.cause == Cause::Nothing;
+        sections.iter().any(replaces) && found.objects == [target.clone()]
+    };
     let found: Vec<FoundCause> = found.into_iter().filter(|found| !is_explained(found)).collect();
     sections.extend(explain(cluster, &found, shown_namespace));
     let outlooks = sections.iter().map(|section| section.outlook);
@@ -343,13 +347,20 @@ fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) ->
         if cluster.discovery.failed.iter().any(|(version, _)| version == name) {
             return missing_version(cluster, name, reason);
         }
-        let fix = "repair the program that converts or serves them; its webhook may have been uninstalled";
+        // Other errors, such as a timeout, may be temporary.
+        let (fix, outlook) = if reason.contains("conversion webhook") {
+            let fix =
+                "repair the program that converts or serves them; its webhook may have been uninstalled";
+            (fix, Outlook::Stuck)
+        } else {
+            ("try again; if the error stays, repair the program that serves them", Outlook::Unknown)
+        };
         Section {
             cause: "MissingApi",
             title: format!("{name} cannot be listed, so nobody knows whether any are left"),
             rows: vec![(Label::REASON, reason.clone()), (Label::FIX, fix.into())],
             objects: Vec::new(),
-            outlook: Outlook::Stuck,
+            outlook,
         }
     };
     broken.map(section).collect()

@@ -25,6 +25,17 @@ fn x1_namespace_with_a_broken_conversion_webhook() {
     "#]]);
 }
 
+#[test]
+fn x1_temporary_list_error_proves_nothing() {
+    let (front, _) = start("cm/a @shop\nstopped namespace-controller\ndelete ns/shop");
+    let message = "etcdserver: request timed out".into();
+    let effect = Effect::Status { code: 500, reason: String::new(), message, retry_after_s: None };
+    front.with(|server| server.faults.push(FaultRule::new("*/configmaps", effect)));
+    let (output, _) = run(&front, "why ns/shop");
+    assert!(output.contains("nothing proves that it is stuck"), "{output}");
+    assert!(output.contains("Reason   etcdserver: request timed out"), "{output}");
+}
+
 /// kube-apiserver returns 400 both for a denial without a code and for a webhook that does not support dry runs.
 #[test]
 fn x1_webhook_denial_without_a_code_is_reported() {
