@@ -273,10 +273,14 @@ fn without_deleted(
     let deleted: Vec<Node<'_>> = deleted.filter(|node| node.kind() == "Pod").collect();
     let names: BTreeSet<String> =
         deleted.iter().map(|node| format!("{}/{}", node.namespace(), node.name())).collect();
-    // Match by prefix: a Lease's holder identity is usually the pod's name followed by a UUID.
+    // A holder identity is usually `POD_UUID`. Some controllers, such as cert-manager, use `POD-SUFFIX`, and keep their
+    // Lease in another namespace than their pod.
     let is_held_by_deleted = |lease: &Lease| {
         let mut suffixes = deleted.iter().filter_map(|pod| lease.holder.strip_prefix(pod.name()));
-        suffixes.any(|suffix| !suffix.starts_with(char::is_alphanumeric))
+        suffixes.any(|suffix| match suffix.split_once('_') {
+            Some((rest_of_name, _)) => rest_of_name.is_empty(),
+            None => !suffix.starts_with(char::is_alphanumeric),
+        })
     };
     let pods = evidence.pods.iter().flatten().filter(|pod| !names.contains(*pod)).cloned().collect();
     ControllerEvidence {

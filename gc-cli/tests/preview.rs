@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 
-use crate::world::check;
+use crate::world::{check, run_reading, start};
 
 #[test]
 fn x2_preview_of_a_background_deletion() {
@@ -66,6 +66,18 @@ fn x2_preview_of_a_namespace_with_its_controller() {
         > cephcluster.ceph.rook.io   1       the Rook operator, which is deleted at the same time: delete these objects first, and wait until they are gone
         > exit status 2
     "#]]);
+}
+
+#[test]
+fn x2_preview_finds_the_pod_behind_a_lease() {
+    let holders = [("op", true), ("op_1f", true), ("op-external-controller", true), ("op-2_1f", false)];
+    for (holder, is_deleted) in holders {
+        let world = start(&format!(
+            "pod/op @shop finalizers=[cephcluster.ceph.rook.io]\nlease kube-system/rook-ceph-operator 5s {holder}"
+        ));
+        let output = run_reading(&world, "preview delete ns/shop");
+        assert_eq!(output.contains("is deleted at the same time"), is_deleted, "{holder}: {output}");
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! define Challenge challenges.acme.cert-manager.io   a custom resource; cluster-scoped if `cluster` follows
-//! lease kube-system/kube-controller-manager 10s      a Lease that was renewed this long ago
+//! lease kube-system/kube-controller-manager 10s      a Lease that was renewed this long ago; its holder may follow
 //! delete ns/shop                                     somebody deletes an object
 //! uses pod/db-0 @shop data                           a pod with the claim `data` as a volume
 //! runs pod/db-0 @shop node-1                         a pod on this node
@@ -167,10 +167,11 @@ pub fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
             );
             server.settle(then);
         }
-        ("lease", [name, age]) => {
+        ("lease", [name, age, holder @ ..]) => {
+            let holder = holder.first().unwrap_or(&"node-1");
             let (namespace, name) = name.split_once('/').unwrap();
             let renewed = Timestamp::now() - age.parse::<SignedDuration>().unwrap();
-            let spec = json!({"holderIdentity": "node-1", "renewTime": renewed.to_string(), "leaseDurationSeconds": 15});
+            let spec = json!({"holderIdentity": holder, "renewTime": renewed.to_string(), "leaseDurationSeconds": 15});
             let path = format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases");
             send(server, then, Method::Post, &path, &json!({"metadata": {"name": name}, "spec": spec}));
         }
