@@ -40,21 +40,23 @@ pub(crate) fn tree(
     let is_top = |it: &Node<'_>| it.owners().all(|owner| owner == *it);
     let mut tops: Vec<Node<'_>> =
         above.iter().filter_map(|uid| inventory.graph().get(uid)).filter(is_top).collect();
-    // If the ancestors form a cycle, there may be no root. In that case, start the tree at the target.
-    if tops.is_empty() {
-        tops.push(node);
-    }
     tops.sort_by_key(|it| node_name(*it, &meta.namespace));
     let mut printer = Printer {
         target: node,
         inventory,
-        above,
+        above: &above,
         printed: BTreeSet::new(),
         namespace: &meta.namespace,
         is_wide: cluster.is_wide,
         rows: Vec::new(),
     };
     tops.into_iter().for_each(|top| printer.print(top));
+    // The remaining ancestors have no root: they are in a cycle or below one.
+    for rest in [node].into_iter().chain(above.iter().filter_map(|uid| inventory.graph().get(uid))) {
+        if !printer.printed.contains(&rest.uid()) {
+            printer.print(cycle_above(rest));
+        }
+    }
     match format {
         Format::Dot | Format::Mermaid => graph::write(&printer.rows, format, out)?,
         _ => write_rows(cluster, printer.rows, out)?,
@@ -126,6 +128,15 @@ fn ancestors(node: Node<'_>) -> BTreeSet<Uid> {
     found
 }
 
+/// Follows owner references from `node`, and returns the first object that is reached twice.
+fn cycle_above(mut node: Node<'_>) -> Node<'_> {
+    let mut seen = BTreeSet::new();
+    while seen.insert(node.uid()) {
+        node = node.owners().next().unwrap_or(node);
+    }
+    node
+}
+
 /// A line of the tree.
 pub(crate) struct Row {
     /// The box-drawing characters before the name.
@@ -140,7 +151,7 @@ pub(crate) struct Row {
 struct Printer<'a> {
     target: Node<'a>,
     inventory: &'a Inventory,
-    above: BTreeSet<Uid>,
+    above: &'a BTreeSet<Uid>,
     printed: BTreeSet<Uid>,
     namespace: &'a str,
     is_wide: bool,

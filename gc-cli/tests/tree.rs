@@ -54,5 +54,20 @@ fn x2_tree_of_objects_that_own_each_other() {
         > └─ configmap/a                           3d
         >    └─ configmap/b (see above)            3d
         > exit status 0
+        ---
+        cm/a @shop
+        cm/b @shop owners=[cm/a]
+        owns cm/b cm/a @shop
+        cm/root @shop
+        cm/c @shop owners=[cm/b, cm/root]
+        $ tree cm/c
+        > NAME                            STATUS   AGE
+        > configmap/root                           3d
+        > └─ configmap/c (this object)             3d
+        > configmap/a                              3d
+        > └─ configmap/b                           3d
+        >    ├─ configmap/a (see above)            3d
+        >    └─ configmap/c                        3d
+        > exit status 0
     "#]]);
 }
