@@ -22,11 +22,13 @@ pub struct Kinds {
 
 impl Kinds {
     /// Builds the mapping from every served version of every resource, without subresources. Two resources of the same
-    /// version can have the same kind, like OpenShift's `templates` and `processedtemplates`. Then the first one is
-    /// used, so the caller must put resources that can be listed, watched and deleted first (D18).
+    /// version can have the same kind, like OpenShift's `templates` and `processedtemplates`. Then the one that can be
+    /// listed, watched and deleted is used (D18).
     pub fn new(resources: impl IntoIterator<Item = ApiResource>) -> Kinds {
         let mut kinds = Kinds::default();
-        for resource in resources {
+        let is_complete = |r: &ApiResource| r.can_list && r.can_watch && r.can_delete;
+        let (complete, partial): (Vec<_>, Vec<_>) = resources.into_iter().partition(is_complete);
+        for resource in complete.into_iter().chain(partial) {
             let (group, kind) = (resource.group.clone(), resource.kind.clone());
             let of_version = kinds.by_api_version.entry(resource.api_version()).or_default();
             let resource = of_version.entry(kind.clone()).or_insert_with(|| Arc::new(resource));

@@ -436,12 +436,9 @@ impl Monitors {
         defining.peek().is_some() && defining.all(Monitor::is_synced)
     }
 
-    /// Builds the table that resolves kinds to resources. A kind resolves to its first resource, so resources that can
-    /// be listed, watched and deleted come first (D18).
+    /// Builds the table that resolves kinds to resources.
     fn to_kinds(&self) -> Kinds {
-        let is_complete = |r: &&ApiResource| r.can_list && r.can_watch && r.can_delete;
-        let (complete, partial): (Vec<_>, Vec<_>) = self.kinds.values().flatten().partition(is_complete);
-        Kinds::new(complete.into_iter().chain(partial).cloned())
+        Kinds::new(self.kinds.values().flatten().cloned())
     }
 
     fn monitor_of(&self, resource: &ApiResource) -> Option<&Monitor> {
@@ -661,8 +658,9 @@ mod tests {
         };
         discovery.resources.insert(0, partial);
         let updated = monitors.update(&discovery, NOW, &mut Vec::new());
-        let kinds = updated.kinds.unwrap();
-        assert_eq!(kinds.resolve("example.com/v1", "Widget").unwrap().resource, "widgets");
+        for kinds in [updated.kinds.unwrap(), Kinds::new(discovery.resources)] {
+            assert_eq!(kinds.resolve("example.com/v1", "Widget").unwrap().resource, "widgets");
+        }
     }
 
     /// The server behind an old version's APIService is down. After ten minutes, owner references must no longer
