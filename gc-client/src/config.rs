@@ -136,7 +136,8 @@ impl Config {
     ///
     /// 1. the file `kubeconfig`;
     /// 2. the files in `$KUBECONFIG`, merged;
-    /// 3. the pod's service account, if `$KUBERNETES_SERVICE_HOST` is set and the token is mounted;
+    /// 3. the pod's service account, if `$KUBERNETES_SERVICE_HOST` is set, the token is mounted, and `context` is
+    ///    `None`;
     /// 4. `~/.kube/config`.
     ///
     /// `context` overrides the kubeconfig's `current-context`.
@@ -259,15 +260,18 @@ impl Config {
         };
         if files.is_empty() {
             let has_token = environment.service_account.join("token").exists();
-            if has_token && environment.get("KUBERNETES_SERVICE_HOST").is_some() {
+            if context.is_none() && has_token && environment.get("KUBERNETES_SERVICE_HOST").is_some() {
                 return Config::in_cluster_from(environment);
             }
             // Windows sets only USERPROFILE.
             let home = environment.get("HOME").or_else(|| environment.get("USERPROFILE"));
             let file = home.map(|home| Path::new(&home).join(".kube/config")).filter(|path| path.exists());
-            let cause = "found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and this is not a \
-                         pod with a service account; set --kubeconfig FILE";
-            files.push(file.ok_or_else(|| ConfigError(cause.to_owned()))?);
+            let why = context.map_or("this is not a pod with a service account", |_| "--context needs one");
+            let cause = format!(
+                "found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and {why}; \
+                 set --kubeconfig FILE"
+            );
+            files.push(file.ok_or(ConfigError(cause))?);
         }
         let read = |file: &Path| read_file(file, "check the path in --kubeconfig or $KUBECONFIG");
         kubeconfig::load(environment, &files, context, read)?.checked()
@@ -484,6 +488,10 @@ mod tests {
         assert_eq!(world.found(None, None), r#"http://home "home" Bearer t1"#);
         world.set("KUBERNETES_SERVICE_HOST", "fd00::1");
         assert_eq!(world.found(None, None), r#"https://[fd00::1]:443 "kube-system" Bearer t2"#);
+        assert_eq!(world.found(None, Some("home")), r#"http://home "home" Bearer t1"#);
+        world.set("HOME", "ROOT/missing");
+        expect!["found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and --context needs one; set --kubeconfig FILE"]
+            .assert_eq(&world.found(None, Some("home")));
 
         world.write("named", &kubeconfig("named", "named", "{token: t3}"));
         world.set("KUBECONFIG", "ROOT/named");
