@@ -283,12 +283,12 @@ fn build_agents(
     resolver: &CachingResolver,
     material: &Material,
 ) -> Result<Agents, ConfigError> {
+    let proxy = config.proxy()?;
     let connector = TlsConnector {
-        config: tls::client_config(&config.tls, material)?,
+        config: tls::client_config(&config.tls, material, proxy.as_ref())?,
         server_host: config.server_host.clone(),
         server_name: config.tls.server_name.clone(),
     };
-    let proxy = config.proxy()?;
     let agent = |(input_bytes, output_bytes), idle_max| {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)

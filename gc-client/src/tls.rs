@@ -46,6 +46,7 @@ pub(crate) struct Material {
 pub(crate) fn client_config(
     settings: &TlsSettings,
     material: &Material,
+    proxy: Option<&ureq::Proxy>,
 ) -> Result<Arc<ClientConfig>, ConfigError> {
     let location = &settings.cluster_location;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -54,8 +55,8 @@ pub(crate) fn client_config(
         .map_err(|e| location.error(&e.to_string(), "report this: the TLS library offers no protocol"))?;
     let builder = if settings.insecure {
         builder.dangerous().with_custom_certificate_verifier(Arc::new(AcceptAnyCertificate(provider)))
-    } else if settings.is_plain {
-        // With a plain HTTP server, only an `https` proxy would use TLS. No CA is trusted, so such a connection fails.
+    } else if settings.is_plain && proxy.is_none_or(|it| it.protocol() != ureq::ProxyProtocol::Https) {
+        // No connection uses TLS, so the system does not need to have trusted roots.
         builder.with_root_certificates(RootCertStore::empty())
     } else if let Some(pem) = &material.roots {
         builder.with_root_certificates(roots(pem)?)

@@ -63,6 +63,18 @@ fn r1_trusted_server_connection_is_reused() {
 }
 
 #[test]
+fn r1_plain_server_behind_an_https_proxy() {
+    let authority = Authority::new("right");
+    let proxy = Server::tls(authority.server_config(&["127.0.0.1"], None), version);
+    let (url, roots) = (proxy.url(), data(&authority.pem()));
+    let cluster =
+        format!("server: http://prod.example\nproxy-url: {url}\ncertificate-authority-data: {roots}");
+    // The test server is not a real proxy, so only the first request matters.
+    _ = server_version(&client(&Scratch::new("https-proxy"), &cluster, "token: t"));
+    assert_eq!(proxy.lines().first().map(String::as_str), Some("CONNECT prod.example:80"));
+}
+
+#[test]
 fn r1_untrusted_server_gets_no_token() {
     let (right, wrong) = (Authority::new("right"), Authority::new("wrong"));
     let server = Server::tls(right.server_config(&["127.0.0.1"], None), version);
