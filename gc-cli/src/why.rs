@@ -41,8 +41,12 @@ pub(crate) fn why(
     holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
-    // If an unavailable API already explains why the target waits, drop the causes that concern only the target.
-    let is_explained = |found: &FoundCause| !sections.is_empty() && found.objects == [target.clone()];
+    // If an unavailable API already explains why the target waits, drop the causes that concern only the target. An
+    // error that may be temporary replaces only the claim that nothing holds the target.
+    let is_explained = |found: &FoundCause| {
+        let replaces = |it: &Section| it.outlook == Outlook::Stuck || found.cause == Cause::Nothing;
+        sections.iter().any(replaces) && found.objects == [target.clone()]
+    };
     let found: Vec<FoundCause> = found.into_iter().filter(|found| !is_explained(found)).collect();
     sections.extend(explain(cluster, &found, shown_namespace));
     let outlooks = sections.iter().map(|section| section.outlook);
@@ -310,7 +314,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
         };
         // Report only webhook and validation errors; other errors are specific to this request or user. The space in
         // "webhook " avoids matching a 403 about a resource such as `validatingwebhookconfigurations`.
-        let is_of_webhook = status.code != 400 && status.message.contains("webhook ");
+        let is_of_webhook =
+            status.message.contains("webhook ") && !status.message.ends_with("does not support dry run");
         if is_of_webhook || status.code == 422 {
             let fix = if is_of_webhook {
                 "start the program behind the webhook; if it was uninstalled, delete its webhook configuration"
@@ -342,13 +347,20 @@ fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) ->
         if cluster.discovery.failed.iter().any(|(version, _)| version == name) {
             return missing_version(cluster, name, reason);
         }
-        let fix = "repair the program that converts or serves them; its webhook may have been uninstalled";
+        // Other errors, such as a timeout, may be temporary.
+        let (fix, outlook) = if reason.contains("conversion webhook") {
+            let fix =
+                "repair the program that converts or serves them; its webhook may have been uninstalled";
+            (fix, Outlook::Stuck)
+        } else {
+            ("try again; if the error stays, repair the program that serves them", Outlook::Unknown)
+        };
         Section {
             cause: "MissingApi",
             title: format!("{name} cannot be listed, so nobody knows whether any are left"),
             rows: vec![(Label::REASON, reason.clone()), (Label::FIX, fix.into())],
             objects: Vec::new(),
-            outlook: Outlook::Stuck,
+            outlook,
         }
     };
     broken.map(section).collect()

@@ -26,6 +26,30 @@ fn x1_namespace_with_a_broken_conversion_webhook() {
 }
 
 #[test]
+fn x1_temporary_list_error_proves_nothing() {
+    let (front, _) = start("cm/a @shop\nstopped namespace-controller\ndelete ns/shop");
+    let message = "etcdserver: request timed out".into();
+    let effect = Effect::Status { code: 500, reason: String::new(), message, retry_after_s: None };
+    front.with(|server| server.faults.push(FaultRule::new("*/configmaps", effect)));
+    let (output, _) = run(&front, "why ns/shop");
+    assert!(output.contains("nothing proves that it is stuck"), "{output}");
+    assert!(output.contains("Reason   etcdserver: request timed out"), "{output}");
+}
+
+/// kube-apiserver returns 400 both for a denial without a code and for a webhook that does not support dry runs.
+#[test]
+fn x1_webhook_denial_without_a_code_is_reported() {
+    for (words, is_stuck) in [("denied the request: no", true), ("does not support dry run", false)] {
+        let (front, _) = start("cm/a @shop finalizers=[example.com/hold] deleting");
+        let message = format!("admission webhook \"example.com\" {words}");
+        let effect = Effect::Status { code: 400, reason: String::new(), message, retry_after_s: None };
+        front.with(|server| server.faults.push(FaultRule::new("*/a", effect).for_method(Method::Patch)));
+        let (output, _) = run(&front, "why cm/a");
+        assert_eq!(output.contains("every change is refused"), is_stuck, "{output}");
+    }
+}
+
+#[test]
 fn x1_foreground_deletion_without_a_garbage_collector() {
     check(&expect![[r#"
         lease kube-system/kube-controller-manager 3h
