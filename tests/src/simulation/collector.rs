@@ -55,9 +55,9 @@ pub(super) struct Collector {
     pub workers: Vec<Worker>,
     /// `None` in runs without Jobs.
     pub expirer: Option<TtlController>,
-    pub next_look: Duration,
+    pub next_discovery: Duration,
     /// When discovery last ran, successfully or not.
-    pub last_look: Duration,
+    pub last_discovery: Duration,
     schedule: Schedule,
     answer: Option<Result<Rc<Discovery>, Error>>,
     runs: u64,
@@ -78,8 +78,8 @@ impl Collector {
             findings: VecDeque::new(),
             workers: deleters.chain(orphaners).collect(),
             expirer: if setup.has_jobs { TtlController::new(now) } else { None },
-            next_look: now,
-            last_look: now,
+            next_discovery: now,
+            last_discovery: now,
             schedule: Schedule::default(),
             answer: None,
             runs: 0,
@@ -115,7 +115,8 @@ impl Collector {
                     self.readers.remove(at).close_watch(link);
                 }
                 Notice::Discover(trigger) => {
-                    self.next_look = self.next_look.min(link.now + self.schedule.triggered(trigger));
+                    self.next_discovery =
+                        self.next_discovery.min(link.now + self.schedule.triggered(trigger));
                 }
                 Notice::Failed(..) => {}
                 other => text += &text!(link, "; {other:?}"),
@@ -204,8 +205,8 @@ impl Collector {
     /// Runs discovery once, like gc-daemon's discovery thread, and stores the result for `apply_discovery`.
     pub(super) fn run_discovery(&mut self, link: &mut Link) -> Result<String, Violation> {
         let answer = link.discover()?;
-        self.next_look = link.now + self.schedule.next(DiscoveryResult::of(answer.as_deref()));
-        self.last_look = link.now;
+        self.next_discovery = link.now + self.schedule.next(DiscoveryResult::of(answer.as_deref()));
+        self.last_discovery = link.now;
         if let Ok(discovery) = &answer {
             link.truth.note_announced(discovery.resources.iter().map(ApiResource::api_version));
         }

@@ -80,7 +80,7 @@ enum Move {
     Deliver(usize),
     Read(usize),
     Find,
-    Look,
+    Discover,
     Answer,
     Work(usize),
     Late(usize),
@@ -335,10 +335,10 @@ impl<'t> World<'t> {
         moves.extend((!collector.findings.is_empty()).then_some(Move::Find));
         if collector.has_answer() {
             moves.push(Move::Answer);
-        } else if collector.next_look <= now {
-            moves.push(Move::Look);
+        } else if collector.next_discovery <= now {
+            moves.push(Move::Discover);
         } else {
-            wakes.push(collector.next_look);
+            wakes.push(collector.next_discovery);
         }
         match collector.builder.due() {
             Some(due) if due <= now => moves.push(Move::Wake),
@@ -400,7 +400,7 @@ impl<'t> World<'t> {
                 (who, reader.act(link)?)
             }
             Move::Find => ("graph <- finding".into(), collector.take_finding(link)),
-            Move::Look => ("discovery".into(), collector.run_discovery(link)?),
+            Move::Discover => ("discovery".into(), collector.run_discovery(link)?),
             Move::Answer => ("loop <- discovery".into(), collector.apply_discovery(link)),
             Move::Wake => ("builder".into(), collector.wake(link)),
             Move::Work(number) => {
@@ -477,7 +477,7 @@ impl<'t> World<'t> {
             && collector.findings.is_empty()
             && collector.workers.iter().all(|worker| worker.job.is_none())
             && collector.is_discovery_quiet()
-            && self.calm_since < collector.last_look
+            && self.calm_since < collector.last_discovery
             && collector.readers.iter().all(|reader| reader.is_quiet(&self.link))
     }
 
