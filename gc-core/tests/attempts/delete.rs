@@ -561,7 +561,7 @@ fn d3_d13_finalizer_removal_keeps_the_other_finalizers() {
 }
 
 #[test]
-fn d13_conflict_is_retried_and_not_found_succeeds() {
+fn d13_conflict_and_unconfirmed_404_are_retried() {
     check(expect![[r#"
         both cm/o @ns uid=o rv=5 finalizers=[foregroundDeletion] deleting
         #2 conflict

@@ -38,7 +38,7 @@ fn kubernetes_56348_custom_resources_are_released() {
 }
 
 #[test]
-fn o1_missing_or_recreated_dependent_counts_as_released() {
+fn o1_unconfirmed_absence_of_a_dependent_is_retried() {
     check(expect![[r#"
         both cm/o @ns uid=o finalizers=[orphan] deleting
         graph cm/1 @ns uid=1 owners=[cm/o#o]

@@ -515,9 +515,6 @@ impl World {
                     let answer = self.call_for(&request, attempt.reason());
                     reply = Some(only_needed(answer, attempt.needs_owner_references()));
                     self.reads_of_owners.extend(attempt.reads_owner().then_some(self.requests));
-                    if let Request::Read(_) = request {
-                        self.now += self.read_delay;
-                    }
                 }
                 Step::Done(outcome) => {
                     let again = attempt.step(&mut self.state, self.now, None);
@@ -692,6 +689,9 @@ impl World {
             self.after.iter().filter(|(n, _)| *n == number).map(|(_, l)| l.clone()).collect();
         for line in due {
             self.line(&line);
+        }
+        if let Request::Read(_) = request {
+            self.now += self.read_delay;
         }
         reply
     }
