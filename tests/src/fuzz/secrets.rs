@@ -9,7 +9,7 @@ use super::{Memory, Target, ensure, ensure_one_line, outline};
 /// A self-signed certificate and its key. They were created for these tests and are not used anywhere else.
 const IDENTITY: &str = include_str!("identity.pem");
 /// The value of every token, password and environment variable in the kubeconfig corpus. It must not appear in YAML
-/// errors, or as a token in the debug output of a `Config`.
+/// errors, or in the debug output of a `Config`.
 const SECRET: &str = "s3cr3ts3cr3t";
 
 const YAML_WORDS: &[&[u8]] = &[
@@ -62,7 +62,7 @@ const YAML_WORDS: &[&[u8]] = &[
 
 pub(super) const KUBECONFIG: Target = Target {
     name: "kubeconfig",
-    promise: "a kubeconfig is accepted, or rejected with a one-line error without secrets",
+    promise: "a kubeconfig is accepted or rejected with a one-line error, and neither debug output nor YAML errors show secrets",
     corpus: kubeconfigs,
     words: YAML_WORDS,
     memory: Memory { fixed_bytes: 4 << 20, per_input_byte: 2_000 },
@@ -83,10 +83,7 @@ fn check_kubeconfig(input: &[u8]) -> Result<String, String> {
             }
         };
         let shown = format!("{config:?}");
-        let is_shown = |before: &str| shown.contains(&format!("{before}{SECRET}"));
-        ensure(!["Bearer ", "token: ", "token: \"", "token: Some(\""].into_iter().any(is_shown), || {
-            format!("a secret is shown: {shown}")
-        })?;
+        ensure(!shows_secret(input, &shown), || format!("a secret is shown: {shown}"))?;
         // Skip HTTPS servers: they need the system's root certificates, which take milliseconds to read.
         if config.server().starts_with("http://")
             && let Err(error) = Client::new(&config, &Options::default())
@@ -96,6 +93,18 @@ fn check_kubeconfig(input: &[u8]) -> Result<String, String> {
         }
     }
     Ok("usable".into())
+}
+
+/// Whether the debug output `shown` contains a secret of the kubeconfig `input`, as text or as a list of bytes. A
+/// mutation may have moved the secret into a name, so for a mutated input only a token counts.
+fn shows_secret(input: &[u8], shown: &str) -> bool {
+    let contains = |text: &str| {
+        shown.contains(text) || shown.contains(format!("{:?}", text.as_bytes()).trim_matches(['[', ']']))
+    };
+    if kubeconfigs().iter().any(|it| it == input) {
+        return contains(SECRET) || contains(&BASE64_STANDARD.encode(format!("u:{SECRET}")));
+    }
+    ["Bearer ", "token: ", "token: \"", "token: Some(\""].iter().any(|it| contains(&format!("{it}{SECRET}")))
 }
 
 /// Whether an error is about YAML syntax. Only these errors are checked for leaked secrets. Other errors may quote a
@@ -119,7 +128,7 @@ fn kubeconfigs() -> Vec<Vec<u8>> {
         "{as: a, as-uid: b, as-groups: [c], as-user-extra: {d: [e, f]}, username: u, password: s3cr3ts3cr3t}";
     vec![
         of("{server: 'http://127.0.0.1:6443'}", "{token: s3cr3ts3cr3t}"),
-        of("\n    server: http://127.0.0.1:6443\n    proxy-url: http://p:8080", "\n    token: s3cr3ts3cr3t"),
+        of("\n    server: http://127.0.0.1:6443\n    proxy-url: http://u:s3cr3ts3cr3t@p:8080", "\n    token: s3cr3ts3cr3t"),
         of(&format!("{{server: 'https://a', certificate-authority-data: {data}}}"), exec),
         of("{server: 'http://a', tls-server-name: b}", &format!("{{client-certificate-data: {data}, client-key-data: {data}}}")),
         of("{server: 'a:1', insecure-skip-tls-verify: true}", impersonated),
