@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Fuzzes the raw HTTP response to a list request, including headers and chunked encoding.
 pub(super) const ANSWER: Target = Target {
     name: "http",
-    promise: "a list response that is truncated anywhere is an error, and never an incomplete list",
+    promise: "a truncated list response is an error or the complete list, never an incomplete list",
     corpus: answers,
     words: &[
         b"HTTP/1.1 200 OK\r\n",

@@ -131,7 +131,7 @@ pub(super) fn list(format: Format, reader: impl Read) -> Listed {
 /// Fuzzes the decoding of a list response.
 pub(super) const LIST: Target = Target {
     name: "list",
-    promise: "a list does not depend on how its bytes are split, and a list that is truncated or followed by more data is an error",
+    promise: "a list does not depend on how its bytes are split, and truncating it or appending data causes an error or changes nothing",
     corpus: list_corpus,
     words: WORDS,
     memory: MEMORY,
@@ -266,7 +266,7 @@ fn watch_corpus() -> Vec<Vec<u8>> {
 /// Fuzzes the decoding of a response that contains one object or a `Status`.
 pub(super) const OBJECT: Target = Target {
     name: "object",
-    promise: "an object or a Status does not depend on how its bytes are split, and is an error if it is truncated",
+    promise: "an object or a Status does not depend on how its bytes are split, and truncating an object causes an error or changes nothing",
     corpus: object_corpus,
     words: WORDS,
     memory: MEMORY,
