@@ -257,10 +257,11 @@ fn check_shape(resource: &Resource, object: &Value) -> Result<(), ApiError> {
 }
 
 /// If the object has no namespace, sets it from the request path. Fails if the object has a different namespace.
+/// Like kube-apiserver, clears the namespace of a cluster-scoped object.
 fn check_namespace(scope: &Scope, object: &mut Value) -> Result<(), ApiError> {
     let given = object::meta_text(object, "namespace").to_string();
     let wanted = if scope.resource.namespaced { scope.namespace.as_str() } else { "" };
-    if given.is_empty() {
+    if given.is_empty() || !scope.resource.namespaced {
         object::set_meta(object, "namespace", wanted.into());
         return Ok(());
     }
