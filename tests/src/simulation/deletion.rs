@@ -3,8 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_client::ObjectMeta;
-
 use super::Options;
 use super::random::Random;
 use super::truth::{Object, Violation, show_reference};
@@ -65,12 +63,6 @@ impl Deletion {
             return Ok(Some(Deletion { world, path, resource, namespace, name, policy: "Background" }));
         }
         let Some(object) = users::any(&world.link, &mut chance) else { return Ok(None) };
-        // The preview ignores other namespaces. If an object there references this one, use the Background policy.
-        let Object { meta: ObjectMeta { uid, namespace, .. }, .. } = &object;
-        let mut others = world.link.truth.objects.values().filter(|it| it.meta.namespace != *namespace);
-        let is_named_elsewhere = !namespace.is_empty()
-            && others.any(|it| it.meta.owner_references.iter().any(|it| it.uid == *uid));
-        let policy = if is_named_elsewhere { "Background" } else { policy };
         let path = object.kind.path(&object.meta.namespace, &object.meta.name);
         let (resource, namespace, name) = (object.kind.store(), object.meta.namespace, object.meta.name);
         Ok(Some(Deletion { world, path, resource, namespace, name, policy }))
