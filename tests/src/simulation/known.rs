@@ -265,7 +265,7 @@ pub const KNOWN: &[Known] = &[
     client(
         "DefinitionsIgnored",
         Mistake::DefinitionsIgnored,
-        342..2_000,
+        428..2_000,
         &[Check::OrphanedBeforeShown, Check::ForegroundTooEarly],
     ),
     client("OrphaningWaitsBriefly", Mistake::OrphaningWaitsBriefly, 69..2_000, &[Check::OrphanedBeforeShown]),
@@ -332,7 +332,7 @@ pub const KNOWN: &[Known] = &[
     client(
         "Any404IsProof",
         Mistake::Any404IsProof,
-        193..5_000,
+        423..5_000,
         &[Check::LiveOwner, Check::ReferenceLeft, Check::FinalizerLeft],
     ),
     client(

@@ -78,6 +78,16 @@ impl Traffic {
         }
         Traffic::Sent(request)
     }
+
+    /// Whether the next step is possible now. A read may hang until an outage ends. While the collector is paused, the
+    /// only possible step is that a request reaches the server.
+    fn can_step(&self, link: &Link, is_paused: bool) -> bool {
+        match self {
+            Traffic::Sent(Request::Read(_)) => !(link.keeps_reads && link.is_away()),
+            Traffic::Sent(_) => true,
+            Traffic::None | Traffic::Back(_) => !is_paused,
+        }
+    }
 }
 
 impl Worker {
@@ -93,19 +103,12 @@ impl Worker {
         self.job.as_ref().is_some_and(|job| matches!(&job.owner, OwnerRead::Reads(read) if read == owner))
     }
 
-    /// Whether the worker has a request that can reach the server while the collector is paused. Requests in
-    /// `Job::releases` do not count.
-    pub(super) fn has_sent(&self) -> bool {
-        let job = self.job.as_ref().filter(|job| job.releases.is_empty());
-        job.is_some_and(|job| matches!(job.traffic, Traffic::Sent(_)))
-    }
-
-    /// Whether the worker is blocked on a read that hangs until the outage ends.
-    pub(super) fn waits_for_server(&self, link: &Link) -> bool {
-        let job = self.job.as_ref().filter(|job| job.releases.is_empty());
-        link.keeps_reads
-            && link.is_away()
-            && job.is_some_and(|job| matches!(job.traffic, Traffic::Sent(Request::Read(_))))
+    /// Whether the worker has a job that can take a step now.
+    pub(super) fn can_step(&self, link: &Link, is_paused: bool) -> bool {
+        self.job.as_ref().is_some_and(|job| match &job.releases[..] {
+            [] => job.traffic.can_step(link, is_paused),
+            releases => releases.iter().any(|release| release.traffic.can_step(link, is_paused)),
+        })
     }
 
     /// The requests that may still reach the server after the collector was killed.
@@ -142,6 +145,7 @@ pub(super) fn step(
     number: usize,
     link: &mut Link,
     chance: &mut Random,
+    is_paused: bool,
 ) -> Result<String, Violation> {
     let Some(worker) = collector.workers.get_mut(number) else { return Ok(String::new()) };
     let is_orphan = worker.is_orphan;
@@ -168,7 +172,7 @@ pub(super) fn step(
             }
         }
     } else {
-        job.release(collector, link, chance)?
+        job.release(collector, link, chance, is_paused)?
     };
     Ok(finish(collector, number, link, job, text))
 }
@@ -289,14 +293,18 @@ impl Job {
         Ok(())
     }
 
-    /// Advances a random entry of `releases` by one step.
+    /// Advances a random entry of `releases` that can take a step.
     fn release(
         &mut self,
         collector: &mut Collector,
         link: &mut Link,
         chance: &mut Random,
+        is_paused: bool,
     ) -> Result<StepResult, Violation> {
-        let at = chance.below(self.releases.len());
+        let releases = self.releases.iter().enumerate();
+        let ready: Vec<usize> =
+            releases.filter(|(_, it)| it.traffic.can_step(link, is_paused)).map(|(at, _)| at).collect();
+        let at = chance.pick(&ready).copied().unwrap_or_default();
         let (since, life) = (self.since, link.truth.life);
         let Some(release) = self.releases.get_mut(at) else { return Ok(StepResult::Step(String::new())) };
         let uid = short_uid(&release.attempt.uid().to_string()).to_owned();

@@ -314,8 +314,7 @@ impl<'t> World<'t> {
             return (moves, wakes.into_iter().min());
         };
         if now < self.paused_until {
-            let link = &self.link;
-            let arrives = |worker: &Worker| worker.has_sent() && !worker.waits_for_server(link);
+            let arrives = |worker: &Worker| worker.can_step(&self.link, true);
             let under_way = collector.workers.iter().enumerate().filter(|(_, worker)| arrives(worker));
             moves.extend(under_way.map(|(number, _)| Move::Work(number)));
             moves.extend(collector.expirer.iter().flat_map(|expirer| expirer.sent()).map(Move::Expire));
@@ -350,8 +349,8 @@ impl<'t> World<'t> {
         for (number, worker) in collector.workers.iter().enumerate() {
             let ready = if worker.is_orphan { to_orphan } else { to_delete };
             match ready {
-                _ if worker.waits_for_server(&self.link) => wakes.push(self.link.down_until),
-                _ if worker.job.is_some() => moves.push(Move::Work(number)),
+                _ if worker.can_step(&self.link, false) => moves.push(Move::Work(number)),
+                _ if worker.job.is_some() => wakes.push(self.link.down_until),
                 Some(at) if is_collecting && at <= now => moves.push(Move::Work(number)),
                 at if is_collecting => wakes.extend(at),
                 _ => {}
@@ -404,7 +403,8 @@ impl<'t> World<'t> {
             Move::Answer => ("loop <- discovery".into(), collector.apply_discovery(link)),
             Move::Wake => ("builder".into(), collector.wake(link)),
             Move::Work(number) => {
-                (text!(link, "worker {number}"), worker::step(collector, number, link, chance)?)
+                let is_paused = link.now < self.paused_until;
+                (text!(link, "worker {number}"), worker::step(collector, number, link, chance, is_paused)?)
             }
             Move::Expire(number) => {
                 let Some(expirer) = &mut collector.expirer else { return Ok(()) };
