@@ -80,7 +80,7 @@ enum Move {
     Deliver(usize),
     Read(usize),
     Find,
-    Look,
+    Discover,
     Answer,
     Work(usize),
     Late(usize),
@@ -314,8 +314,7 @@ impl<'t> World<'t> {
             return (moves, wakes.into_iter().min());
         };
         if now < self.paused_until {
-            let link = &self.link;
-            let arrives = |worker: &Worker| worker.has_sent() && !worker.waits_for_server(link);
+            let arrives = |worker: &Worker| worker.can_step(&self.link, true);
             let under_way = collector.workers.iter().enumerate().filter(|(_, worker)| arrives(worker));
             moves.extend(under_way.map(|(number, _)| Move::Work(number)));
             moves.extend(collector.expirer.iter().flat_map(|expirer| expirer.sent()).map(Move::Expire));
@@ -335,10 +334,10 @@ impl<'t> World<'t> {
         moves.extend((!collector.findings.is_empty()).then_some(Move::Find));
         if collector.has_answer() {
             moves.push(Move::Answer);
-        } else if collector.next_look <= now {
-            moves.push(Move::Look);
+        } else if collector.next_discovery <= now {
+            moves.push(Move::Discover);
         } else {
-            wakes.push(collector.next_look);
+            wakes.push(collector.next_discovery);
         }
         match collector.builder.due() {
             Some(due) if due <= now => moves.push(Move::Wake),
@@ -350,8 +349,8 @@ impl<'t> World<'t> {
         for (number, worker) in collector.workers.iter().enumerate() {
             let ready = if worker.is_orphan { to_orphan } else { to_delete };
             match ready {
-                _ if worker.waits_for_server(&self.link) => wakes.push(self.link.down_until),
-                _ if worker.job.is_some() => moves.push(Move::Work(number)),
+                _ if worker.can_step(&self.link, false) => moves.push(Move::Work(number)),
+                _ if worker.job.is_some() => wakes.push(self.link.down_until),
                 Some(at) if is_collecting && at <= now => moves.push(Move::Work(number)),
                 at if is_collecting => wakes.extend(at),
                 _ => {}
@@ -400,11 +399,12 @@ impl<'t> World<'t> {
                 (who, reader.act(link)?)
             }
             Move::Find => ("graph <- finding".into(), collector.take_finding(link)),
-            Move::Look => ("discovery".into(), collector.run_discovery(link)?),
+            Move::Discover => ("discovery".into(), collector.run_discovery(link)?),
             Move::Answer => ("loop <- discovery".into(), collector.apply_discovery(link)),
             Move::Wake => ("builder".into(), collector.wake(link)),
             Move::Work(number) => {
-                (text!(link, "worker {number}"), worker::step(collector, number, link, chance)?)
+                let is_paused = link.now < self.paused_until;
+                (text!(link, "worker {number}"), worker::step(collector, number, link, chance, is_paused)?)
             }
             Move::Expire(number) => {
                 let Some(expirer) = &mut collector.expirer else { return Ok(()) };
@@ -477,7 +477,7 @@ impl<'t> World<'t> {
             && collector.findings.is_empty()
             && collector.workers.iter().all(|worker| worker.job.is_none())
             && collector.is_discovery_quiet()
-            && self.calm_since < collector.last_look
+            && self.calm_since < collector.last_discovery
             && collector.readers.iter().all(|reader| reader.is_quiet(&self.link))
     }
 
