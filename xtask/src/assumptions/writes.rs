@@ -111,7 +111,7 @@ fn race(servers: &Servers, resource: &ApiResource, round: usize) -> Result<(), F
 pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
     let resources = kinds_with_own_deletion();
     let create =
-        |resource| Ok((servers.create(resource, Value::Null)?, servers.create(resource, Value::Null)?));
+        |resource| Ok((servers.create(resource, Value::Null)?, servers.create(resource, with_owner())?));
     let made =
         resources.iter().map(create).collect::<Result<Vec<(CreatedObject, CreatedObject)>, Failure>>()?;
     // List each resource, so that the second server's watch cache has the objects before it becomes stale.
@@ -156,15 +156,26 @@ fn replaced_on_a_stale_server(servers: &Servers) -> Result<(), Failure> {
 
 pub fn patch_preconditions(servers: &Servers) -> Result<String, Failure> {
     for resource in kinds_with_own_deletion() {
-        let made = servers.create(&resource, Value::Null)?;
+        let made = servers.create(&resource, with_owner())?;
         let changed = patch(&servers.first, &made.path, &label("once")).expect(&made.path)?;
         refuses_patches(servers, &made, &changed)?;
     }
     Ok(format!("{} kinds", kinds_with_own_deletion().len()))
 }
 
-/// Like [`refuses_deletes`], for patches.
+/// Metadata with an owner reference, which the patches in [`refuses_patches`] try to remove.
+fn with_owner() -> Value {
+    json!({ "ownerReferences": [{ "apiVersion": "v1", "kind": "ConfigMap", "name": "o", "uid": "o" }] })
+}
+
+/// Like [`refuses_deletes`], for merge patches, JSON patches and strategic merge patches.
 fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<(), Failure> {
+    // Custom resources reject every strategic merge patch with 415.
+    let is_custom = current["kind"] == widgets().kind;
+    let remove_owner = |api: &Api, mut metadata: Value| {
+        metadata["ownerReferences"] = json!([{ "$patch": "delete", "uid": "o" }]);
+        patch_as(api, &made.path, STRATEGIC, &json!({ "metadata": metadata }))
+    };
     let mut of_other = identity(current);
     of_other["uid"] = OTHER_UID.into();
     let only_uid = json!({ "uid": OTHER_UID });
@@ -173,7 +184,7 @@ fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> 
         (of_other, "another UID"),
         (only_uid, "only another UID"),
     ] {
-        let mut metadata = preconditions;
+        let mut metadata = preconditions.clone();
         metadata["finalizers"] = json!([]);
         let mut operations = vec![test("uid", &metadata["uid"])];
         if let Some(version) = metadata.get("resourceVersion") {
@@ -187,9 +198,18 @@ fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> 
             ensure_refused(&patch(api, &made.path, &merge), &[409, 422], &what("merge"))?;
             let reply = patch_as(api, &made.path, JSON_PATCH, &json!(operations));
             ensure_refused(&reply, &[409, 422], &what("JSON"))?;
+            let codes: &[u16] = if is_custom { &[415] } else { &[409, 422] };
+            ensure_refused(&remove_owner(api, preconditions.clone()), codes, &what("strategic merge"))?;
         }
     }
     is_untouched(servers, made, current)?;
+    if !is_custom {
+        // The same patch succeeds with the right UID, so the preconditions caused the refusals.
+        let now = remove_owner(&servers.second, json!({ "uid": meta(current, "uid") })).expect(&made.path)?;
+        ensure(now["metadata"]["ownerReferences"].is_null(), || {
+            format!("{} still has its owner", made.path)
+        })?;
+    }
     let patch_now = json!({ "metadata": { "uid": meta(current, "uid"), "labels": { "changed": "last" } } });
     patch(&servers.second, &made.path, &patch_now)
         .expect(&format!("patch of {} as it is", made.path))
