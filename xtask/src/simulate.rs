@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::num::NonZero;
+use std::process::Stdio;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::available_parallelism;
@@ -11,8 +12,8 @@ use std::time::{Duration, Instant};
 use gc_tests::simulation::small_worlds::{self, LARGE_BOUNDS, MORE_BOUNDS};
 use gc_tests::simulation::{Failure as Failed, Options, Report, run_traced, shrink};
 
-use crate::cargo::{self, cargo, run_optimized};
-use crate::failure::Failure;
+use crate::cargo::{cargo, run_optimized};
+use crate::failure::{Doing, Failure};
 use crate::flags::{Simulate, SmallWorlds};
 use crate::{interrupt, mistakes};
 
@@ -145,9 +146,17 @@ fn small_worlds(size: SmallWorlds) -> Result<bool, Failure> {
 
 /// Runs the gc-cli test that compares previews with actual deletions.
 fn previews() -> Result<bool, Failure> {
-    let mut command = cargo(&["test", "--profile", "simulation", "--package", "gc-cli", "preview_equals"]);
-    command.env("PREVIEWS", "10000");
-    Ok(cargo::run(command)?.success())
+    const TEST: &str = "x2_preview_matches_the_actual_deletion";
+    let mut command = cargo(&["test", "--profile", "simulation", "--package", "gc-cli", TEST]);
+    command.env("PREVIEWS", "10000").stderr(Stdio::inherit());
+    let output = command.output().doing(|| "cannot start cargo".into())?;
+    let report = String::from_utf8_lossy(&output.stdout);
+    print!("{report}");
+    // `cargo test` also succeeds if its filter matches no test.
+    if output.status.success() && !report.contains("test result: ok. 1 passed") {
+        return Err(Failure::new(format!("gc-cli ran no test {TEST}; update the name in {}", file!())));
+    }
+    Ok(output.status.success())
 }
 
 fn options(flags: &Simulate) -> Options {
