@@ -184,7 +184,7 @@ pub struct Chaos {
     /// How many objects a scenario has; by default 1200, or 4000 with --minutes
     #[arg(long, value_name = "N")]
     pub objects: Option<usize>,
-    /// How often the API server restarts in the scenario "restarts"
+    /// How many rounds the scenario "restarts" has; each restarts the API server once or twice
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub restarts: u32,
 }
