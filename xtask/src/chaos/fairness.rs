@@ -234,7 +234,6 @@ pub(super) struct Attack<'p> {
     dir: &'p std::path::Path,
     resident_before: u64,
     cascades: Vec<Duration>,
-    began: Instant,
     notes: Vec<String>,
     _proxy: Option<Proxy>,
 }
@@ -268,7 +267,6 @@ impl<'p> Attack<'p> {
             collected_within: Duration::from_secs(60 + setup.objects as u64 / 10),
             dir: setup.dir,
             cascades: Vec::new(),
-            began: Instant::now(),
             notes: Vec::new(),
             _proxy: proxy,
         };
@@ -412,8 +410,7 @@ impl<'p> Attack<'p> {
             return Err(Failure::new(format!("{figures}\n# its logs: {}", self.dir.display())));
         }
         self.notes.push(figures);
-        let recovered = (self.began.elapsed(), DEADLINE + self.collected_within);
-        Ok(Figures { faults: self.notes, peak_bytes, recovered, ..Figures::default() })
+        Ok(Figures { faults: self.notes, peak_bytes, ..Figures::default() })
     }
 }
 

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
+use crate::chaos::IDLE_CPU_MAX;
 use crate::chaos::scenario_run::{Figures, Setup};
-use crate::chaos::{IDLE_CPU_MAX, PEAK_BYTES_MAX};
 use crate::collector::{Launcher, Program};
 use crate::failure::{Doing, Failure};
 use crate::interrupt::sleep;
@@ -63,7 +63,7 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
             })
         })?;
         let (took, cpu) = (start.elapsed(), collector.process().cpu()?);
-        figures.recovered = (figures.recovered.0.max(took), DEADLINE);
+        figures.recovered = figures.recovered.max(Some((took, DEADLINE)));
         figures.faults.push(format!(
             "{list:?}: {} MiB in {:.1} s, {:.1} s of CPU, peak {} MiB",
             server.sent.load(Ordering::Relaxed) >> 20,
@@ -83,9 +83,6 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
         if share > IDLE_CPU_MAX && list == List::OfManyObjects {
             return Err(Failure::new(format!("an idle daemon uses {:.1} % of a processor", share * 100.0)));
         }
-    }
-    if figures.peak_bytes > PEAK_BYTES_MAX {
-        return Err(Failure::new(format!("a peak of {} MiB", figures.peak_bytes >> 20)));
     }
     Ok(figures)
 }

@@ -113,8 +113,14 @@ pub fn run(flags: &flags::Chaos) -> Result<bool, Failure> {
                 let figures = match scenario.run {
                     Run::WithUsers(fault) => ScenarioRun::play(&mut setup, &namespace, fault),
                     Run::Alone(run) => run(&mut setup),
-                };
-                figures.map(|figures| figures.to_string())
+                }?;
+                if figures.peak_bytes > PEAK_BYTES_MAX {
+                    return Err(Failure::new(format!(
+                        "too much memory: {figures}\n# its logs: {}",
+                        dir.display()
+                    )));
+                }
+                Ok(figures.to_string())
             });
             tally.add(has_passed);
             interrupt::check()?;

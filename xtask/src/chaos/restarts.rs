@@ -75,7 +75,6 @@ pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
         let outcome = scene.round(round, restart);
         outcome.map_err(|failure| Failure::new(format!("round {round}, {restart:?}: {failure}")))?;
         eprintln!("chaos: round {round}, {restart:?}: {:.0} s", began.elapsed().as_secs_f64());
-        figures.recovered = (figures.recovered.0.max(began.elapsed()), DEADLINE);
         if let Some(collector) = &scene.collector {
             figures.peak_bytes = figures.peak_bytes.max(collector.process().peak_bytes()?);
         }
