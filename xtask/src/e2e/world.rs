@@ -27,7 +27,7 @@ pub struct World<'s> {
     launcher: &'s mut Launcher,
     collector: &'s mut Option<Collector>,
     namespace: String,
-    /// How many garbage objects ("canaries") [`World::settle`] has created.
+    /// How many garbage objects ("canaries") [`World::catch_up`] has created.
     canaries: u32,
     /// The paths of objects that need explicit cleanup: cluster-scoped objects, which are not deleted with the
     /// namespace, and objects with finalizers, which would block its deletion.
@@ -224,17 +224,25 @@ impl World<'_> {
     /// Waits until the collector has processed all earlier events for ConfigMaps and ClusterRoles. Each watch delivers
     /// events in order, so it is enough to create garbage of both kinds and to wait for its deletion. A second round
     /// covers work that was still queued during the first.
+    ///
+    /// For another kind, call [`World::catch_up`] first. For a TTL controller, let a job expire first.
     pub fn settle(&mut self) -> Result<(), Failure> {
         for _ in 0..2 {
             for resource in [kinds::config_map(), kinds::cluster_role()] {
-                let nobody = Object::nonexistent(&resource, &self.namespace);
-                self.canaries += 1;
-                let name = format!("canary-{}", self.canaries);
-                let canary = self.object(&resource, &name).owner(&nobody).create()?;
-                self.all_gone(&[&canary])?;
+                self.catch_up(&resource, json!({}))?;
             }
         }
         Ok(())
+    }
+
+    /// Waits until the garbage collector has seen all earlier events for `resource`: creates garbage with the fields in
+    /// `body`, and waits for its deletion.
+    pub fn catch_up(&mut self, resource: &ApiResource, body: Value) -> Result<(), Failure> {
+        let nobody = Object::nonexistent(resource, &self.namespace);
+        self.canaries += 1;
+        let name = format!("canary-{}", self.canaries);
+        let canary = self.object(resource, &name).body(body).owner(&nobody).create()?;
+        self.all_gone(&[&canary])
     }
 
     /// Waits for a Kubernetes Event about `object` with the given `reason`, and returns its message.

@@ -21,6 +21,7 @@ pub fn background(world: &mut World<'_>) -> Result<(), Failure> {
     let chain = Chain::create(world, "chain")?;
     world.delete(&chain.deployment, Policy::Background)?;
     world.all_gone(&[&chain.deployment, &chain.replica_set, &chain.pod])?;
+    wait_until_seen(world)?;
     world.all_stay(&[&bystander.deployment, &bystander.replica_set, &bystander.pod])
 }
 
@@ -30,6 +31,7 @@ pub fn foreground(world: &mut World<'_>) -> Result<(), Failure> {
     let chain = Chain::create_held(world, "chain")?;
     world.delete(&chain.deployment, Policy::Foreground)?;
     world.becomes(&chain.pod, "is being deleted", |state| state.being_deleted && state.has(HOLD))?;
+    wait_until_seen(world)?;
     world.settle()?;
     for above in [&chain.deployment, &chain.replica_set] {
         world.becomes(above, "waits for its dependents", |state| {
@@ -47,6 +49,7 @@ pub fn orphan(world: &mut World<'_>) -> Result<(), Failure> {
     world.delete(&chain.deployment, Policy::Orphan)?;
     world.all_gone(&[&chain.deployment])?;
     world.becomes(&chain.replica_set, "has no owner", |state| state.owners.is_empty())?;
+    wait_until_seen(world)?;
     world.all_stay(&[&chain.replica_set, &chain.pod])?;
     world.becomes(&chain.pod, "keeps its owner", |state| state.is_owned_by(&[&chain.replica_set]))
 }
@@ -74,10 +77,7 @@ impl Chain {
     /// unschedulable, so its deletion needs no kubelet.
     fn create_with(world: &mut World<'_>, name: &str, held: bool) -> Result<Chain, Failure> {
         let labels = json!({ "app": name });
-        let pod_spec = json!({
-            "nodeSelector": { "article.example/no-such-node": "x" },
-            "containers": [{ "name": "c", "image": "example.invalid/none" }],
-        });
+        let pod_spec = pod_spec();
         let template = json!({ "metadata": { "labels": labels }, "spec": pod_spec });
         let spec = |extra: Value| {
             let mut spec =
@@ -98,23 +98,27 @@ impl Chain {
             .controller(&deployment)
             .create()?;
         world.set_owners(&pod, &[replica_set.controller_reference()])?;
-        wait_until_seen(world, name, &pod_spec)?;
+        wait_until_seen(world)?;
         Ok(Chain { deployment, replica_set, pod })
     }
 }
 
-/// Waits until the collector has seen the chain's ReplicaSet and Pod. Each watch delivers events in order, so it is
-/// enough to create one more object of each kind, with a nonexistent owner, and to wait for its deletion.
-fn wait_until_seen(world: &mut World<'_>, name: &str, pod_spec: &Value) -> Result<(), Failure> {
-    let nobody = Object::nonexistent(&kinds::config_map(), world.namespace());
-    let name = format!("{name}-later");
-    let labels = json!({ "app": name });
+/// The spec of a Pod that cannot be scheduled.
+fn pod_spec() -> Value {
+    json!({
+        "nodeSelector": { "article.example/no-such-node": "x" },
+        "containers": [{ "name": "c", "image": "example.invalid/none" }],
+    })
+}
+
+/// Waits until the collector has seen all earlier events for ReplicaSets and Pods.
+fn wait_until_seen(world: &mut World<'_>) -> Result<(), Failure> {
+    let labels = json!({ "app": "canary" });
     let of_set = json!({ "spec": {
         "replicas": 0,
         "selector": { "matchLabels": labels },
-        "template": { "metadata": { "labels": labels }, "spec": pod_spec },
+        "template": { "metadata": { "labels": labels }, "spec": pod_spec() },
     } });
-    let set = world.object(&kinds::replica_set(), &name).body(of_set).owner(&nobody).create()?;
-    let pod = world.object(&kinds::pod(), &name).body(json!({ "spec": pod_spec })).owner(&nobody).create()?;
-    world.all_gone(&[&set, &pod])
+    world.catch_up(&kinds::replica_set(), of_set)?;
+    world.catch_up(&kinds::pod(), json!({ "spec": pod_spec() }))
 }

@@ -1,6 +1,7 @@
 //! Custom resources whose definitions are created and deleted while the collector runs.
 
 use gc_client::ApiResource;
+use serde_json::json;
 
 use crate::api::Policy;
 use crate::e2e::scenarios::survival::owned_by;
@@ -44,6 +45,7 @@ pub fn definition_is_deleted(world: &mut World<'_>) -> Result<(), Failure> {
 fn owner_and_dependent(world: &mut World<'_>, widgets: &ApiResource) -> Result<(), Failure> {
     let owner = world.object(widgets, "owner").create()?;
     let child = world.config_map("child").blocking_owner(&owner).create()?;
+    world.catch_up(widgets, json!({}))?;
     world.all_stay(&[&owner, &child])?;
     world.delete(&owner, Policy::Foreground)?;
     world.all_gone(&[&owner, &child])?;

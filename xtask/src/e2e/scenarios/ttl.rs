@@ -63,9 +63,13 @@ pub fn cascade(world: &mut World<'_>) -> Result<(), Failure> {
         "containers": [{ "name": "c", "image": "example.invalid/none" }],
     } });
     let pod = world.object(&kinds::pod(), "pod").body(spec.clone()).controller(&job).create()?;
-    let held = world.object(&kinds::pod(), "held-pod").body(spec).controller(&job).held().create()?;
+    let held = world.object(&kinds::pod(), "held-pod").body(spec.clone()).controller(&job).held().create()?;
     let result = world.config_map("result").owner(&job).create()?;
     let unrelated = world.config_map("unrelated").create()?;
+    // Once a later Job with the same TTL has expired, the TTL controller has processed the unfinished Job.
+    let later = finished(world, &batch, "later", Some(1), End::Success)?;
+    world.all_gone(&[&later])?;
+    world.catch_up(&kinds::pod(), spec)?;
     world.all_stay(&[&job, &pod, &held, &result])?;
     finish(world, &batch, &job, End::Success)?;
     world.all_gone(&[&pod, &result])?;
