@@ -1,12 +1,14 @@
 //! Authentication and authorization on the secure port (R13).
 
+use std::io::{BufRead, BufReader};
+
 use gc_client::{Client, Config, Options, Request};
 use serde_json::json;
 
 use crate::api::Policy;
 use crate::e2e::object::Object;
-use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::e2e::world::{DEADLINE, World};
+use crate::failure::{Doing, Failure};
 use crate::poll::Poll;
 use crate::rig::free_ports;
 use crate::{kinds, kubeconfig};
@@ -132,6 +134,13 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
         if seen.contains("private") {
             return Err(Failure::new(format!("{path} shows too much to a tenant: {seen}")));
         }
+    }
+    // Each event of this stream repeats the data of `/ui/status`, `/ui/waiting` and `/ui/deletions`.
+    let mut event = String::new();
+    let mut events = BufReader::new(tenant.open("/ui/events", "text/event-stream", DEADLINE)?);
+    events.read_line(&mut event).doing(|| "cannot read /ui/events".into())?;
+    if event.contains("private") || !event.contains("held-own") || !event.contains("gone-own") {
+        return Err(Failure::new(format!("/ui/events does not show exactly the tenant's objects: {event}")));
     }
     Ok(())
 }
