@@ -168,8 +168,8 @@ impl Generator {
             steps.iter().for_each(|step| self.note(step, now));
             return Some(self.with_kill(steps));
         }
-        let steps = self.random_steps(now);
-        if !steps.is_empty() && self.bursts < BURSTS_MAX {
+        let steps = if self.bursts < BURSTS_MAX { self.random_steps(now) } else { Vec::new() };
+        if !steps.is_empty() {
             return Some(self.with_kill(steps));
         }
         self.last_steps(now)
@@ -687,4 +687,25 @@ pub(super) fn releases(now: &Snapshot) -> Vec<Step> {
         held.map(|finalizer| Step::Release { number: *number, finalizer: finalizer.clone() })
     });
     each.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn opening_scripts_are_valid() {
+        for script in [WRONG_NAMESPACE, OTHER_VERSION_OWNER, CUSTOM_RESOURCES] {
+            assert!(!parse::bursts(script).unwrap().is_empty(), "{script}");
+        }
+    }
+
+    #[test]
+    fn no_features_are_counted_after_the_last_burst() {
+        for seed in 0..50 {
+            let mut generator = Generator { bursts: BURSTS_MAX, opening: Vec::new(), ..Generator::new(seed) };
+            assert!(generator.burst(&Snapshot::new()).is_none());
+            assert_eq!(generator.features(), &BTreeSet::new(), "seed {seed}");
+        }
+    }
 }

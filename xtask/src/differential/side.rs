@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
@@ -215,7 +216,11 @@ impl Side {
                 let owners = self.owners(history, owners)?;
                 self.patch(history, *number, json!({ "ownerReferences": owners }))
             }
-            Step::Touch { number } => self.patch(history, *number, json!({ "labels": { "touched": "yes" } })),
+            Step::Touch { number } => {
+                // Use a new value each time, because a patch that changes nothing keeps the resourceVersion.
+                let now = Timestamp::now().as_nanosecond().to_string();
+                self.patch(history, *number, json!({ "labels": { "touched": now } }))
+            }
             Step::Hold { number, finalizer } => self.change_finalizers(history, *number, |names| {
                 names.push(finalizer.clone());
             }),
