@@ -109,6 +109,10 @@ impl<'a> Cascade<'a> {
     /// Whether the object stays only because of owners whose existence is unknown.
     fn is_unknown(&self, uid: &Uid) -> bool {
         let Some(item) = self.node(uid).filter(|item| !item.is_malformed()) else { return false };
+        // Orphaning keeps the object, whatever its other owners are (O1).
+        if self.remaining_owners(item).count() < item.named_owners().count() {
+            return false;
+        }
         let mut is_unknown = false;
         for (reference, owner) in self.remaining_owners(item) {
             let is_served = self.kinds.resolve(&reference.api_version, &reference.kind).is_some();
@@ -276,16 +280,20 @@ impl<'a> Cascade<'a> {
     /// garbage collector cannot resolve the reference.
     fn class(&self, item: Node<'_>, reference: &OwnerReference, owner: OwnerState<'_>) -> Option<Class> {
         let coordinate = reference.coordinate_in(item.namespace());
-        self.kinds.resource_at(&coordinate)?;
+        // If the reference names a version that is not served, the garbage collector still finds an observed owner (D7).
+        let OwnerReference { api_version, kind, name, .. } = reference;
+        let is_found = |owner: Node<'_>| owner.is_found_by([api_version, kind, name], item.namespace());
+        if !matches!(owner, OwnerState::Observed(owner) if is_found(owner)) {
+            self.kinds.resource_at(&coordinate)?;
+        }
         let owner = match owner {
             _ if self.inventory.is_absent(&coordinate) => return Some(Class::Dangling),
             OwnerState::Observed(owner) => owner,
             OwnerState::Virtual(_) | OwnerState::Absent | OwnerState::Unknown => return Some(Class::Solid),
         };
         // A reference with the right UID but a wrong kind, name or namespace is dangling.
-        let OwnerReference { api_version, kind, name, .. } = reference;
         Some(match self.stages.get(&owner.uid()) {
-            _ if !owner.is_found_by([api_version, kind, name], item.namespace()) => Class::Dangling,
+            _ if !is_found(owner) => Class::Dangling,
             Some(Stage::Gone | Stage::Orphaned) => Class::Dangling,
             Some(Stage::Waiting) => Class::Waiting,
             None if owner.is_in_foreground_deletion() => Class::Waiting,
