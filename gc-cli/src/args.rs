@@ -52,13 +52,13 @@ pub(crate) struct Connection {
 /// The flags of the commands that change an object.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct Confirmation {
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
-    /// Only show the change and its digest.
+    /// Show the change and its digest (a hash for --expect), but do not apply it.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Fail with exit status 3 if the change is not the one with this digest, which --dry-run prints.
+    /// Exit with status 3 if the digest of the change differs from DIGEST. Get the digest from --dry-run.
     #[arg(long, value_name = "DIGEST")]
     pub(crate) expect: Option<String>,
 }
@@ -81,7 +81,7 @@ pub(crate) enum Format {
     Wide,
     /// JSON for scripts. docs/kubectl-gc.md describes its fields.
     Json,
-    /// The fields of JSON as YAML.
+    /// YAML with the same fields as the JSON output.
     Yaml,
     /// Only the names of the objects that were found.
     Name,
@@ -115,7 +115,7 @@ pub(crate) enum Command {
     },
     /// Show all objects that are being deleted, grouped by what blocks them, the oldest first.
     Stuck,
-    /// Show owner references that lead to no object.
+    /// Show objects with an owner that is missing, invalid or in foreground deletion.
     Orphans,
     /// Find mistakes in owner references, in the cluster or in manifests that are not applied yet.
     Lint {
@@ -137,16 +137,16 @@ pub(crate) enum Command {
     },
     /// Show finished jobs, and when their TTL deletes them.
     Jobs,
-    /// Remove an owner or a finalizer from an object, after saying what is lost.
+    /// Remove an owner reference or a finalizer from an object, after showing the consequences.
     #[command(group(ArgGroup::new("removed").required(true).args(["owner", "finalizer"])))]
     Release {
         /// The object, as TYPE/NAME or TYPE NAME.
         #[arg(required = true, num_args = 1..=2, value_name = "TYPE/NAME")]
         object: Vec<String>,
-        /// The owner, as TYPE/NAME or by its UID. It may be gone.
+        /// The owner whose reference to remove, as TYPE/NAME or a UID. The owner does not have to exist.
         #[arg(long, value_name = "TYPE/NAME")]
         owner: Option<String>,
-        /// The finalizer.
+        /// The finalizer to remove.
         #[arg(long, value_name = "NAME")]
         finalizer: Option<String>,
         #[command(flatten)]
@@ -157,7 +157,7 @@ pub(crate) enum Command {
         /// The object, as TYPE/NAME or TYPE NAME.
         #[arg(required = true, num_args = 1..=2, value_name = "TYPE/NAME")]
         object: Vec<String>,
-        /// The owner. It is cluster-scoped, or in the namespace of the object.
+        /// The new owner. It must be cluster-scoped or in the same namespace as the object.
         #[arg(long, value_name = "TYPE/NAME")]
         owner: String,
         /// Make the owner the controller of the object. There can be only one.
@@ -191,7 +191,7 @@ pub(crate) enum Preview {
         /// What happens to the dependents, as with kubectl delete.
         #[arg(long, value_enum, default_value_t = Cascade::Background)]
         cascade: Cascade,
-        /// Exit with status 3 if the preview has another digest. Get the digest from an earlier run with -o json.
+        /// Exit with status 3 if the preview's digest is not DIGEST. Get the digest from an earlier run with -o json.
         #[arg(long, value_name = "DIGEST")]
         expect: Option<String>,
     },

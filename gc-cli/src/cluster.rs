@@ -21,13 +21,14 @@ use crate::failure::Failure;
 use crate::progress::{Progress, Scan};
 use crate::text;
 
-/// The reason in `Cluster::broken` for a list that returned 404. Such a resource does not block the deletion of a
-/// namespace, because the namespace controller of kube-controller-manager skips it.
+/// The error message that `Cluster::broken` stores if listing a resource returns 404. Such a resource does not block
+/// the deletion of a namespace, because the namespace controller of kube-controller-manager skips it.
 pub(crate) const NOT_FOUND: &str = "their list was not found (404)";
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
-/// The maximum number of missing owners to read per namespace. Each read is one request, so without a limit a hostile
-/// tenant could cause any number of requests with made-up owner references.
+/// If no list returned an owner, the owner is read with its own GET request. This is the maximum number of such
+/// requests per namespace. Without a limit, a hostile tenant could cause any number of requests with made-up owner
+/// references.
 const OWNER_READS_MAX: usize = 1_000;
 
 /// An API server, and everything that was read from it.
@@ -35,7 +36,7 @@ pub(crate) struct Cluster {
     pub(crate) client: Client,
     pub(crate) discovery: Discovery,
     pub(crate) kinds: Kinds,
-    /// The namespace of `--namespace` or of the context.
+    /// The value of `--namespace`, or else the namespace of the kubeconfig context.
     pub(crate) namespace: String,
     /// Whether `--namespace` was given. If so, searches cover only that namespace instead of the whole cluster.
     is_namespace_given: bool,
@@ -56,7 +57,7 @@ pub(crate) struct Cluster {
     /// The error message for each unavailable API version, and for each resource whose list or read failed for a reason
     /// other than permissions.
     pub(crate) broken: BTreeMap<String, String>,
-    /// The namespaces in which missing owners were left unread, because there are more than `OWNER_READS_MAX`.
+    /// The namespaces in which some owners were not read, because the limit `OWNER_READS_MAX` was reached.
     pub(crate) unread: BTreeSet<String>,
     /// How far the API server's clock is ahead of the local clock.
     clock_skew_s: i64,
@@ -218,7 +219,7 @@ impl Cluster {
         self.discovery.resources.iter().enumerate().find(is_meant).map(|(_, resource)| resource)
     }
 
-    /// The preferred version of a resource, by its plural name and group.
+    /// Finds a resource by its API group and plural name, and returns its preferred version.
     pub(crate) fn built_in(&self, group: &str, resource: &str) -> Option<&ApiResource> {
         self.discovery
             .resources
@@ -337,7 +338,7 @@ impl Cluster {
         read.being_deleted.then(|| format!("namespace/{namespace}"))
     }
 
-    /// The namespace of `--namespace`. Empty if all namespaces are searched.
+    /// The value of `--namespace`, or an empty string if all namespaces are searched.
     pub(crate) fn searched_namespace(&self) -> &str {
         if self.is_namespace_given { &self.namespace } else { "" }
     }

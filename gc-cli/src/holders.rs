@@ -15,8 +15,9 @@ use crate::users::find_users;
 /// deletion is making progress.
 const SAMPLE_MAX: usize = 10;
 
-/// Adds the objects that block the deletion of `target` to the inventory. gc-daemon names only a few of the blockers
-/// that are not terminating yet, and counts the rest. If `needs_all` is set, this function lists such blockers instead.
+/// Adds the objects that block the deletion of `target` to the inventory. For blockers that are not terminating yet,
+/// gc-daemon reports only a count and a few examples. Set `needs_all` to get all of them, by listing from the API
+/// server.
 pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
     let mut from_daemon = BTreeSet::from([target.clone()]);
     if let Some(daemon) = &cluster.daemon
@@ -34,9 +35,9 @@ pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Resu
         cluster.remaining = remaining;
     }
     list(cluster, target);
-    // gc-daemon's report omits some terminating objects, such as those of unwatched resources, or pods that use a
-    // claim. If such an object can have blockers of its own, stop relying on the report and list the watched resources
-    // too.
+    // The lists can return terminating objects that gc-daemon did not report, such as objects of unwatched resources or
+    // pods that use a claim. The report does not say what blocks these objects. If any of them can have blockers, also
+    // list the resources that gc-daemon watches.
     let is_unsearched = |node: Node<'_>| {
         node.is_being_deleted()
             && !from_daemon.contains(&node.uid())
@@ -58,7 +59,7 @@ fn list(cluster: &mut Cluster, target: &Uid) {
     }
 }
 
-/// The number of objects that `found` applies to, including objects that gc-daemon reported only as a number.
+/// Counts the objects in `found`, plus those that gc-daemon counted for the same cause but did not name.
 pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
     let Cluster { inventory, remaining, .. } = cluster;
     if let Cause::NotDeleted(finalizer) = found.cause

@@ -66,7 +66,8 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
     Ok(is_overdue)
 }
 
-/// Completes the sentence "it stays until ..." for an object without owners.
+/// Describes what will delete an object that has no owners: its TTL or a user. The text follows the words "it stays
+/// until" in the output.
 pub(crate) fn stays_until(resource: &ApiResource, object: &Value) -> String {
     let is_of = |profile: Profile| profile.name() == resource.to_string();
     let is_job = is_of(Profile::batch_job()) || is_of(Profile::volcano_job());

@@ -85,7 +85,8 @@ fn query(target: &Target) -> String {
 fn is_deletion(record: &Record) -> bool {
     match record.action {
         ActionName::ObservedDeletion => true,
-        // Records from the journal file have no `gone` time, so an accepted delete request also counts as a deletion.
+        // `gone` is the time at which the object disappeared. The journal file does not store this time, so an accepted
+        // delete request also counts as a deletion.
         ActionName::Delete => !record.gone.is_empty() || record.answer == "accepted",
         ActionName::WouldDelete => !record.gone.is_empty(),
         ActionName::PatchOwnerReferences | ActionName::PatchFinalizers => false,

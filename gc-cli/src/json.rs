@@ -93,7 +93,7 @@ fn collect_names(value: &Value, namespace: &str, names: &mut BTreeSet<String>) {
     }
 }
 
-/// Converts a controller's health to JSON: its state, and the observations that show it.
+/// Converts a controller's health to JSON: the state, and the evidence for that state.
 pub(crate) fn health(health: &Health) -> Value {
     let state = match health {
         Health::Working(_) => "Working",

@@ -151,7 +151,7 @@ fn problems(cluster: &Cluster, node: Node<'_>) -> Vec<(OwnerReference, Problem)>
             owner::Problem::SecondController => ("GC107", "another owner is already the controller".into()),
             owner::Problem::Duplicate => ("GC108", "another reference has the same UID".into()),
             owner::Problem::EventAsOwner => ("GC109", "an event cannot own anything".into()),
-            // Already reported as GC104 by `reference_problem`.
+            // `reference_problem` has already reported this problem, with the lint code GC104.
             owner::Problem::NamespacedOwner => continue,
         };
         problems.extend(references.get(index).map(|it| (it.clone(), Problem { code, text })));

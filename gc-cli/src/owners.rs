@@ -103,8 +103,8 @@ pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'
     (owners, verdict)
 }
 
-/// Reads an owner, classifies it as the garbage collector would, and describes its state. The class is `None` if the
-/// owner cannot be looked up.
+/// Reads an owner. Returns the `Class` that the garbage collector would give it, and a description of its state. The
+/// `Class` is `None` if the owner cannot be looked up.
 pub(crate) fn state_of(
     cluster: &Cluster,
     reference: &OwnerReference,
@@ -136,8 +136,8 @@ pub(crate) fn state_of(
     }
 }
 
-/// A GET did not find the owner, so it is either gone or in another namespace. The garbage collector treats both cases
-/// as a deleted owner.
+/// Describes an owner that a GET did not find. The owner is either gone or in another namespace. The garbage collector
+/// treats both cases as a deleted owner.
 fn describe_missing_owner(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
     let mut state = "gone".to_owned();
     // Ignore errors, such as a forbidden cluster-wide list. The owner is then reported as gone, which is how the

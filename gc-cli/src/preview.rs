@@ -202,7 +202,8 @@ struct Held {
     is_stuck: bool,
 }
 
-/// Groups the objects that would be deleted by finalizer, and checks the health of each finalizer's controller.
+/// Finds the finalizers of the objects that would be deleted, and checks the health of each finalizer's controller.
+/// Skips the finalizers in `USUAL`.
 fn held(cluster: &mut Cluster, preview: &Preview) -> Vec<Held> {
     let mut held: BTreeMap<String, Vec<Uid>> = BTreeMap::new();
     for uid in &preview.deleted {
@@ -273,8 +274,8 @@ fn without_deleted(
     let deleted: Vec<Node<'_>> = deleted.filter(|node| node.kind() == "Pod").collect();
     let names: BTreeSet<String> =
         deleted.iter().map(|node| format!("{}/{}", node.namespace(), node.name())).collect();
-    // A holder identity is usually `POD_UUID`. Some controllers, such as cert-manager, use `POD-SUFFIX`, and keep their
-    // Lease in another namespace than their pod.
+    // A Lease's `holderIdentity` is usually `<pod name>_<UUID>`, but some controllers, such as cert-manager, use
+    // `<pod name>-<suffix>`. Namespaces are not compared, because a Lease can be in a different namespace than its pod.
     let is_held_by_deleted = |lease: &Lease| {
         let mut suffixes = deleted.iter().filter_map(|pod| lease.holder.strip_prefix(pod.name()));
         suffixes.any(|suffix| match suffix.split_once('_') {

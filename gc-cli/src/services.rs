@@ -6,8 +6,9 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Returns `None` if no related Service is found, or its endpoints cannot be read. Without a ready endpoint, the result
-/// is `Missing` rather than `Stopped`: the Service may belong to a separate webhook while the controller is running.
+/// Infers the health of the controller of `finalizer` from the endpoints of a related Service. Returns `None` if there
+/// is no such Service or its endpoints cannot be read. If no endpoint is ready, the result is `Missing`, not `Stopped`,
+/// because the Service may belong to a webhook that runs separately from the controller.
 pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Option<Health> {
     let (source, service) = find(cluster, finalizer.split('/').next()?, object)?;
     let (namespace, name) = (service["namespace"].as_str()?, service["name"].as_str()?);

@@ -51,7 +51,8 @@ pub(crate) fn tree(
         rows: Vec::new(),
     };
     tops.into_iter().for_each(|top| printer.print(top));
-    // The remaining ancestors have no root: they are in a cycle or below one.
+    // Objects in an ownership cycle, or below one, may not be reachable from any root. Print them starting from the
+    // cycle.
     for rest in [node].into_iter().chain(above.iter().filter_map(|uid| inventory.graph().get(uid))) {
         if !printer.printed.contains(&rest.uid()) {
             printer.print(cycle_above(rest));
@@ -80,7 +81,8 @@ fn write_rows(cluster: &Cluster, rows: Vec<Row>, out: &mut dyn Write) -> Result<
     Ok(())
 }
 
-/// The STATUS and AGE columns. The status uses only fields that many kinds share.
+/// Returns the STATUS and AGE columns for `object`. To work for many kinds, the status uses only the deletionTimestamp,
+/// the phase, and the conditions `Ready` and `Available`.
 fn status_and_age(object: &Value, now_s: i64) -> (String, String) {
     let conditions = object.pointer("/status/conditions").and_then(Value::as_array);
     let condition = |name: &str| conditions.into_iter().flatten().find(|it| it["type"] == name);
@@ -162,7 +164,7 @@ struct Printer<'a> {
 struct Line<'a> {
     /// The box-drawing characters before the name.
     prefix: String,
-    /// The prefix that the lines of the object's dependents start with.
+    /// The indentation for the dependents of `node`, including the vertical lines of the tree.
     below: String,
     node: Node<'a>,
     owner: Option<Uid>,

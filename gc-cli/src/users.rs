@@ -11,8 +11,8 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Records in the inventory who uses each claim or volume that waits for its protection finalizer. Only `targets` and
-/// their blockers are checked. Returns whether any pod uses such a claim, or any claim uses such a volume.
+/// Adds to the inventory the pods that use a terminating claim, and the claim that is bound to a terminating volume.
+/// Checks only `targets` and their blockers. Returns whether it found any such pod or claim.
 pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     let mut claims: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
     let mut volumes = Vec::new();

@@ -41,8 +41,8 @@ pub(crate) fn why(
     holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
-    // If an unavailable API already explains why the target waits, drop the causes that concern only the target. An
-    // error that may be temporary replaces only the claim that nothing holds the target.
+    // Drop the causes that concern only the target if an unavailable API already explains why the target is stuck. If
+    // the API's error may be temporary, drop only `Cause::Nothing`, which says that nothing blocks the target.
     let is_explained = |found: &FoundCause| {
         let replaces = |it: &Section| it.outlook == Outlook::Stuck || found.cause == Cause::Nothing;
         sections.iter().any(replaces) && found.objects == [target.clone()]
@@ -104,11 +104,11 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
     Ok(!targets.is_empty())
 }
 
-/// The earliest deletion time among a sample of the cause's objects.
+/// Returns the earliest deletionTimestamp in a sample of the objects in `found`, or the current time if there is none.
 fn first_deletion_s(cluster: &Cluster, found: &FoundCause) -> i64 {
     const READS_MAX: usize = 20;
-    // Include the object that the cause ultimately blocks (the end of `path`), because the blocking objects may have no
-    // deletionTimestamp yet.
+    // The blocking objects may have no deletionTimestamp yet, so also read the object that they block. That object is
+    // the last one in `path`.
     let objects = found.path.last().into_iter().chain(found.objects.iter().take(READS_MAX));
     let objects = objects.filter_map(|uid| read(cluster, uid));
     objects
@@ -292,8 +292,9 @@ fn finalizer_of(cause: &Cause) -> Option<&str> {
     }
 }
 
-/// Returns a section for each resource whose updates a webhook or validation rejects, so that no controller can remove
-/// its finalizer. Webhooks are configured per resource, so this dry-runs an update of only one object per resource.
+/// Returns a section for each resource whose updates are rejected by a webhook or by validation. No controller can
+/// remove a finalizer from such objects. Webhooks are configured per resource, so this function sends a dry-run update
+/// for only one object of each resource.
 fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) -> Vec<Section> {
     /// The maximum number of dry runs. Each can take ten seconds or more if a webhook does not respond.
     const CHECKS_MAX: usize = 5;

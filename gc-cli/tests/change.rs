@@ -230,8 +230,8 @@ fn x6_owners_of_doomed_objects_cannot_be_changed() {
     "#]]);
 }
 
-/// `release` must refuse to remove `cm/owner` if the user cannot read the other owner, `widget/gone`. That owner may
-/// not exist, and the garbage collector would then delete the object.
+/// `release` must refuse to remove the reference to `cm/owner` if the user cannot read the other owner, `widget/gone`.
+/// If that owner does not exist, the garbage collector would delete `cm/child`.
 #[test]
 fn x6_release_needs_to_know_the_other_owners() {
     check(&expect![[r#"

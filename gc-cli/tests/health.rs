@@ -17,8 +17,8 @@ fn evidence() -> ControllerEvidence {
     ControllerEvidence { now_s: seconds(NOW), ..ControllerEvidence::default() }
 }
 
-/// The history of a terminating object. `writer` added `finalizer`, and last updated the object at `written`, a time on
-/// the same day as `NOW`.
+/// Builds the history of a terminating object. The field manager `writer` added `finalizer`. `written` is the time of
+/// day of that manager's last update, on the same date as `NOW`.
 fn object(finalizer: &str, writer: &str, written: &str) -> ObjectHistory {
     let finalizers = json!({format!("v:{finalizer:?}"): {}});
     ObjectHistory::new(&json!({

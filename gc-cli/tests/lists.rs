@@ -227,8 +227,8 @@ fn x3_a_list_that_is_not_found_is_named() {
     .assert_eq(&["stuck", "why ns/shop"].map(|command| run(&front, command).0).concat());
 }
 
-/// The owner reference of `cm/b` reuses the UID of a widget that the user cannot read, with another kind and name. Only
-/// `cm/b` must be reported, not the widget's real dependent `cm/a`.
+/// `cm/a` is owned by a widget that the user cannot read. `cm/b` has a forged owner reference, with the widget's UID
+/// but a different kind and name. `orphans` must report `cm/b`, but not `cm/a`.
 #[test]
 fn x2_orphans_with_a_forged_uid() {
     check(&expect![[r#"

@@ -11,8 +11,8 @@ use serde_json::Value;
 
 use crate::world::run;
 
-/// `$PREVIEWS` overrides this number (`cargo xtask simulate --previews` uses 10,000). `$PREVIEWS_FROM` sets the first
-/// seed.
+/// The number of random clusters to test. The environment variable `PREVIEWS` overrides it
+/// (`cargo xtask simulate --previews` uses 10,000), and `PREVIEWS_FROM` sets the first seed.
 const DEFAULT_CLUSTER_COUNT: u64 = 20;
 /// The maximum number of request orderings to simulate for each deletion. Races can change which objects are deleted,
 /// so the preview is correct if it matches the result of any ordering.

@@ -36,7 +36,8 @@ fn x1_temporary_list_error_proves_nothing() {
     assert!(output.contains("Reason   etcdserver: request timed out"), "{output}");
 }
 
-/// kube-apiserver returns 400 both for a denial without a code and for a webhook that does not support dry runs.
+/// kube-apiserver returns 400 if a webhook denies a request without setting a status code. It also returns 400 if a
+/// webhook does not support dry runs. Only the first case must be reported as a refused change.
 #[test]
 fn x1_webhook_denial_without_a_code_is_reported() {
     for (words, is_stuck) in [("denied the request: no", true), ("does not support dry run", false)] {

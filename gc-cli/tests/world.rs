@@ -3,14 +3,14 @@
 //! Each line is an object, as in `gc_tests::sim`, or one of these:
 //!
 //! ```text
-//! define Challenge challenges.acme.cert-manager.io   a custom resource; cluster-scoped if `cluster` follows
-//! lease kube-system/kube-controller-manager 10s      a Lease that was renewed this long ago; its holder may follow
+//! define Challenge challenges.acme.cert-manager.io   a custom resource; append `cluster` to make it cluster-scoped
+//! lease kube-system/kube-controller-manager 10s      a Lease renewed this long ago; append a name to set its holder
 //! delete ns/shop                                     somebody deletes an object
 //! uses pod/db-0 @shop data                           a pod with the claim `data` as a volume
 //! runs pod/db-0 @shop node-1                         a pod on this node
 //! finished backup @shop 1h 100                       a job that finished 1h ago, with this TTL in seconds or `none`
-//! owns cm/b cm/a @shop                               the second object gets the first one as its owner
-//! volume pv/disk-1 rook-ceph/data Retain             a volume that is bound to a claim; `Delete` is the default
+//! owns cm/b cm/a @shop                               the first object becomes the owner of the second
+//! volume pv/disk-1 rook-ceph/data Retain             a volume bound to a claim; default reclaim policy: `Delete`
 //! status node/a {"conditions": []}                   the status of an object
 //! condition pod/a @shop Ready MESSAGE                a condition of this type, with the status `False`
 //! warning pod/a @shop Failed MESSAGE                 a Warning event about an object, half an hour ago
@@ -114,7 +114,8 @@ pub fn start(world: &str) -> (Front, Timestamp) {
     (Front::start(server).unwrap(), then)
 }
 
-/// Runs a command. Returns two strings: all output followed by the exit status, and standard output alone.
+/// Runs a command, and returns two strings. The first has standard output, standard error and the exit status. The
+/// second has only standard output.
 pub fn run(front: &Front, args: &str) -> (String, String) {
     run_on(front, args, Terminal::default())
 }

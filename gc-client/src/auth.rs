@@ -14,7 +14,7 @@ use crate::config::{ConfigError, Location, PemText};
 use crate::gate::Gate;
 use crate::secret::Secret;
 
-/// Long enough for a plugin that has to call a cloud provider.
+/// The timeout for running an exec plugin. It is long enough for a plugin that has to call a cloud provider.
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How often to check whether a plugin has exited.
@@ -30,7 +30,7 @@ const PLUGIN_OUTPUT_BYTES_MAX: u64 = 1 << 20;
 /// the server.
 const EXPIRY_MARGIN_S: i64 = 10;
 
-/// How the client authenticates, apart from a client certificate.
+/// How the client authenticates. A client certificate from the kubeconfig is stored separately, in `TlsSettings`.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Auth {
     #[default]

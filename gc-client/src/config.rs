@@ -97,8 +97,8 @@ pub(crate) struct TlsSettings {
     pub(crate) identity: Option<(Pem, Pem)>,
     pub(crate) server_name: Option<ServerName<'static>>,
     pub(crate) insecure: bool,
-    /// The configuration field that errors about the system's trust store refer to, such as the cluster's
-    /// `certificate-authority`.
+    /// The configuration field to name in an error if the system's trust store cannot be used. For a kubeconfig, this
+    /// is the cluster's `certificate-authority`.
     pub(crate) cluster_location: Location,
 }
 
@@ -174,7 +174,8 @@ impl Config {
         &self.server
     }
 
-    /// The proxy's host and port, and the field or variable that sets it; `None` without a proxy.
+    /// Describes the proxy for messages: its host and port, and the kubeconfig field or environment variable that sets
+    /// it. Returns `None` without a proxy.
     pub fn proxy_place(&self) -> Option<String> {
         let proxy = self.proxy().ok()??;
         let (_, Location { file, field }) = self.proxy.as_ref()?;

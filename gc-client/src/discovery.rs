@@ -30,8 +30,8 @@ const GROUP_VERSIONS_MAX: usize = 2_000;
 ///
 /// # Errors
 ///
-/// If `/api` or `/apis` cannot be read. Two failures are only reported in [`Discovery::failed`]: an unreadable group
-/// version, and a 404 for `/api`, which can mean that the server is still starting.
+/// If `/api` or `/apis` cannot be read. A 404 for `/api` is not an error, because the server may still be starting. It
+/// is reported in [`Discovery::failed`] instead, like any group version that cannot be read.
 ///
 /// # Example
 ///

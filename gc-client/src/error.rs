@@ -7,8 +7,8 @@ use gc_core::api::{NAME_BYTES_MAX, Status};
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The size limit for an error message, and for the reason, kind, group and UID in a Status. They end up in logs and
-/// events, and a proxy's error page can be megabytes long.
+/// The size limit for an error message, and for the reason, kind, group and UID in a Status. These texts end up in logs
+/// and events. Without a limit, a proxy's error page could add megabytes to them.
 const MESSAGE_BYTES_MAX: usize = 1024;
 
 /// The size limit for a body that is parsed as a Status. Parsing can use a hundred times the body's size in memory.
@@ -50,12 +50,13 @@ pub fn parse_status(code: u16, retry_after: Option<Duration>, body: &[u8]) -> St
     })
 }
 
-/// Sanitizes a Status for logging: the message becomes one short line. An unsuitable name, reason, kind, group or UID
-/// is cleared instead of shortened, because a shortened identifier could match something else.
+/// Sanitizes a Status for logging: the message becomes one short line. A name, reason, kind, group or UID that is too
+/// long is cleared, because a shortened identifier could match something else. Except for the name, these fields are
+/// also cleared if they contain control characters.
 pub(crate) fn fit_to_show(mut status: Status) -> Status {
     status.message = shorten(&status.message);
-    // Keep control characters in `status.name`. It is only compared with the requested name (D16), which may come from
-    // an owner reference and contain such characters.
+    // Allow control characters in `status.name`, which is only used for comparison with the requested name (D16). The
+    // requested name may come from an owner reference, where such characters are possible.
     if NAME_BYTES_MAX < status.name.len() {
         status.name.clear();
     }

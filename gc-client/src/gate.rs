@@ -7,13 +7,13 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError, after,
 
 use crate::Error;
 
-/// The limit for concurrent lists. A server that receives thousands of lists queues a few hundred and rejects the rest
-/// with 429 and a growing `Retry-After`.
+/// The limit for concurrent lists. An API server that receives thousands of list requests at once queues only a few
+/// hundred. It rejects the rest with 429 and a growing `Retry-After`.
 const LISTS_MAX: usize = 16;
 
-/// How long a list waits for a free slot before it starts anyway. Lists can take seconds, for example after a server
-/// restart, and must not block other lists (S3). This timeout admits 160 lists per second, fewer than a server can
-/// queue.
+/// How long a list waits for a permit before it starts anyway, so that slow lists do not block the others (S3). A list
+/// can take seconds, for example after a server restart. With this value, up to 160 waiting lists start per second,
+/// which is fewer than the API server can queue.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
 
 /// Enforces a client's concurrency and rate limits. Closing the gate wakes all waiting threads.
@@ -21,13 +21,13 @@ pub(crate) struct Gate {
     requests: Limiter,
     /// Limits concurrent lists. A reflector holds its permit until its watch is open.
     lists: Limiter,
-    /// Lets only one list wait for a slot at a time. Otherwise all waiting lists would time out together; this way, at
-    /// most one list per `LIST_WAIT_MAX` starts without a free slot.
+    /// Held by the list that is next in line for a permit. Without this lock, all waiting lists would reach
+    /// `LIST_WAIT_MAX` together and start at once.
     next_list: Mutex<()>,
     bucket: Option<Mutex<TokenBucket>>,
     /// Dropped to close the gate.
     open: Mutex<Option<Sender<()>>>,
-    /// Disconnected when the gate is closed.
+    /// The receiver for `open`. Dropping `open` disconnects the channel, which wakes all threads that wait on it.
     closed: Receiver<()>,
 }
 
@@ -118,7 +118,7 @@ impl TokenBucket {
         TokenBucket { qps: f64::from(qps), burst, tokens: burst, updated: now }
     }
 
-    /// Takes one token and returns how long to wait for it.
+    /// Reserves one token, and returns how long the caller must wait until that token is available.
     fn reserve(&mut self, now: Instant) -> Duration {
         let elapsed_s = now.saturating_duration_since(self.updated).as_secs_f64();
         self.updated = self.updated.max(now);

@@ -190,8 +190,9 @@ impl Client {
         self.send_with(request, Retry::default(), &reads_only)
     }
 
-    /// Sends a write and never retries it, even if the server certainly did not execute it. The reason for a write can
-    /// disappear while the client waits for a credential plugin or a `Retry-After`, so the caller has to decide again.
+    /// Sends a write and never retries it, even if the server certainly did not execute it. A retry may have to wait
+    /// for an exec plugin or a `Retry-After`, and by then the decision to write may be stale. The caller has to decide
+    /// again.
     pub(crate) fn send_write(
         &self,
         request: &Request<'_>,
@@ -207,7 +208,8 @@ impl Client {
         require_success(self.send_with(request, retry, &reads_only)?)
     }
 
-    /// Sends a request, with retries for GETs. For any other method, `permission` is checked right before sending.
+    /// Sends a request, with retries for GETs. For any other method, calls `permission` right before sending, and does
+    /// not send the request if that call fails.
     fn send_with(
         &self,
         request: &Request<'_>,
@@ -470,7 +472,7 @@ impl Inner {
     fn can_retry(&self, retry: &mut Retry, current: &Snapshot, failure: &Failure) -> Result<bool, Error> {
         match failure.kind {
             FailureKind::Closed => Ok(!std::mem::replace(&mut retry.reconnected, true)),
-            // If the renewal fails, report the original certificate error instead.
+            // If `renew` fails, drop its error, so that the caller reports the original certificate error.
             FailureKind::Untrusted => match self.renew(retry, current) {
                 Err(Error::ShutDown) => Err(Error::ShutDown),
                 renewed => Ok(renewed.unwrap_or(false)),
@@ -669,7 +671,7 @@ fn run<B: ureq::AsSendBody>(
     agent.run(request.timeout_recv_response(Some(within)).timeout_per_read(Some(within)).build())
 }
 
-/// Also recognizes ureq's own timeouts, which ureq wraps in an error of kind `Other`.
+/// Whether `error` is a timeout. This includes ureq's own timeouts, which ureq wraps in an error of kind `Other`.
 fn is_timeout(error: &io::Error) -> bool {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<ureq::Error>());
     error.kind() == io::ErrorKind::TimedOut || matches!(inner, Some(ureq::Error::Timeout(_)))

@@ -238,13 +238,13 @@ const KEYS: &str = "apiVersion args as as-groups as-uid as-user-extra auth-provi
     tls-server-name token tokenFile user username users";
 
 /// Removes quoted text and the names of duplicate keys from the parser's `message`, because both may be secrets. `text`
-/// is the offending line; the result names its key only if the key is one of [`KEYS`].
+/// is the YAML line that has the error. The result names the key in that line only if it is one of [`KEYS`].
 fn without_values(message: &str, text: &str) -> String {
     let key = text.trim_start_matches([' ', '-', '{']).split(':').next().unwrap_or_default();
     let key = if KEYS.split(' ').any(|known| known == key) { format!(" ({key})") } else { String::new() };
     let line = message.lines().next().unwrap_or_default();
     let (words, location) = line.rsplit_once(" at line ").unwrap_or((line, "?"));
-    // Some messages have their position in parentheses.
+    // Some messages put the line and column in parentheses.
     let location = location.trim_end_matches(')');
     let words = words.split(": ").next().unwrap_or_default();
     let mut shown = String::new();

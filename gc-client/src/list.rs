@@ -23,7 +23,8 @@ const PAGE_SIZE: u32 = 5_000;
 const FULL_PAGE_SIZE: u32 = 500;
 /// The length limit for a continue token. A longer token would not fit into the request buffer.
 const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
-/// A list with more pages is assumed to be endless. With 5,000 objects in each page this is fifty million objects.
+/// The maximum number of pages in a list. A longer list is assumed to be endless. With 5,000 objects per page, the
+/// limit allows fifty million objects.
 pub(crate) const PAGES_MAX: u32 = 10_000;
 /// The timeout for the response headers of a page, and for each read of its body.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
@@ -42,8 +43,8 @@ pub(crate) fn page_path(collection: &str, limit: u32, continue_token: &str) -> S
 
 /// Whether this continue token is safe to use. If not, the list must restart without pagination.
 ///
-/// kube-apiserver's token is JSON with the name of the page's last object, and some resources allow any name. If the
-/// name is not valid UTF-8, JSON encoding alters it, and the next page would skip or repeat objects.
+/// kube-apiserver's token is JSON that contains the name of the page's last object. Some resources allow names that are
+/// not valid UTF-8. JSON encoding alters such a name, so the next page would skip or repeat objects.
 pub(crate) fn can_continue(token: &str) -> bool {
     let has_replaced_bytes = |json: Vec<u8>| {
         str::from_utf8(&json)
@@ -114,8 +115,8 @@ impl Client {
         sink: ItemSink<'_>,
     ) -> Result<(), Error> {
         let path = resource.path(namespace, "");
-        // An object from another namespace fails the list: either the response belongs to another request, or an
-        // aggregated API ignores the namespace.
+        // Fail the list if it contains an object from another namespace. Such an object means that the response belongs
+        // to another request, or that an aggregated API server ignores the namespace.
         let mut other_namespace = None;
         let mut sink = |meta: MetaRef<'_>| {
             if namespace.is_empty() || [namespace, ""].contains(&meta.namespace) {

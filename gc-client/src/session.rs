@@ -17,8 +17,8 @@ use crate::{Error, auth};
 /// two minutes before it expires, so the client picks up the new token in time.
 const FILE_RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The minimum time between two renewals of rejected credentials, and before a failed exec plugin runs again. Otherwise
-/// twenty workers that receive a 401 could run the plugin twenty times.
+/// The minimum time between two renewals of rejected credentials. Without it, twenty workers that receive a 401 could
+/// run the exec plugin twenty times. It is also the delay before a failed plugin may run again.
 const REFRESH_PAUSE: Duration = Duration::from_secs(5);
 
 // Each phase of a request has its own timeout. An overall deadline would end watches early.
@@ -45,13 +45,13 @@ const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
 /// once (see [`gate`](crate::gate)), and each connection uses 50 KB.
 const IDLE_STREAMS_MAX: usize = 4;
 
-/// The size limit for response headers. It must be smaller than the buffer for unencrypted input, because ureq mistakes
-/// a full buffer for a closed connection.
+/// The size limit for response headers. It must be less than `PLAINTEXT_BYTES`, the size of the input buffer, because
+/// ureq mistakes a full buffer for a closed connection.
 const RESPONSE_HEAD_BYTES_MAX: usize = PLAINTEXT_BYTES - 1;
 
 /// The connection pools.
 pub(crate) struct Agents {
-    /// For short requests.
+    /// For all requests except lists, watches and probes.
     pub(crate) api: ureq::Agent,
     pub(crate) list: ureq::Agent,
     pub(crate) watch: ureq::Agent,

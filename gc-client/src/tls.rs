@@ -147,8 +147,8 @@ pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
     ))
 }
 
-/// Describes the error if a certificate has expired or is not valid yet. The real CA is not needed, because rustls
-/// checks the validity period before the issuer.
+/// Describes the error if a certificate has expired or is not valid yet. The certificate itself stands in for its CA.
+/// This works because rustls checks the validity period before it checks the issuer.
 fn validity_error(certificate: &CertificateDer<'static>) -> Option<String> {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).ok()?;
@@ -192,7 +192,8 @@ pub(crate) fn agent(
     ureq::Agent::with_parts(config, chain, resolver)
 }
 
-/// Long enough to avoid a lookup per request, and short enough to notice a new address of the API server soon.
+/// How long resolved addresses are cached before they are refreshed. This is long enough to avoid a DNS lookup per
+/// request, and short enough to notice a new address of the API server soon.
 const DNS_CACHE_TTL: Duration = Duration::from_secs(10);
 
 /// Caches the server's addresses, since ureq resolves the host for every request, even on an open connection. Stale
@@ -263,7 +264,7 @@ impl CachingResolver {
 #[derive(Clone, Debug)]
 pub(crate) struct TlsConnector {
     pub(crate) config: Arc<ClientConfig>,
-    /// The API server's host in its URL. `server_name` only applies to this host, and not to an `https` proxy.
+    /// The host in the API server's URL. `server_name` applies only to this host, and not to an `https` proxy.
     pub(crate) server_host: String,
     /// The kubeconfig's `tls-server-name`, which is sent as SNI and must be in the certificate.
     pub(crate) server_name: Option<ServerName<'static>>,
@@ -374,8 +375,9 @@ impl TlsTransport {
         Ok(())
     }
 
-    /// Passes all buffered input to rustls at once, and blocks until rustls has plaintext. This is faster than letting
-    /// rustls read: it would look for a complete record after every 4 KB, and copy the partial record each time.
+    /// Passes all buffered input to rustls at once, and blocks until rustls has decrypted some data. This is faster
+    /// than reading through `StreamOwned`, which looks for a complete TLS record after every 4 KB and copies the
+    /// partial record each time.
     fn decrypt(&mut self) -> io::Result<()> {
         let StreamOwned { conn, sock } = &mut self.stream;
         // Stop if rustls needs to write first, for example during a handshake. The caller's next read of the stream
@@ -406,8 +408,8 @@ impl std::fmt::Debug for TlsTransport {
 /// The maximum length of a TLS record without the overhead of its encryption.
 const RECORD_BYTES: usize = 16 << 10;
 
-/// Accepts every certificate, for `insecure-skip-tls-verify`. Checking signatures would not help, since an attacker can
-/// sign with the key of their own certificate.
+/// Accepts every certificate, for `insecure-skip-tls-verify`. Handshake signatures are not checked either: an attacker
+/// could present their own certificate and sign with its key.
 #[derive(Debug)]
 struct AcceptAnyCertificate(Arc<CryptoProvider>);
 

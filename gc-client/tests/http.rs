@@ -479,7 +479,8 @@ fn kubernetes_48638_slow_server_keeps_its_connections() {
     assert_eq!(stream.read(&mut [0; 2]).unwrap(), 2);
     is_stalled.store(true, Ordering::SeqCst);
     assert!(matches!(client.probe(&probe, within).unwrap_err(), Error::Transport { .. }));
-    // The probe also failed on a new connection, so the old ones may be alive. The stream must stay open.
+    // The probe failed on a new connection too, so the server may just be slow. The client must not close the old
+    // connections, including this stream.
     assert_eq!(stream.read(&mut [0; 2]).unwrap_err().kind(), io::ErrorKind::TimedOut);
 }
 

@@ -596,8 +596,8 @@ fn s5_reflectors_retry_when_an_outage_ends() {
 /// The responses that make a reflector fall back to listing `namespaces` one by one: the failed cluster-wide lists, the
 /// check in kube-system, and the list of namespaces.
 fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
-    // The fallback must not depend on the error message, which a tenant controls. The body is plain text, which is also
-    // how the client treats an oversized Status.
+    // The fallback must not depend on the error message, which a tenant controls. The body is plain text instead of a
+    // Status. This also covers an oversized Status, which the client treats as plain text.
     let body = "cannot decode rpc error: x";
     let failures = (0..failed_lists).map(|_| json(500, "", body));
     failures.chain([list(&[], "1", ""), list(namespaces, "1", "")]).collect()
@@ -635,8 +635,9 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
     "#]].assert_eq(&reflect(script));
 }
 
-/// The third cluster-wide list fails slowly: its first page takes three seconds. The reflector must not retry it after
-/// the first round of lists by namespace, but only after the second, in which every namespace can be listed.
+/// The third cluster-wide list takes three seconds to fail. The reflector must not retry it after the first round of
+/// per-namespace lists, in which a namespace fails. It retries after the second round, in which every namespace can be
+/// listed.
 #[test]
 fn s11_slow_failure_is_not_repeated_each_round() {
     let (empty, failure) = (|| list(&[], "1", ""), || status(500, "InternalError"));
@@ -671,7 +672,8 @@ fn cache_cannot_list() -> Reply {
     json(429, "", &format!(r#"{{"kind":"Status","apiVersion":"v1","code":429,"message":"{message}"}}"#))
 }
 
-/// A namespace keeps failing. The whole cluster is listed again only when the server's watch cache has loaded the resource.
+/// While a namespace keeps failing, the reflector must not retry the cluster-wide list until the server's watch cache
+/// has loaded the resource.
 #[test]
 fn s11_broken_watch_cache_prevents_cluster_wide_lists() {
     let empty = || list(&[], "1", "");
@@ -752,8 +754,9 @@ fn s11_broken_storage_ends_the_lists_by_namespace() {
     .assert_eq(&reflect(script));
 }
 
-/// The probe takes as long as the server waits for its watch cache. The reflector then asks the cache itself, in order
-/// to warn about it. It must not relist, which could make the server decode a very slow object again.
+/// The probe (a list of one object) takes three seconds, which suggests that the server's watch cache is stalled. The
+/// reflector must check the cache with another request, so that it can log a warning. It must not relist, which could
+/// make the server decode a very slow object again.
 #[test]
 fn s5_slow_probe_leads_to_a_check_of_the_watch_cache() {
     let Reply::Keep(probe) = list(&[], "9", "") else { unreachable!() };

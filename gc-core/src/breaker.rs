@@ -17,14 +17,16 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// The request timeout is the duration of the slowest recent request times this factor, so that requests to a slow
 /// resource can still succeed.
 const TIMEOUT_FACTOR: u32 = 4;
-/// How long slowness is remembered: for the timeout of a resource, for slow namespaces, and for slow objects.
+/// How long a slow request is remembered. During this time, it can raise the timeout of its resource and make its
+/// namespace or object count as slow.
 const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
 /// After each answer, a resource counts as healthy for this long, and its requests may occupy all workers.
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 /// The interval between probe requests to a broken resource.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// A namespace may send its own probe to a broken resource this long after its last failed request or unanswered probe.
-/// Shared probes are not enough, because one tenant with many failing objects could use them all.
+/// How long a namespace must wait after a failed request or an unanswered probe before it sends its own probe. The one
+/// probe per second that all namespaces share is not enough, because a tenant with many failing objects could take it
+/// every time.
 const NAMESPACE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// A resource counts as broken if more than this many requests in a row fail quickly. Without this limit, all objects
 /// of a large cascade would be retried again and again.
@@ -143,8 +145,8 @@ struct Circuit {
     broken_since: Option<Duration>,
     /// Whether the resource is broken because of a late request or a 429, and not only because of quick failures.
     is_unresponsive: bool,
-    /// When a broken resource gets its next shared probe. Until then, only namespaces without a recent entry in
-    /// `unanswered` may send a request.
+    /// When the next probe may be sent to a broken resource, by any namespace. Until then, only namespaces without a
+    /// recent entry in `unanswered` may send a request.
     probe_at: Duration,
     /// The end of the delay that the server requested with a 429.
     busy_until: Duration,
@@ -155,7 +157,8 @@ struct Circuit {
     slow_objects: HashMap<String, SlowObjects>,
     postponed: Postponed,
     warned_at: Option<Duration>,
-    /// The duration of the slowest recent request, answered or not, and the time at which the last late request ended.
+    /// The duration of the slowest recent request, answered or not. The second value is the time at which the last late
+    /// request ended; the duration expires `SLOWNESS_LASTS` after that.
     slowest: Option<(Duration, Duration)>,
 }
 
@@ -301,8 +304,8 @@ impl CircuitBreaker {
         slowest.saturating_mul(TIMEOUT_FACTOR).max(TIMEOUT_MIN)
     }
 
-    /// Postpones an item that was waiting for another worker's request to `resource`, because that request is late.
-    /// Returns the delay, and whether to log a warning.
+    /// Postpones an item that was waiting for the result of another worker's request to `resource`. Call this when that
+    /// request is late. Returns the delay, and whether to log a warning.
     pub fn postpone(&mut self, resource: &Arc<ApiResource>, now: Duration) -> (Duration, bool) {
         self.circuit(resource).postpone(now)
     }
@@ -436,8 +439,9 @@ impl Circuit {
         self.has_answered_lately(now) && !self.is_broken(now)
     }
 
-    /// The number of requests in flight that count against a request of `namespace`. If `namespace` has none in flight,
-    /// each other namespace counts once, so that one tenant's slow requests do not block other tenants (F2).
+    /// The number of requests in flight, for deciding whether `namespace` may send one more. If `namespace` has none in
+    /// flight, all requests of another namespace count as one, so that one tenant's slow requests do not block other
+    /// tenants (F2).
     fn competing_requests(&self, namespace: &str) -> usize {
         let namespaces: HashSet<&str> = self.in_flight.iter().map(|(_, it)| it.as_str()).collect();
         if namespaces.contains(namespace) { self.in_flight.len() } else { namespaces.len() }
@@ -462,8 +466,8 @@ impl Circuit {
         (now.saturating_sub(ended_at) < SLOWNESS_LASTS).then_some(took)
     }
 
-    /// Whether the resource is broken. A late request counts while it is still in flight, because waiting for its
-    /// timeout could take a minute.
+    /// Whether the resource is broken. A late request makes the resource broken even before the request ends, because
+    /// waiting for its timeout could take a minute.
     fn is_broken(&self, now: Duration) -> bool {
         self.broken_since.is_some() || self.has_late_request(now)
     }

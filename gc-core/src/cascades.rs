@@ -22,14 +22,14 @@ use crate::{Outcome, OwnerReference, State};
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
 
-/// The highest configurable cascade limit. A count also stops after this many owner references, because it holds the
-/// state lock. Reading that many takes a few milliseconds.
+/// The highest configurable cascade limit. Counting a cascade also stops after this many owner references, because the
+/// state lock is held while counting. Visiting that many references takes a few milliseconds.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
 /// The maximum number of owners per object whose cascades are checked against the limits. Only a hostile object has
 /// more owners.
 const OWNERS_MAX: usize = 16;
-/// How long the count of an allowed cascade stays valid. During this time, the counted number of objects may be deleted
+/// How long the size of an allowed cascade is cached. During this time, as many objects as were counted may be deleted
 /// without a recount. Restored objects use [`RESTORE_LASTS`] instead.
 const ALLOWANCE_LASTS: Duration = Duration::from_secs(5);
 /// Owners with a longer UID are exempt from cascade limits. Real UIDs have 36 bytes, so such an owner never existed and
@@ -39,8 +39,8 @@ const UID_BYTES_MAX: usize = 256;
 const ADMITTED_MAX: usize = 1_000;
 /// The maximum number of held cascades. An evicted cascade is counted again before any of its objects is deleted.
 const HELD_MAX: usize = 1_000;
-/// The maximum number of held cascades that survive a restart. Each takes about 300 bytes in every
-/// renewal of the Lease.
+/// The maximum number of held cascades that survive a restart. They are saved in the leader election Lease, and each
+/// adds about 300 bytes to every renewal.
 const SAVED_MAX: usize = 32;
 /// The maximum number of stored releases (approvals of held cascades). Each owner inside a released cascade gets an
 /// entry too. If an entry is evicted, its cascade may be held again.
@@ -49,8 +49,8 @@ const RELEASED_MAX: usize = 10_000;
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(60);
 /// An object of a held cascade is checked again after this time, even if nobody has released the cascade.
 const HELD_DELAY: Duration = Duration::from_secs(300);
-/// How long the restored objects of a namespace are kept before the first one is deleted, because a backup tool creates
-/// them gradually. If their cascade is then within the limits, its count stays valid for the same time.
+/// How long to wait before deleting the first restored object of a namespace. A backup tool creates objects gradually,
+/// so an earlier count would be too low. A count that is within the limits also stays valid for this long.
 const RESTORE_LASTS: Duration = Duration::from_secs(60);
 /// The maximum number of namespaces in [`Cascades::restored`]. If the map is full, restored objects in other namespaces
 /// are retried after [`RESTORE_LASTS`].
@@ -102,8 +102,9 @@ pub struct HeldCascade {
     /// Whether the hold was inherited from a previous leader. The cascade may be within the limits now.
     #[serde(default)]
     pub is_inherited: bool,
-    /// The number of objects in the last release that was too small or is used up. That release stays invalid even if
-    /// the cascade shrinks, because a user may be rescuing the cascade's objects.
+    /// The number of objects in the last release that was refused. A release is refused if its number is too small for
+    /// the cascade, or is used up. The release stays refused even if the cascade shrinks, because a user may be
+    /// rescuing the cascade's objects.
     pub refused: Option<usize>,
 }
 
@@ -113,9 +114,8 @@ impl HeldCascade {
         HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
     }
 
-    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters,
-    /// because the key comes from an untrusted owner reference and could inject commands when it is pasted into a
-    /// shell.
+    /// The text that releases this cascade; see [`State::recheck_cascades`]. `None` if the key has unusual characters.
+    /// The key comes from an untrusted owner reference, and could inject commands when a user pastes it into a shell.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
         // If the refused release has the same count, add one: an identical release would be ignored.
@@ -151,7 +151,8 @@ pub(crate) struct Cascades {
     held: HashMap<Root, Held>,
     /// The releases that are in effect, by [`HeldCascade::key`].
     released: HashMap<String, Release>,
-    /// The namespaces whose restored objects are waiting for [`RESTORE_LASTS`] to pass, or for the count that follows.
+    /// The namespaces with restored objects that must not be deleted yet. An entry is removed when [`RESTORE_LASTS`]
+    /// has passed and the objects have been counted.
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
     groups: OwnerGroups,
@@ -192,8 +193,8 @@ impl Root {
 struct Restored {
     /// When the first restored object of the namespace was checked.
     since: Duration,
-    /// How many checks of restored objects there were since the last count. This is an upper bound for the number of
-    /// new objects, because an object can be checked more than once.
+    /// How often restored objects of the namespace were checked since they were last counted. This is an upper bound
+    /// for the number of new objects, because an object can be checked more than once.
     checks: usize,
 }
 
@@ -211,8 +212,8 @@ struct Release {
     left: usize,
     /// Whether the release was read from the Lease. False if it was derived from the release of an enclosing cascade.
     is_in_lease: bool,
-    /// Dependents that were admitted but not yet subtracted from `left`, because their deletion may
-    /// fail and be retried.
+    /// Dependents whose deletion was allowed. They are subtracted from `left` only once the graph shows the deletion,
+    /// because a deletion may fail and be retried.
     in_flight: HashSet<Uid>,
 }
 
@@ -285,8 +286,8 @@ impl State {
         let served = self.owner_coordinate(reference, namespace);
         let owner = served.clone().unwrap_or_else(|| reference.coordinate_in(""));
         let own = Root::Owner(owner.uid.clone(), owner.namespace.clone());
-        // The owner's scope is unknown while its kind is not served. The cascade may have been held earlier under a
-        // root with the dependent's namespace, so look for that root too.
+        // If the owner's kind is not served, `own` has no namespace. But the cascade may have been put on hold while
+        // the kind was still served, under the dependent's namespace. So look for that root too.
         let earlier = served.is_none().then(|| Root::Owner(owner.uid.clone(), namespace.into()));
         let restored = Root::Restored(namespace.into());
         let is_held = |root: &Root| self.cascades.held.contains_key(root);
@@ -330,9 +331,9 @@ impl State {
         }
         let mut wait = Duration::ZERO;
         if let (Root::Restored(_), Some(limit)) = (root, self.restored_limit()) {
-            let is_counted;
-            (wait, is_counted) = self.cascades.check_restored(namespace, limit, now);
-            if !is_counted {
+            let must_count;
+            (wait, must_count) = self.cascades.check_restored(namespace, limit, now);
+            if !must_count {
                 return Some(wait);
             }
         }
@@ -359,8 +360,8 @@ impl State {
         namespace: &str,
         size: CascadeSize,
     ) -> HeldCascade {
-        // A cluster-wide cascade, which no tenant can cause, is recorded without a namespace. Otherwise a tenant could
-        // get it evicted by creating many held cascades in the dependent's namespace.
+        // Record a cluster-wide cascade without a namespace. Otherwise a tenant could get it evicted by creating many
+        // held cascades in the dependent's namespace. Tenants cannot cause cluster-wide cascades themselves.
         let is_cluster_wide = match root {
             Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
             Root::Kind(_) => true,
@@ -480,25 +481,27 @@ impl State {
         }
     }
 
-    /// Recounts a held cascade, and lifts the hold if the cascade is empty or has at most `release` objects.
-    fn recount(&mut self, root: &Root, release: Option<usize>, effects: &mut Vec<Effect>) {
+    /// Recounts a held cascade, and lifts the hold if the cascade is empty or fits into `budget`. `budget` is the
+    /// number of deletions that a user's release allows, or `None` if there is no release.
+    fn recount(&mut self, root: &Root, budget: Option<usize>, effects: &mut Vec<Effect>) {
         let size = self.cascade_size(root);
         let Some(held) = self.cascades.held.get_mut(root) else { return };
         // An inherited cascade only counts as empty once all resources are listed, because its objects may not be in
         // the graph yet.
         let is_empty = size.objects == 0 && (!held.cascade.is_inherited || self.watches.has_listed_all());
-        if !is_empty && release.is_none_or(|objects| objects < size.objects) {
-            held.is_reported &= held.cascade.size == size && release.is_none();
-            held.cascade.refused = release.or(held.cascade.refused);
+        if !is_empty && budget.is_none_or(|objects| objects < size.objects) {
+            held.is_reported &= held.cascade.size == size && budget.is_none();
+            held.cascade.refused = budget.or(held.cascade.refused);
             (held.cascade.size, held.counted_at) = (size, self.clock.now());
             return;
         }
         self.cascades.held.remove(root);
-        // Requeue the cascade's objects. Any beyond `CASCADE_LIMIT_MAX` are retried after `HELD_DELAY` anyway.
+        // Requeue the cascade's objects. The visit stops at `CASCADE_LIMIT_MAX`, but the remaining objects are retried
+        // after `HELD_DELAY` anyway.
         let mut objects = Vec::new();
         self.visit_cascade(root, |node| objects.push(node.uid()));
         effects.extend(objects.iter().cloned().map(Effect::AttemptToDelete));
-        if release.is_some() && !matches!(root, Root::Owner(..)) {
+        if budget.is_some() && !matches!(root, Root::Owner(..)) {
             self.cascades.released_objects.entry(root.clone()).or_default().extend(objects);
         }
     }
@@ -563,8 +566,8 @@ impl State {
 }
 
 impl Cascades {
-    /// Records the check of a restored object. Returns how long the restored objects of its namespace still wait, and
-    /// whether the caller must count them now.
+    /// Records that an attempt wants to delete a restored object. Returns how much longer the restored objects of
+    /// `namespace` must wait, and whether the caller must count them now.
     fn check_restored(&mut self, namespace: &str, limit: usize, now: Duration) -> (Duration, bool) {
         let age = |it: &Restored| now.saturating_sub(it.since);
         // Expire old entries, whose objects may have disappeared. Objects that are restored later start a new wait.
@@ -580,7 +583,7 @@ impl Cascades {
             return (wait, false);
         }
         if now < self.restored_counted_at + RESTORED_COUNT_INTERVAL {
-            // Counts are rate-limited, so leave time for one count per waiting namespace.
+            // Another count ran too recently. Wait long enough for every waiting namespace to be counted once.
             let turns = u32::try_from(self.restored.len()).unwrap_or(u32::MAX);
             return (wait.max(RESTORED_COUNT_INTERVAL.saturating_mul(turns)), false);
         }
@@ -598,7 +601,7 @@ impl Cascades {
         self.groups.owners_len() + self.absent_virtual_owners.len() + released
     }
 
-    /// Forces a recount of each admitted cascade before its next deletion.
+    /// Discards the cached sizes of allowed cascades, so that each is recounted before its next deletion.
     pub(crate) fn forget_counts(&mut self) {
         self.admitted.clear();
     }
@@ -621,8 +624,8 @@ impl Cascades {
     }
 
     /// Chooses the held cascade to evict: the least recently counted one in the namespace with the most held cascades.
-    /// An evicted cascade is deleted if it has shrunk below the limits, so a tenant must not be able to evict the
-    /// cascades of other namespaces.
+    /// A tenant must not be able to evict the cascades of other namespaces. After an eviction, a cascade's objects are
+    /// deleted if it has shrunk below the limits.
     fn oldest_held_of_largest_namespace(&self) -> Option<Root> {
         let mut counts: HashMap<&str, usize> = HashMap::new();
         for held in self.held.values() {
@@ -634,8 +637,8 @@ impl Cascades {
 
     fn release(&mut self, key: String, objects: usize, is_in_lease: bool) {
         if RELEASED_MAX <= self.released.len() && !self.released.contains_key(&key) {
-            // Evict the derived releases first. If a release from the Lease were evicted, it would be read from the
-            // Lease again, which would reset its budget.
+            // First evict the releases that were derived from an enclosing cascade. If a release from the Lease were
+            // evicted, it would be read from the Lease again, which would reset its budget.
             let has_others = self.released.values().any(|it| !it.is_in_lease);
             self.released.retain(|_, it| has_others && it.is_in_lease);
         }

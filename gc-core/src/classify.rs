@@ -29,12 +29,13 @@ pub(crate) enum Known {
 
 impl State {
     /// Classifies an owner reference as far as possible without a request (D5). An owner in foreground deletion must be
-    /// read, unless `trusts_waiting` is set and it was read within [`WAITING_AGE_MAX`].
+    /// read. If `may_reuse_read` is set, an earlier read of that owner is enough, if it is at most [`WAITING_AGE_MAX`]
+    /// old.
     pub(crate) fn classify(
         &self,
         reference: &OwnerReference,
         item_namespace: &str,
-        trusts_waiting: bool,
+        may_reuse_read: bool,
     ) -> Known {
         if self.is_orphaned(reference, item_namespace) {
             return Known::Class(Class::Orphaned);
@@ -57,7 +58,7 @@ impl State {
             // existing owner prevents the deletion.
             Some(node) if !node.is_in_foreground_deletion() => return Known::Class(Class::Solid),
             Some(_) => {
-                let read_at = self.owners.waiting_since(&owner).filter(|_| trusts_waiting);
+                let read_at = self.owners.waiting_since(&owner).filter(|_| may_reuse_read);
                 if read_at.is_some_and(|read_at| age_of(read_at) <= WAITING_AGE_MAX) {
                     return Known::Class(Class::Waiting);
                 }
@@ -75,7 +76,7 @@ impl State {
         Known::NeedsRead(target)
     }
 
-    /// Classifies an owner that exists according to the graph, for callers that cannot accept a stale graph. The owner
+    /// Classifies an owner without trusting the graph, which says that the owner exists but may be stale. The owner
     /// must be read, unless the cache has a recent proof that it is absent.
     pub(crate) fn classify_without_graph(&self, reference: &OwnerReference, item_namespace: &str) -> Known {
         let Some(owner) = self.owner_coordinate(reference, item_namespace) else {
@@ -109,7 +110,8 @@ impl State {
             Some(proved_at) if self.clock.is_recent(proved_at) => Known::Absent(proved_at),
             // The kind is only temporarily unserved. The item is requeued when the kind is served again or is removed.
             Some(_) if self.kinds.is_unserved(api_version, kind) => Known::KindNotServed,
-            // Another version of the kind is served, but its scope differs from the scope in the proof.
+            // Another version of the kind is served, but the proof is for the wrong scope (namespaced or
+            // cluster-scoped).
             Some(_) if self.kinds.resolve_any_version(api_version, kind).is_some() => Known::KindNotServed,
             // No CRD or APIService defines the kind, so the owner cannot exist.
             Some(_) if self.watches.is_undefined(group_of(api_version), self.clock.now()) => {
@@ -124,7 +126,7 @@ impl State {
     /// no resource serves the kind.
     ///
     /// If the referenced version is not served, falls back to another version, but only for an owner that was observed
-    /// or proved absent. For an unknown owner, the apiVersion may be a mistake, so a 404 would prove nothing.
+    /// or proved absent. For any other owner, the apiVersion may be a mistake, so a 404 would prove nothing.
     pub(crate) fn owner_coordinate(
         &self,
         reference: &OwnerReference,
@@ -137,7 +139,8 @@ impl State {
         is_known.then_some(owner)
     }
 
-    /// Like [`State::owner_coordinate`], but falls back to another version for an unknown owner too.
+    /// Like [`State::owner_coordinate`], but falls back to another API version even if the owner was neither observed
+    /// nor proved absent.
     pub(crate) fn coordinate_in_any_version(
         &self,
         reference: &OwnerReference,
@@ -241,8 +244,9 @@ impl State {
     }
 }
 
-/// Whether `owner` is orphaning its dependents in `namespace`. Only the UID of a reference matters, not its name or
-/// kind. Owner checks and patches must both use this rule, or a patch could remove a reference that a check relied on.
+/// Whether `owner` is orphaning its dependents in `namespace`. A reference to such an owner is matched by UID only, not
+/// by name or kind. Classification and patches must both use this rule, or a patch could remove a reference that was
+/// expected to keep the dependent alive.
 pub(crate) fn is_orphaning_in(owner: Node<'_>, namespace: &str) -> bool {
     owner.is_orphaning() && ["", namespace].contains(&owner.namespace())
 }

@@ -128,7 +128,8 @@ impl<V> CoordinateCache<V> {
         self.retain(|entry| !removed.contains(&entry.used.get()));
     }
 
-    /// The last use of each entry in the namespaces that have at least half as many entries as the largest one.
+    /// The time of last use of each entry in a large namespace. A namespace is large if it has at least half as many
+    /// entries as the largest one.
     fn uses_in_large_namespaces(&self) -> Vec<u64> {
         let entries = || self.by_uid.values().flatten();
         let mut lens: HashMap<&str, usize> = HashMap::new();
@@ -238,8 +239,8 @@ mod tests {
         assert!((0..9).all(|i| cache.contains_uid(&Uid::new(&i.to_string()))));
     }
 
-    /// Only `hostile` may lose entries. `busy` has more entries than the average namespace, but must not count as
-    /// large.
+    /// Only the namespace `hostile` may lose entries. The namespace `busy` has more entries than the average, but far
+    /// fewer than `hostile`, so it must keep them.
     #[test]
     fn f3_only_the_largest_namespaces_lose_entries() {
         let mut cache = cache(5_000, &[]);

@@ -26,8 +26,9 @@ const COPIED_REFERENCES_MAX: usize = 1_000;
 /// The maximum number of decisions in one attempt, if the item or its owners keep changing (D11). After that, the item
 /// returns to the queue with back-off.
 const DECISIONS_MAX: u32 = 10;
-/// If the read of a waiting owner is older than this, the item's dangling references are removed before the DELETE
-/// (D9).
+/// How long an attempt may spend on further reads after it has found an owner in foreground deletion. If it takes
+/// longer, it removes the item's references to absent owners instead of deleting the item (D9). The next attempt then
+/// has fewer owners to read.
 const WAITING_DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// The retry delay while it is unknown whether an owner's kind still exists. Usually the reason is that the CRD watch
@@ -108,15 +109,16 @@ struct Decision {
     facts: Vec<OwnerFact>,
     /// [`Verdict::Keep`] until all references are classified.
     verdict: Verdict,
-    /// True if a read has found an owner that the graph has only as a virtual node, with wrong coordinates from another
-    /// dependent's reference. The graph could miss this owner's deletion, so the item must be retried.
+    /// True if a read found an owner that the graph has only as a virtual node at a wrong coordinate. That coordinate
+    /// comes from another dependent's reference. The graph could miss this owner's deletion, so the item must be
+    /// retried.
     has_untracked_owner: bool,
     /// Whether an owner was orphaning the object, or had orphaned it, when the decision began.
     is_orphaned: bool,
     /// Whether an owner counts as existing only because it cannot be read.
     has_unreadable_owner: bool,
-    /// True after a read failed to confirm an owner that is in the graph. The following owners are then read too, until
-    /// one of them is found.
+    /// True after a read contradicted the graph about an existing owner. The remaining owners are then read too, until
+    /// one is found that keeps the item alive.
     is_graph_stale: bool,
 }
 
@@ -136,9 +138,9 @@ impl DeleteAttempt {
         DeleteAttempt { uid, ..DeleteAttempt::default() }
     }
 
-    /// Creates an attempt that checks the owners of a dependent before it is orphaned (O1). The dependent need not be
-    /// in the graph. The caller sends the attempt's reads and patches, but never its deletion, so cascade limits do not
-    /// apply (R5).
+    /// Creates an attempt that checks the owners of a dependent before the dependent is orphaned (O1). The dependent
+    /// need not be in the graph. Cascade limits do not apply (R5), because the caller never sends this attempt's delete
+    /// request.
     pub(crate) fn before_release(state: &State, coordinate: Coordinate) -> Option<DeleteAttempt> {
         let (attempt, target) = (DeleteAttempt::new(coordinate.uid.clone()), state.target(&coordinate)?);
         let (stage, evidence) =
@@ -167,8 +169,8 @@ impl DeleteAttempt {
         }
     }
 
-    /// Whether the request in flight is a read of an owner that other attempts may share. A confirming read is never
-    /// shared, because it must be sent after the verdict.
+    /// Whether the request in flight is a read of an owner that other attempts may share. False for the read that
+    /// confirms an owner just before a patch, because that read must be sent after the verdict.
     pub fn reads_owner(&self) -> bool {
         matches!(self.stage, Stage::ReadOwner(..))
     }
@@ -260,8 +262,9 @@ impl DeleteAttempt {
                 self.request_evidence = state.evidence();
                 self.request_evidence
             }
-            // The age of the item's own read does not matter, because each write has the item's resourceVersion as a
-            // precondition. So the evidence begins with the first owner that is absent or waiting.
+            // Only the fact that an owner is absent or in foreground deletion can expire. Until there is such a fact,
+            // the evidence starts again with each request. The age of the item's own read does not matter, because each
+            // write has the item's resourceVersion as a precondition.
             Stage::ReadOwner(_, decision) | Stage::ConfirmOwner(_, decision, _)
                 if !decision.has_expiring_facts() =>
             {
@@ -301,8 +304,8 @@ impl DeleteAttempt {
         let (coordinate, is_virtual) = (node.coordinate(), node.is_virtual());
         let seen = object_from_graph(state, &node);
         let Some(target) = state.target(&coordinate) else {
-            // Wait for the kind to be served, with two exceptions: the coordinate is invalid (D6), or other dependents
-            // refer to this UID by a served kind and must not be delayed.
+            // Wait until the kind is served, unless the coordinate is invalid (D6). Also do not wait if other
+            // dependents refer to this UID with a kind that is served, because waiting would delay them.
             if state.is_impossible(&coordinate) || state.has_readable_coordinate(&self.uid) {
                 return Step::Done(Outcome::Found(Finding::Impossible(coordinate)));
             }
@@ -326,7 +329,8 @@ impl DeleteAttempt {
     /// Handles an item in foreground deletion (D3).
     fn delete_dependents(&mut self, state: &mut State) -> Step {
         if state.graph().get(&self.uid).is_some_and(Node::is_blocked) {
-            // Restart the wait: the watches must catch up to the time when the item becomes unblocked.
+            // Before the finalizer is removed, the watches must catch up to the time when the item became unblocked.
+            // The item is still blocked, so discard any wait that began earlier.
             state.watches.forget(&self.uid);
         }
         let Some(node) = state.graph().get(&self.uid) else { return forget(Why::LeftGraph) };
@@ -407,8 +411,8 @@ impl DeleteAttempt {
             return forget(Why::NoOwners);
         }
         if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
-            // The object has too many owners to read them all, so `ReleaseAttempt` checks them in the graph. Retry
-            // until the graph has these owner references.
+            // The object has too many owners to read them all, so `ReleaseAttempt` looks them up in the graph instead.
+            // Retry until the graph has the same owner references as this read.
             return match has_same_owners(state, &self.uid, &live) {
                 true => forget(Why::OwnerAlive),
                 false => retry(format!("no watch has shown the owners of {} yet", item.target)),
@@ -483,7 +487,8 @@ impl DeleteAttempt {
         let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
         let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
         // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
-        // of them as orphaned. Otherwise a wrong reference could count as an unreadable owner and keep the item alive.
+        // references with that UID as orphaned. Otherwise the attempt could rely on a wrong reference to keep the item
+        // alive, although orphaning is about to remove that reference.
         if checked.iter().any(|it| it.uid == reference.uid && state.is_orphaned(it, namespace)) {
             return Known::Class(Class::Orphaned);
         }
@@ -491,8 +496,9 @@ impl DeleteAttempt {
             Known::Class(Class::Solid) if decision.is_graph_stale => {
                 state.classify_without_graph(reference, namespace)
             }
-            // If another version of the kind is served, read the owner in that version. If the owner is gone and its
-            // reference stayed, the orphaned item would be deleted as soon as a watch reported the owner's deletion.
+            // The item is being orphaned, so read this other owner in any version that is served. If the owner is gone,
+            // its reference must be removed too. Otherwise the item would be deleted as soon as a watch reported that
+            // owner's deletion.
             Known::KindNotServed if decision.is_orphaned => {
                 state.owner_target(reference, namespace).map_or(Known::KindNotServed, Known::NeedsRead)
             }
@@ -526,8 +532,8 @@ impl DeleteAttempt {
                 }
                 if is_waiting { Class::Waiting } else { Class::Solid }
             }
-            // The owner was read in another API version than the reference names, so the reply does not prove that it
-            // is absent (D7). `Orphaned` removes the reference, but never deletes the item.
+            // The read used a different API version than the reference, so the reply does not prove that the owner is
+            // absent (D7). The class `Orphaned` is safe here: it removes the reference, but never deletes the item.
             Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true }
                 if state.owner_coordinate(reference, namespace).is_none() =>
             {
@@ -562,9 +568,9 @@ impl DeleteAttempt {
         keep_orphaned_dependents(state, &item, &mut decision);
         let node = state.graph().get(&self.uid);
         let finalizer_policy = policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer));
-        // If a resource is only listed by namespace and not watched (S11), the graph lacks its new objects until the
-        // next list. Assume that the item has such dependents, so that it is deleted with Foreground and waits for that
-        // list.
+        // If a resource is only listed by namespace and not watched (S11), its new objects are missing from the graph
+        // until the next list. Assume that some of them are dependents of the item. The item is then deleted with the
+        // Foreground policy and waits for that list.
         let may_have_unseen_dependents = finalizer_policy != Propagation::Orphan
             && decision.classes.contains(&Class::Waiting)
             && state.watches.is_any_listed_by_namespace();
@@ -608,8 +614,9 @@ impl DeleteAttempt {
         }
     }
 
-    /// Reads the owner that keeps the item alive (D8). This read comes after the verdict and directly before the patch.
-    /// So if it finds the owner, that owner was not deleted before any owner whose reference the patch removes.
+    /// Confirms that the owner that keeps the item alive still exists (D8). The read is sent after the verdict and
+    /// directly before the patch. If it finds the owner, that owner still existed after the deletion of the other
+    /// owners had begun, so it is safe to remove their references.
     fn confirm_owner(&mut self, state: &State, item: Item, decision: Decision, index: usize) -> Step {
         let reference = decision.live.owner_references.get(index);
         let Some(target) = reference.and_then(|it| state.owner_target(it, &item.target.namespace)) else {
@@ -630,7 +637,7 @@ impl DeleteAttempt {
     ) -> Step {
         let reference = decision.live.owner_references.get(index);
         if reference.is_some_and(|it| state.is_orphaned(it, &item.target.namespace)) {
-            // This owner is now being orphaned, so its reference will be removed.
+            // This owner is now orphaning its dependents, so its reference will be removed too. Decide again.
             return self.read_item(item);
         }
         match reference.is_some_and(|it| is_solid_owner(&reply, &it.uid)) {
@@ -641,7 +648,7 @@ impl DeleteAttempt {
         if DECISIONS_MAX < self.decisions {
             return retry(format!("the owners of {} keep changing", item.target));
         }
-        // Classify this owner by the reply, and the following ones again.
+        // The read did not confirm the owner. Classify it from the reply, then classify the owners after it again.
         decision.classes.truncate(index);
         decision.facts.truncate(index);
         self.owner_read(state, item, Decision { is_graph_stale: true, ..decision }, reply)
@@ -745,9 +752,11 @@ impl Decision {
         }
     }
 
-    /// The index of the existing owner to confirm before a reference to an orphaning or waiting owner is removed. If
-    /// the graph were wrong about it, an orphaned item would become garbage (O1), or the waiting owner would be deleted
-    /// too early (D3). `None` if an owner is unreadable, because its reference keeps the item alive.
+    /// The index of the existing owner that a read must confirm before a reference to an orphaning or waiting owner is
+    /// removed. `None` if an owner is unreadable, because the reference to that owner stays and keeps the item alive.
+    ///
+    /// If the existing owner were in fact gone, the patch would turn an orphaned item into garbage (O1), or let the
+    /// waiting owner be deleted too early (D3).
     fn owner_to_confirm(&self) -> Option<usize> {
         let is_at_risk = self.classes.iter().any(|class| matches!(class, Class::Orphaned | Class::Waiting));
         self.classes
@@ -759,21 +768,23 @@ impl Decision {
     fn has_expiring_facts(&self) -> bool {
         self.classes.iter().zip(&self.facts).any(|(class, fact)| match class {
             Class::Solid => false,
-            // `owner_read` also uses `Orphaned` for an owner that a read in another API version did not find.
+            // With any other source, the owner was found absent or waiting (see `owner_read` and
+            // `keep_orphaned_dependents`).
             Class::Orphaned => fact.source != FactSource::Watch,
             Class::Dangling | Class::Waiting => true,
         })
     }
 
     /// Counts the next owner as existing, although it cannot be read. Its reference stays and keeps the object alive.
-    /// Otherwise such a reference would block the deletion of an owner that orphans the object (O1).
+    /// This lets another owner finish orphaning the object, instead of being blocked by the unreadable one (O1).
     fn add_unreadable(&mut self, now: Duration) {
         self.add(Class::Solid, FactSource::Watch, now);
         self.has_unreadable_owner = true;
     }
 
-    /// The indexes of the dangling references, if reading their owners took so long that a waiting owner may have
-    /// changed its policy. The caller removes these references, so that the next attempt reads only the waiting owners.
+    /// The indexes of the references to absent owners. `None` unless another owner was found in foreground deletion
+    /// more than `WAITING_DELAY_MAX` ago, and so may have changed its policy. The caller removes these references
+    /// instead of deleting the item, so that the next attempt has fewer owners to read.
     fn dangling_after_slow_reads(&self, now: Duration) -> Option<Vec<usize>> {
         let mut facts = self.classes.iter().zip(&self.facts);
         facts.find(|(class, fact)| **class == Class::Waiting && fact.since + WAITING_DELAY_MAX < now)?;
@@ -789,8 +800,8 @@ impl Decision {
     }
 }
 
-/// Whether a dependent in foreground deletion could also be an owner of `node`, directly or indirectly (D9). Only an
-/// object in the same namespace could: a namespaced object cannot own a cluster-scoped one.
+/// Whether `node` has a dependent that is in foreground deletion and could also own `node`, directly or indirectly
+/// (D9). Only dependents in the same namespace count, because a namespaced object cannot own a cluster-scoped one.
 fn may_be_in_a_cycle(node: Node<'_>) -> bool {
     node.dependents().any(|it| it.is_in_foreground_deletion() && it.namespace() == node.namespace())
 }

@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 /// read again before a dependent is deleted. Restoring a server from a backup takes longer than this, so a proof from
 /// before a restore cannot cause the deletion of a restored owner's dependents (S7).
 pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
-/// How long a read that found an owner in foreground deletion is trusted, and may be reused for other dependents. The
-/// time is only about as long as one read and one delete, because a second DELETE can change the owner's policy to
-/// Orphan, after which no dependent should be deleted.
+/// How long a read that found an owner in foreground deletion is trusted and may be reused for other dependents. This
+/// is about the time of one read and one delete. It is short because a second DELETE can change the owner's policy to
+/// Orphan, and then no dependent should be deleted.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
 /// The reason for a retry if an attempt's evidence has expired.
@@ -39,8 +39,8 @@ impl Evidence {
         self.since = self.since.min(since);
     }
 
-    /// Adds a response that has just arrived. `answer` is the evidence that was created when the request was sent, and
-    /// the result takes its time and epoch. The result is marked as expired if the earlier facts are now older than
+    /// Adds a response that has just arrived. The result has the time and the epoch of `answer`, which was created when
+    /// the request was sent. The result is marked as expired if the facts in `self` are now older than
     /// [`PROOF_AGE_MAX`].
     #[must_use]
     pub(crate) fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {
@@ -53,8 +53,8 @@ impl Evidence {
         self.has_expired
     }
 
-    /// The time from which the age of the evidence is measured: when the latest answered request was sent. If an
-    /// older fact was added after that answer, this is the time of that fact.
+    /// The time from which the age of the evidence is measured. Each response resets it to the time when its request
+    /// was sent. Adding an older fact moves it back to the time of that fact.
     pub fn since(self) -> Duration {
         self.since
     }

@@ -16,8 +16,8 @@ const ITEMS_KEPT: usize = 1_000;
 /// An apiVersion and a kind.
 type KindKey = (String, String);
 
-/// The items that wait until a kind is served. Each item waits for one kind only, so repeated changes to its owner
-/// references cannot grow the queue.
+/// The objects (items) that cannot be processed until a kind is served. Each item waits for one kind only, so repeated
+/// changes to its owner references cannot grow the queue.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct KindQueue {
     items: HashMap<Uid, Arc<KindKey>>,
@@ -37,7 +37,8 @@ impl KindQueue {
     pub(crate) fn counts(&self, graph: &Graph, max: usize) -> Vec<(String, usize)> {
         let mut counts: HashMap<&KindKey, usize> = HashMap::new();
         for (uid, kind) in &self.items {
-            // A virtual owner waits on behalf of its dependents, which are often not queued, so count the dependents.
+            // A virtual node is an owner that is known only from owner references. Count its dependents instead: they
+            // wait for the kind too, but are often not in this queue.
             let is_counted_itself = |dependent: &Node<'_>| self.items.contains_key(&dependent.uid());
             let count = match graph.get(uid) {
                 Some(node) if node.is_virtual() => {
@@ -109,8 +110,9 @@ impl KindQueue {
     }
 }
 
-/// Whether `node` or one of its owners has the given kind. An orphaning node never waits for an owner's kind. It may
-/// wait for a dependent's kind, but then this returns false so that it is requeued: the dependent may be gone by now.
+/// Whether `node` or one of its owners has the given kind. Owners are ignored if `node` is orphaning its dependents. If
+/// such a node waits for a dependent's kind, this returns false and the node is requeued, because the dependent may be
+/// gone by now.
 fn needs_kind(node: &Node<'_>, api_version: &str, kind: &str) -> bool {
     let is_own = node.api_version() == api_version && node.kind() == kind;
     let mut references = node.named_owners();

@@ -16,7 +16,7 @@ pub struct Kinds {
     by_api_version: HashMap<String, HashMap<String, Arc<ApiResource>>>,
     /// The resources by group, then by kind. Each is in its preferred version, if that version serves the kind.
     by_group: HashMap<String, HashMap<String, Arc<ApiResource>>>,
-    /// Group and kind of resources that are defined but currently not served.
+    /// The group and kind of each resource that is temporarily unserved.
     unserved: HashSet<(String, String)>,
 }
 
@@ -41,15 +41,15 @@ impl Kinds {
         kinds
     }
 
-    /// Adds resources that are defined but currently not served (S8).
+    /// Sets the resources that are temporarily unserved: they are missing from discovery, but may return (S8).
     #[must_use]
     pub fn with_unserved(mut self, resources: impl IntoIterator<Item = ApiResource>) -> Kinds {
         self.unserved = resources.into_iter().map(|resource| (resource.group, resource.kind)).collect();
         self
     }
 
-    /// Whether a kind is defined but currently not served. If so, earlier proofs that its objects are absent may be
-    /// outdated.
+    /// Whether a kind is temporarily unserved: it is missing from discovery, but may return. An object of such a kind
+    /// may exist, even if it was proved absent earlier.
     pub fn is_unserved(&self, api_version: &str, kind: &str) -> bool {
         !self.unserved.is_empty()
             && self.unserved.contains(&(group_of(api_version).to_owned(), kind.to_owned()))

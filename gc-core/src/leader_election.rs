@@ -26,8 +26,8 @@ use std::time::Duration;
 /// The duration that a leader sets when it releases the Lease. A Lease with no holder and at most this duration can be
 /// acquired immediately.
 const RELEASED_DURATION: Duration = Duration::from_secs(1);
-/// The minimum time between two requests after a conflict or a notification. It limits the request rate if the Lease
-/// changes constantly.
+/// The minimum time between two requests after a conflict, or after a watch reported a change of the Lease. It limits
+/// the request rate if the Lease changes constantly.
 const REQUEST_INTERVAL_MIN: Duration = Duration::from_millis(100);
 
 /// The three durations of kube-controller-manager's `--leader-elect-…` flags.
@@ -163,8 +163,8 @@ impl LeaderElector {
         Next::Send(self.request.clone())
     }
 
-    /// Schedules an early read, because a watch reported that the Lease was changed or deleted. The leader ignores
-    /// this, since its next renewal detects the change.
+    /// Schedules an early read of the Lease. Call this when a watch reports that the Lease was changed or deleted. The
+    /// leader ignores the call, since its next renewal detects the change.
     pub fn notify(&mut self, now: Duration) {
         if !self.is_leader(now) {
             self.next_at = self.next_at.min(now.max(self.sent_at + REQUEST_INTERVAL_MIN));
@@ -207,16 +207,17 @@ impl LeaderElector {
             self.leader_until = None;
         }
         let is_released = lease.holder.is_empty() && lease.duration <= RELEASED_DURATION;
-        // Take the Lease at once only if this instance was its last leader, or if it was released. Do not trust
-        // `holder` alone: after a manual edit, the old leader may keep writing until its next renewal fails.
+        // Take the Lease at once only if it was released, or if this instance was the last leader. It is not enough
+        // that `holder` is empty or names this instance. Somebody may have edited the Lease by hand, and the old leader
+        // may then keep writing until its next renewal fails.
         let is_free = self.leader_until.is_some() || is_released;
         let free_at = if is_free { now } else { changed_at + self.expires_after(&lease) };
         self.take_at(now, free_at, LeaseRequest::Update(self.claim(&lease)));
         self.observed = Some((lease, changed_at));
     }
 
-    /// Schedules the creation of a missing Lease. If another instance held the Lease before it was deleted, waits until
-    /// the Lease would have expired, because that instance may write until its next renewal fails.
+    /// Schedules the creation of a missing Lease. If another instance held the deleted Lease, that instance may write
+    /// until its next renewal fails. The creation then waits until the deleted Lease would have expired.
     fn missing(&mut self, now: Duration) {
         let free_at = match &self.observed {
             Some((lease, changed_at)) if self.leader_until.is_none() => {

@@ -73,15 +73,16 @@ pub enum Outcome {
     Forget(Why),
     /// Add these nodes to the attempt-to-delete queue, and forget the item (D3).
     Enqueue(Vec<Uid>),
-    /// Pass this finding to [`State::apply`], in sequence with the graph's other changes (G2, G9), and forget the item.
+    /// Pass this finding to [`State::apply`], and forget the item. Findings and other changes of the graph must be
+    /// applied one at a time, in order (G2, G9).
     Found(Finding),
     /// Add the item again with exponential back-off (D14).
     Retry(String),
     /// Add the item again after this delay, for example to confirm that an object is absent (D16), or because the
     /// server is overloaded. The next attempt makes a new decision, because the current decision may be stale by then.
     RetryAfter(Duration, String),
-    /// No resource serves this kind (yet). The [`State`] keeps the item, and [`State::set_kinds`] requeues it when the
-    /// kind is served (D7, D17). Forget the item.
+    /// No resource serves this kind (yet), so forget the item. The [`State`] has stored it, and [`State::set_kinds`]
+    /// requeues it when the kind is served (D7, D17).
     WaitForKind {
         /// For example `example.com/v1`.
         api_version: String,
@@ -90,13 +91,13 @@ pub enum Outcome {
     },
 }
 
-/// What an attempt has found out about the item's coordinate.
+/// What an attempt has found out about the item's coordinate (API version, kind, namespace, name and UID).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Finding {
     /// No object has this coordinate, according to a read.
     Absent(Coordinate, Evidence),
-    /// The item cannot be read at this coordinate. Either the coordinate is invalid, or its kind is not served and
-    /// other dependents refer to the same UID by a readable coordinate.
+    /// The item cannot be read at this coordinate, because the coordinate is invalid or its kind is not served. An
+    /// unserved kind is reported here only if other dependents refer to the item's UID by a kind that is served.
     Impossible(Coordinate),
 }
 

@@ -28,20 +28,20 @@ use crate::{
 /// The maximum number of dependents in one batch of releases, and in one search result. The limit bounds memory: an
 /// owner may have 100,000 dependents, and each release takes a few hundred bytes.
 const RELEASES_MAX: usize = 1_000;
-/// A batch of releases from the graph is also full when the dependents' names reach this total length. The name of a
-/// single Role can take thousands of bytes (F3).
+/// The maximum total length of the dependents' names in one batch of releases from the graph. `RELEASES_MAX` alone does
+/// not bound memory well, because the name of a single Role can take thousands of bytes (F3).
 const RELEASED_NAME_BYTES_MAX: usize = 256 << 10;
 /// The maximum number of rounds in one attempt. A round releases the dependents that were found since the previous
 /// round. After the last round, the owner returns to the queue with back-off.
 const ROUNDS_MAX: u32 = 10;
-/// After this many rounds of releases, the attempt searches the server for dependents, even if the graph still has new
-/// ones.
+/// After this many rounds of releases, the attempt searches the server for dependents, even if new dependents still
+/// appear in the graph.
 const ROUNDS_BEFORE_SEARCH_MAX: u32 = 5;
 /// The maximum number of rounds that release dependents after a complete search. Without a limit, anybody who keeps
 /// adding references could block the deletion of a cluster-scoped owner.
 const LATE_ROUNDS_MAX: u32 = 3;
-/// If a dependent has at most this many owners, they are all checked before it is orphaned. If it has more, they are
-/// looked up in the graph, and only one existing owner is read.
+/// The maximum number of owners that are checked one by one before a dependent is orphaned. If the dependent has more
+/// owners, the attempt relies on the graph, and reads only one owner to confirm that it exists.
 pub(crate) const CHECKED_OWNERS_MAX: usize = 16;
 /// The maximum number of a dependent's owners that are looked up in the graph. The lookups hold the state lock.
 const CLASSIFIED_OWNERS_MAX: usize = 1_000;
@@ -125,8 +125,8 @@ impl FoundDependents {
 pub struct OrphanAttempt {
     uid: Uid,
     rounds: u32,
-    /// The value of `rounds` at the first search that listed all resources and returned all dependents, none of them
-    /// malformed.
+    /// The value of `rounds` at the first complete search. A search is complete if every list succeeded, all dependents
+    /// fit into the result, and none of them is malformed.
     complete_round: Option<u32>,
     /// Dependents of this round that wait for their release.
     to_release: std::vec::IntoIter<Uid>,
@@ -266,8 +266,8 @@ impl OrphanAttempt {
 
     /// Begins a round that releases the dependents in the graph. Returns `None` if there are none.
     fn release_known(&mut self, state: &State, owner: &Coordinate) -> Option<OrphanStep> {
-        // Try only one malformed dependent, since one is enough to block the owner. Trying all of them at each retry
-        // would let a tenant keep the state locked (F2).
+        // Include only one malformed dependent in the round, since one is enough to block the owner. Otherwise a tenant
+        // could create many of them, and each retry would hold the state lock for a long time (F2).
         let blocker = self
             .unreleased_dependents(state)
             .find(|it| it.is_malformed() && !state.is_impossible(&it.coordinate()));
@@ -408,16 +408,16 @@ impl OrphanAttempt {
         Some(Outcome::RetryAfter(delay, reason))
     }
 
-    /// Whether `kind` is not served and the owner still has a dependent of that kind. Only then may the owner wait for
-    /// the kind, because otherwise no event would requeue it.
+    /// Whether `kind` is not served and one of the owner's unreleased dependents has that kind. The owner may wait for
+    /// the kind only in this case. In any other case, no event would requeue the owner.
     fn waits_for(&self, state: &State, api_version: &str, kind: &str) -> bool {
         let is_of_kind = |d: Node<'_>| d.api_version() == api_version && d.kind() == kind;
         state.kinds.resolve(api_version, kind).is_none() && self.unreleased_dependents(state).any(is_of_kind)
     }
 
-    /// The dependents in the graph that this attempt has not orphaned yet. If an orphaned dependent has a new
-    /// resourceVersion and still has the reference, it must be orphaned again. For a namespaced owner, objects in other
-    /// namespaces are skipped, so that they cannot block its deletion.
+    /// The dependents in the graph that this attempt still has to release. This includes a released dependent that has
+    /// a new resourceVersion but still has the owner reference. If the owner is namespaced, objects in other namespaces
+    /// are skipped, so that they cannot block its deletion.
     fn unreleased_dependents<'s>(&self, state: &'s State) -> impl Iterator<Item = Node<'s>> {
         let is_released = |d: &Node<'_>| self.released.get(&d.uid()).is_some_and(|at| *at == d.version());
         let owner = state.graph().get(&self.uid);
@@ -446,9 +446,10 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
-/// Whether the dependent has more than `CHECKED_OWNERS_MAX` owners, and those that are not orphaning it seem to be
-/// gone. Removing only the orphaning owner's reference would then get the dependent garbage collected. So its own
-/// [`DeleteAttempt`] removes the references instead, under the limits for objects with many owners (F2).
+/// Whether the dependent has more than `CHECKED_OWNERS_MAX` owners, and all owners except the orphaning ones seem to be
+/// gone. If the release removed only the reference to the orphaning owner, the dependent would be garbage collected.
+/// The dependent is therefore queued for a [`DeleteAttempt`], which removes the references and obeys the limits for
+/// objects with many owners (F2).
 fn has_many_lost_owners(state: &State, dependent: &Uid, releasing: &Uid) -> bool {
     let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
     let Some(node) = node else { return false };
@@ -521,17 +522,17 @@ pub struct ReleaseAttempt {
     /// The epoch in which this attempt was created. The attempt ends if the API server is restored after that (S7).
     evidence: Evidence,
     stage: ReleaseStage,
-    /// If the dependent has too many owners to check: the UID of the one owner that is being read, and the request that
-    /// follows if it exists. The request is built before the read, so that it removes no owner that began to orphan the
-    /// dependent later.
+    /// Set while the attempt reads one of the dependent's other owners, because there are too many to check them all.
+    /// Holds that owner's UID, and the request to send if the owner exists. The request is built before the read, so a
+    /// patch cannot remove the reference to an owner that starts orphaning in the meantime.
     confirmation: Option<(String, Box<Request>)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum ReleaseStage {
     Start,
-    /// A nested attempt checks the other owners, and removes the references to absent, waiting and orphaning owners in
-    /// one patch. Its DELETE requests are never sent.
+    /// A nested attempt checks the other owners. In one patch, it removes the references to owners that are absent, in
+    /// foreground deletion or orphaning. Its DELETE requests are never sent.
     CheckOwners(Box<DeleteAttempt>),
     Patch(Box<PatchAttempt>),
 }
@@ -590,8 +591,9 @@ impl ReleaseAttempt {
         }
     }
 
-    /// Returns a reason to stop if the owner may no longer be orphaning its dependents, after a restore or a change of
-    /// policy. `CheckOwners` could otherwise mistake this owner for one that keeps the dependent alive.
+    /// Returns a reason to stop if the server was restored or the owner's policy has changed. In both cases, the owner
+    /// may no longer be orphaning its dependents. If the attempt continued, `CheckOwners` could count this owner as one
+    /// that keeps the dependent alive.
     fn reason_to_stop(&self, state: &State) -> Option<&'static str> {
         if state.clock.is_void(self.evidence) {
             return Some(EVIDENCE_VOID);
@@ -604,7 +606,8 @@ impl ReleaseAttempt {
     /// Decides whether to check the other owners first, or to patch without reading the dependent. This is decided as
     /// late as possible, because the other owners can change their policy while this attempt waits in its batch.
     fn start(&mut self, state: &mut State) -> Step {
-        // Without a numeric resourceVersion in the graph, only a read shows that the graph is current.
+        // Version 0 means that the graph has no usable resourceVersion. The patch would then have no precondition that
+        // detects a stale graph, so the dependent must be read first.
         let needs_check =
             |node: &Node<'_>| node.version() == 0 || !has_many_owners(*node) && has_other_owners(*node);
         let Some(node) = state.graph().get(self.uid()).filter(|node| self.was_owned && !needs_check(node))
@@ -631,8 +634,9 @@ impl ReleaseAttempt {
     ) -> Step {
         match attempt.step(state, state.now(), reply) {
             Step::Call(Request::Delete { .. }) => Step::Done(Outcome::Retry(POLICY_CHANGED.into())),
-            // The check could not resolve an owner reference. That reference may name this owner, and removing it could
-            // get the dependent garbage collected.
+            // The check could not resolve an owner reference, and the graph no longer shows this attempt's owner as
+            // orphaning. The unresolved reference may be the one to this owner. Retry instead of removing it, because
+            // the removal could get the dependent garbage collected.
             Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner))
                 if !state.is_orphaning(&self.owner, &self.dependent.namespace) =>
             {
@@ -648,8 +652,9 @@ impl ReleaseAttempt {
                 step
             }
             step @ Step::Done(Outcome::Retry(_) | Outcome::RetryAfter(..)) => step,
-            // Remove only this owner. The solid owner may have been deleted since the check, so the releases for other
-            // orphaning owners must check again.
+            // The check found an existing owner that keeps the dependent alive, but that owner may have been deleted
+            // since. So remove only the reference to this attempt's owner. The release for each other orphaning owner
+            // must do its own check.
             Step::Done(_) if attempt.has_solid_owner() => {
                 self.start_patch(state, OrphaningOwners::only(self.owner.clone()), None)
             }

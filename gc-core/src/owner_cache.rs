@@ -135,8 +135,11 @@ impl OwnerCache {
 }
 
 impl OwnerCache {
-    /// Invalidates the entries that an observed object contradicts: its absence, and an Orphan policy that a user has
-    /// changed to Foreground or that a restore has undone. Call this before `graph` gets the observation.
+    /// Invalidates the entries that an observed object contradicts. The object is no longer cached as absent. Its
+    /// Orphan policy no longer applies if a user has changed the policy to Foreground, or if a restore has undone the
+    /// deletion.
+    ///
+    /// Call this before `graph` gets the observation.
     pub(crate) fn observe(&mut self, seen: &Observation<'_>, graph: &Graph) {
         if self.absent.is_empty() && self.orphaned.is_empty() && self.unconfirmed.is_empty() {
             return;
@@ -144,15 +147,16 @@ impl OwnerCache {
         let uid = Uid::new(seen.uid);
         self.unconfirmed.remove_uid(&uid);
         if seen.being_deleted && seen.has_foreground_finalizer && !seen.has_orphan_finalizer {
-            // Ignore a stale event from before the Orphan policy was seen.
+            // The object is in foreground deletion. This replaces the Orphan policy, unless the event is older than the
+            // version that had the Orphan policy.
             let version = number_of(seen.resource_version).unwrap_or(u64::MAX);
             for orphaned in self.orphaned.values_mut_of(&uid) {
                 orphaned.is_replaced |= orphaned.version <= version;
             }
         }
-        // An orphaning owner that loses its deletion timestamp was restored from a backup, so forget its Orphan policy.
-        // The exception is an owner that is served under two kinds: the event may just be a stale one from its second
-        // watch.
+        // If an orphaning owner no longer has a deletion timestamp, it was restored from a backup, so forget its Orphan
+        // policy. Keep the policy if the owner is served under two kinds. Such an owner has two watches, and this event
+        // may come from the one that lags behind.
         if !seen.being_deleted
             && self.orphaned.contains_uid(&uid)
             && self.orphaned.get_in_any_version(&seen.coordinate()).is_some()
@@ -165,9 +169,9 @@ impl OwnerCache {
         }
     }
 
-    /// Clears the caches after a restore from a backup (S7), except `orphaned`, which can only prevent deletions. Its
-    /// entries lose their resourceVersions and policy changes, which the restore may have rolled back, unless only an
-    /// aggregated API was restored.
+    /// Clears the caches after a restore from a backup (S7). `orphaned` is kept, because its entries can only prevent
+    /// deletions. Unless only an aggregated API was restored, the `version` and `is_replaced` of each entry are reset,
+    /// because the restore may have rolled them back.
     pub(crate) fn begin_epoch(&mut self, is_aggregated: bool) {
         self.absent.clear();
         self.waiting.clear();

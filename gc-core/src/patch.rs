@@ -137,9 +137,10 @@ fn edit_one(index: usize, edit: Edit) -> String {
 }
 
 /// Uses the graph to create a patch that removes the dependent's references to `owners`. `version` is an optional
-/// resourceVersion precondition; a JSON patch also fails if the references' indexes have changed. Returns `None` if the
-/// dependent must be read first, because the graph lacks the reference to the releasing owner, or there are too many
-/// references to remove.
+/// resourceVersion precondition. Even without it, a JSON patch fails if the references have moved within the list.
+///
+/// Returns `None` if the dependent must be read first: either the graph lacks the reference to `owners.releasing`, or
+/// there are too many references to remove.
 pub(crate) fn remove_owners(
     state: &State,
     target: &Target,
@@ -181,7 +182,8 @@ pub(crate) fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &s
         places.map(|(i, _)| json!({"op": "remove", "path": format!("/metadata/finalizers/{i}")}).to_string());
     let mut operations: Vec<String> = removals.rev().take(EDITS_MAX + 1).collect();
     if EDITS_MAX < operations.len() {
-        // A tenant can repeat a finalizer more often than a patch can have operations.
+        // Replace the whole list. A tenant can add the same finalizer so many times that removing each copy would
+        // exceed the server's limit on patch operations.
         let others: Vec<&String> = live.finalizers.iter().filter(|held| *held != finalizer).collect();
         operations =
             vec![json!({"op": "replace", "path": "/metadata/finalizers", "value": others}).to_string()];

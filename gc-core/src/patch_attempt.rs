@@ -176,7 +176,7 @@ impl PatchAttempt {
         let is_edited = live.owner_references.iter().any(|reference| self.edit(reference).is_some());
         match self.change {
             Change::RemoveFinalizer(finalizer) => {
-                // Leave the finalizer alone unless the object is being deleted.
+                // If the object is not being deleted, skip the patch as if the finalizer were already removed.
                 let is_removed = !live.has_finalizer(finalizer) || !live.being_deleted;
                 is_removed.then_some(Why::FinalizerRemoved(finalizer))
             }

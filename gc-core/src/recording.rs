@@ -62,7 +62,7 @@ pub enum Entry {
     Start(Box<Start>),
     /// An object that was in the graph at the start of the file.
     Object { source: SourceId, api_version: String, kind: String, has_two_kinds: bool, meta: ObjectMeta },
-    /// An owner that was in the graph without being observed; see [`gc_graph::Graph::unobserved`].
+    /// A virtual or absent owner that was in the graph at the start of the file; see [`gc_graph::Graph::unobserved`].
     Unobserved(Unobserved),
     /// [`GraphBuilder::handle_event`]
     Watch { monitor: MonitorId, received_at: Duration, event: WatchEvent<MetaBatch> },
@@ -269,7 +269,8 @@ pub struct Replay {
     terminations: HashMap<Uid, namespaces::Termination>,
     /// The time of the current line.
     now: Duration,
-    /// Until this time, the caches may lack the results of an attempt that could not be replayed.
+    /// Until this time, a decision that differs from the recording counts as `unknown`. An attempt could not be
+    /// replayed, so the caches may lack its results.
     unknown_until: Duration,
     story: Vec<String>,
 }

@@ -145,8 +145,8 @@ impl Reply {
     pub fn from_error(target: &Target, error: &Error) -> Reply {
         let status = match error {
             Error::Status(status) => status,
-            // A resource that cannot be watched may have no stored objects, so a retry would not help. For example, a
-            // ComponentStatus never has a UID.
+            // A resource that cannot be watched may compute its objects instead of storing them. Such objects may never
+            // be decodable, so a retry would not help. For example, a ComponentStatus never has a UID.
             Error::Decode { .. } if !target.resource.can_watch => return Reply::Refused(error.to_string()),
             _ => return Reply::Failed(error.to_string()),
         };
@@ -190,9 +190,9 @@ impl Reply {
         self
     }
 
-    /// Turns a reply whose object has no UID into an error. Otherwise the UID mismatch would count as proof that the
-    /// requested object is absent (D16). Such replies come from a proxy, or from an aggregated API server that sets no
-    /// UIDs.
+    /// Turns a reply whose object has no UID into an error. Otherwise the empty UID would differ from the expected one,
+    /// which would count as proof that the requested object is absent (D16). Such replies come from a proxy, or from an
+    /// aggregated API server that sets no UIDs.
     pub(crate) fn require_uid(reply: Option<Reply>) -> Option<Reply> {
         match reply {
             Some(Reply::Object(live) | Reply::Malformed(live)) if live.uid.is_empty() => {

@@ -135,7 +135,8 @@ impl State {
         self.owners.absent_len()
     }
 
-    /// How often a read found no object, but a second read had to confirm the absence (D16).
+    /// The number of reads that did not find an object, but did not count as proof of its absence because a second read
+    /// was still required (D16).
     pub fn absence_unconfirmed_total(&self) -> u64 {
         self.absence_unconfirmed_total
     }
@@ -156,9 +157,9 @@ impl State {
         owners.take(max).map(|owner| owner.coordinate()).collect()
     }
 
-    /// Returns up to `max` owners that were deleted with the Orphan policy and have waited for at least ten seconds.
-    /// Each owner is returned only once. Call this regularly, because it also forgets waiting owners that have left the
-    /// graph.
+    /// Returns up to `max` owners that were deleted with the Orphan policy and have waited at least ten seconds for a
+    /// kind that cannot be listed. Each owner is returned only once. Call this regularly, because it also forgets
+    /// waiting owners that have left the graph.
     pub fn take_long_waits(&mut self, max: usize) -> Vec<Coordinate> {
         self.watches.retain_owners(&self.graph);
         let long = self.watches.take_long_waits(max);
@@ -211,7 +212,8 @@ impl State {
         for reference in seen.owner_references {
             let owner = Uid::new(reference.uid);
             match self.graph.get(&owner) {
-                // Requeue the owner: its attempt may have finished already, although the graph still has the finalizer.
+                // The graph still shows the finalizer `orphan`, but the owner's attempt may have finished already.
+                // Requeue the owner, so that a new attempt releases this dependent.
                 Some(node) if node.is_orphaning() && ["", seen.namespace].contains(&node.namespace()) => {
                     effects.push(Effect::AttemptToOrphan(owner));
                 }
@@ -223,7 +225,8 @@ impl State {
         }
     }
 
-    /// Whether the dependents of this owner were orphaned, but the owner is still being deleted.
+    /// Whether this owner was deleted with the Orphan policy and has lost the finalizer `orphan`, but is still
+    /// terminating.
     pub(crate) fn was_orphaned(&self, owner: &Node<'_>) -> bool {
         owner.is_being_deleted() && !owner.is_orphaning() && self.owners.is_uid_orphaned(&owner.uid())
     }
@@ -290,8 +293,8 @@ impl State {
         self.watches.begin(source, resource, self.clock.now());
     }
 
-    /// Records that a watch is open. It is not caught up yet, because the server first sends the changes that it
-    /// missed.
+    /// Records that a watch is open. The watch is not caught up yet, because the server first sends the changes that
+    /// happened before the watch was opened.
     pub fn open_watch(&mut self, source: SourceId) {
         self.watches.open(source, self.clock.now());
     }
@@ -304,8 +307,8 @@ impl State {
         self.prune_groups();
     }
 
-    /// Applies a change of the graph, and updates the owner cache from its effects. `since` is the time of the proof
-    /// for owners that the change proves absent.
+    /// Applies a change of the graph, and updates the owner cache from its effects. If the change proves that an owner
+    /// is absent, `since` is stored as the time of that proof.
     pub(crate) fn change(
         &mut self,
         since: Duration,
@@ -329,8 +332,9 @@ impl State {
         for absent in effects.extract_if(first.., |effect| matches!(effect, Effect::Absent(_))) {
             if let Effect::Absent(owner) = absent {
                 let is_namespaced = self.kinds.is_namespaced(&owner.api_version, &owner.kind);
-                // Do not cache a namespaced owner without a namespace, which comes from a cluster-scoped dependent. The
-                // same reference may be valid for dependents in a namespace.
+                // If a cluster-scoped dependent refers to an owner of a namespaced kind, `owner` has no namespace. Do
+                // not cache such an owner as absent, because the same reference may be valid for dependents in a
+                // namespace.
                 let is_possible = is_namespaced != Some(true) || !owner.namespace.is_empty();
                 if is_possible {
                     self.owners.record_absent(*owner, since);
@@ -379,8 +383,8 @@ impl State {
     }
 
     /// Begins a new epoch, because the server was restored from a backup and may hold deleted objects again (S7).
-    /// Earlier evidence becomes invalid, and running attempts end with a retry. The caller must list the restored
-    /// resources again, and after a restore of kube-apiserver must run no attempt until then.
+    /// Earlier evidence becomes invalid, and running attempts end with a retry. The caller must relist the restored
+    /// resources. If kube-apiserver was restored, no attempt may run until these lists are complete.
     ///
     /// If only an aggregated API was restored, `group` is its API group. The graph then keeps its proofs of absence for
     /// owners in other groups: if their kind is no longer served, nothing else could prove that they are gone.
@@ -408,8 +412,9 @@ impl State {
         true
     }
 
-    /// The outcome of an attempt whose read found no object. If the graph still has the object, its watch gets time to
-    /// report the deletion. A wrong 404 could otherwise leave a finalizer in place or get dependents deleted (D16).
+    /// The outcome of an attempt whose read found no object. If the graph still has the object, a later read must
+    /// confirm the absence, which gives the watch time to report the deletion. A wrong 404 could otherwise leave a
+    /// finalizer in place or get dependents deleted (D16).
     pub(crate) fn gone(&mut self, coordinate: &Coordinate, target: &Target, evidence: Evidence) -> Outcome {
         if self.graph.get(&coordinate.uid).is_none() {
             return Outcome::Forget(Why::Gone);
@@ -418,7 +423,8 @@ impl State {
             let reason = format!("a read did not find {target}, but no watch has shown its deletion");
             return Outcome::RetryAfter(CONFIRM_DELAY, reason);
         }
-        // Stop tracking the object as waiting for watches, because no later attempt would remove the entry.
+        // The object may be registered as waiting for watches to catch up. Remove that entry now, because no later
+        // attempt would do so.
         self.watches.forget(&coordinate.uid);
         Outcome::Found(Finding::Absent(coordinate.clone(), evidence))
     }

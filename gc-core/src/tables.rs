@@ -1,12 +1,12 @@
-//! Keeps the hash tables of caches at a constant size (R12).
+//! Keeps the hash tables of caches from growing while their number of entries stays the same (R12).
 
 use std::hash::Hash;
 
 use hashbrown::HashMap;
 
-/// Shrinks a table, but leaves room for 25% more entries, so that rehashing is rare. Call this after each change.
-/// Otherwise the tombstones of removed entries make a table that is more than half full double in size, even if its
-/// length stays the same.
+/// Shrinks a table, but leaves room for 25% more entries, so that rehashing is rare. Call this after each change,
+/// because removed entries leave tombstones. If a table is more than half full, the tombstones would make it double in
+/// size, even with a constant number of entries.
 pub(crate) fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
     table.shrink_to(table.len() + table.len() / 4);
 }

@@ -101,8 +101,8 @@ impl Terminating {
 }
 
 impl State {
-    /// Groups terminating objects by finalizer, and omits those that are known to have waited for less than a minute.
-    /// The group with the longest wait comes first.
+    /// Groups terminating objects by finalizer. Omits objects that are known to have waited for less than a minute. The
+    /// group with the longest wait comes first.
     pub fn holders(&self, now: Duration) -> Vec<Holder> {
         let mut waiting: BTreeMap<&str, Vec<(Duration, Node<'_>)>> = BTreeMap::new();
         for (uid, deletion) in &self.terminating.objects {

@@ -17,8 +17,8 @@ pub enum Class {
     #[serde(rename = "inForegroundDeletion")]
     Waiting,
     /// The owner is being deleted, or was deleted, with the Orphan policy. The dependent is kept and its reference is
-    /// removed, even if a watch reports the dependent only after the owner's other dependents were orphaned
-    /// (kubernetes/kubernetes#131307).
+    /// removed. This also applies to a dependent that a watch reports late, after the owner's other dependents were
+    /// orphaned (kubernetes/kubernetes#131307).
     #[serde(rename = "orphaned")]
     Orphaned,
 }

@@ -1,5 +1,5 @@
-//! Virtual deletes (G9): applies workers' findings to the graph. Dependents may refer to one owner UID by several
-//! coordinates (apiVersion, kind, namespace and name), which are checked in turn.
+//! Virtual deletes (G9): removes an object from the graph when a worker finds that it does not exist. Dependents may
+//! refer to one owner UID by several coordinates (apiVersion, kind, namespace and name), which are checked in turn.
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use gc_graph::{Coordinate, Effect, Graph, Node, Uid};
 
 use crate::{Finding, State};
 
-/// The maximum number of coordinates that one call of `choose_coordinate` skips because they are cached as absent. The
-/// limit is rarely reached: an owner has only one coordinate unless some references are wrong.
+/// The maximum number of coordinates that one call of `choose_coordinate` skips because the cache says that the owner
+/// is absent there. The limit is rarely reached: an owner has only one coordinate unless some references are wrong.
 const ABSENT_SKIPPED_MAX: usize = 64;
 
 impl State {
@@ -33,13 +33,13 @@ impl State {
         }
     }
 
-    /// Moves a virtual node to the next coordinate after `last` that needs a read, wrapping around (G9). It skips
-    /// absent coordinates and impossible ones, which no object can have (D6), so that the node is not retried for ever
-    /// (D17).
+    /// Chooses the coordinate at which a virtual node (an owner known only from references) is read next: the first one
+    /// after `last`, wrapping around (G9). Skips coordinates where the owner is known to be absent, and impossible
+    /// ones, which no object can have (D6). Otherwise the node would be retried for ever (D17).
     ///
-    /// If all coordinates are absent, the node is deleted. If some are impossible and the rest are absent, the node
-    /// stays at an impossible one. A valid reference that is added later then differs from the node, which triggers a
-    /// check.
+    /// If the owner is absent at all coordinates, the node is deleted. If all coordinates are skipped but some are
+    /// impossible, the node keeps an impossible one. Any valid reference that is added later then differs from the
+    /// node's coordinate, and so triggers a check.
     fn choose_coordinate(&mut self, last: &Coordinate, effects: &mut Vec<Effect>) {
         let node = self.graph.get(&last.uid).into_iter();
         let mut coordinates: Vec<Coordinate> = node.flat_map(Node::coordinates).collect();
@@ -74,7 +74,8 @@ impl State {
         }
     }
 
-    /// Whether any reference to the virtual node `uid` has a readable coordinate that is not known to be absent.
+    /// Whether the owner `uid` is still worth a GET at any of the coordinates by which dependents refer to it. Such a
+    /// coordinate is valid, its kind is served, and the owner is not already known to be absent there.
     pub(crate) fn has_readable_coordinate(&self, uid: &Uid) -> bool {
         let mut coordinates = self.graph.get(uid).into_iter().flat_map(Node::coordinates);
         coordinates.any(|it| self.target(&it).is_some() && self.absent_since_anywhere(&it).is_none())

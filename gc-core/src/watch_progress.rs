@@ -43,7 +43,8 @@ const CHECK_AGAIN_MAX: Duration = Duration::from_secs(30);
 /// seconds) plus the time to reconnect.
 const FOREGROUND_WAIT_MAX: Duration = Duration::from_secs(45);
 /// If listing a resource namespace by namespace (S11) takes longer than this, owners in foreground deletion stop
-/// waiting for the resource. Otherwise each level of a cascade could wait three times as long as the list takes.
+/// waiting for the resource. Otherwise each level of a cascade could wait for the current list, an equally long pause,
+/// and the next list.
 const LIST_BY_NAMESPACE_MAX: Duration = Duration::from_secs(5);
 /// An owner that was deleted with the Orphan policy gets a warning after it has waited this long.
 const LONG_WAIT: Duration = Duration::from_secs(10);
@@ -58,8 +59,8 @@ pub struct WatchProgress {
     missing_kinds: Vec<String>,
     /// The resource that most recently could not be listed in a search for dependents.
     failed_kind: Option<String>,
-    /// The waiting owners. Their number is limited only by the size of the graph: a tenant could exhaust a fixed limit,
-    /// and an owner without an entry would never time out.
+    /// The waiting owners. Their number is bounded only by the size of the graph. With a fixed limit, one tenant could
+    /// fill the map, and an owner that did not fit would never time out.
     owners: HashMap<Uid, Waiting>,
 }
 
@@ -84,7 +85,8 @@ struct Watch {
 struct ListByNamespace {
     began_at: Duration,
     listed: BTreeSet<String>,
-    /// The namespaces that the previous list covered, but this one did not. Owners in them wait for one more list.
+    /// The namespaces that could be listed the previous time, but not this time. Owners in these namespaces wait for
+    /// one more list.
     newly_failed: BTreeSet<String>,
 }
 
@@ -101,7 +103,8 @@ struct Open {
 struct Waiting {
     /// When the owner was first checked. It was deleted before this time.
     since: Duration,
-    /// How long the owner has waited. Time after `check_again_at` does not count, so a pause cannot cause a timeout.
+    /// How long the owner has waited. If a check comes later than `check_again_at`, the extra time does not count. So
+    /// the owner cannot time out merely because collection was paused.
     waited: Duration,
     checked_at: Duration,
     check_again_at: Duration,
@@ -133,8 +136,8 @@ impl WatchProgress {
         self.watches.get(&source).map(|watch| &watch.resource)
     }
 
-    /// All watched resources. The resource that most recently failed a search for dependents comes first: if it fails
-    /// again, the others need not be listed.
+    /// All watched resources, in the order in which a search for dependents lists them. The resource whose list failed
+    /// most recently comes first: if it fails again, the others need not be listed.
     pub(crate) fn resources(&self) -> Vec<Arc<ApiResource>> {
         let has_failed = |resource: &ApiResource| self.failed_kind == Some(resource.to_string());
         let mut resources: Vec<_> =
@@ -177,7 +180,7 @@ impl WatchProgress {
     }
 
     /// Records that a resource was listed namespace by namespace (S11), and returns when that list began. Such a list
-    /// counts as progress only for owners in foreground deletion.
+    /// does not make the watch caught up, but it can end the wait of an owner in foreground deletion.
     pub(crate) fn end_list_by_namespace(
         &mut self,
         source: SourceId,
@@ -215,7 +218,8 @@ impl WatchProgress {
         }
     }
 
-    /// Advances the watch to the arrival time of an event or bookmark, unless it may still be replaying.
+    /// Marks the watch as caught up to `received_at`, when an event or bookmark arrived. Does nothing if the watch has
+    /// just opened, because it may still be replaying missed events.
     pub(crate) fn advance(&mut self, source: SourceId, received_at: Duration) {
         if let Some(watch) = self.watches.get_mut(&source)
             && watch.open.is_some_and(|open| open.since + REPLAYED_WITHIN <= received_at)
@@ -243,8 +247,8 @@ impl WatchProgress {
         }
     }
 
-    /// Whether it is certain that `group` has no expected kind that is missing from discovery (D7). This is not certain
-    /// while the watch of CRDs or APIServices is behind.
+    /// Whether discovery has returned every kind that CRDs and APIServices define in `group` (D7). If so, no other kind
+    /// exists in this group. False while the watch of CRDs or APIServices is not caught up.
     pub(crate) fn is_undefined(&self, group: &str, now: Duration) -> bool {
         let mut defining = self.watches.values().filter(|watch| Defines::of(&watch.resource).is_some());
         defining.all(|watch| watch.behind(now, now).is_none())
@@ -302,8 +306,8 @@ impl WatchProgress {
             wait = Some(Wait { delay: waiting.delay(CHECK_AGAIN), reason });
             self.failed_kind = Some(resource.to_string());
         }
-        // If the owner need not wait now, its entry in `owners` is still kept, so that a later failure does not restart
-        // its timeout.
+        // If there is no wait, return without removing the owner from `owners`. Otherwise a later failure would restart
+        // the owner's timeout.
         let wait = wait.filter(|_| limit.is_none_or(|limit| waiting.waited < limit))?;
         self.remember(owner, waiting, &wait);
         Some(wait)
@@ -362,7 +366,8 @@ impl WatchProgress {
         shrink(&mut self.owners);
     }
 
-    /// The names of up to five kinds that orphaning owners wait for, followed by "N more" if there are others.
+    /// The names of up to five kinds that block the orphaning of dependents, followed by "N more" if there are others.
+    /// Empty if no owner that was deleted with the Orphan policy is waiting.
     pub fn waited_for(&self) -> Vec<String> {
         if self.orphaning_len() == 0 {
             return Vec::new();
@@ -408,7 +413,8 @@ impl Waiting {
         min.max((self.waited / 8).min(CHECK_AGAIN_MAX))
     }
 
-    /// Computes the wait for `kinds`, each paired with the time until it may be caught up. `None` if `kinds` is empty.
+    /// Returns a `Wait` until all of `kinds` may be caught up, or `None` if `kinds` is empty. Each entry is the name of
+    /// a kind and the delay until that kind should be checked again.
     fn wait_for(&self, kinds: &[(String, Duration)]) -> Option<Wait> {
         // Choose the first name alphabetically, so that the message is stable.
         let (first, _) = kinds.iter().min()?;
@@ -439,8 +445,8 @@ impl Watch {
         let Some(open) = self.open.take() else { return };
         let is_replayed = open.since + REPLAYED_WITHIN <= now;
         if is_replayed {
-            // A failed connection may have been dead for a long time. So a failure advances the watch only to the time
-            // when it opened, unless an event has already advanced it further.
+            // A failed connection may have been dead for a long time. So after a failure, the watch counts as caught up
+            // only to the time when it opened, or to a later event that it delivered.
             self.catch_up(if is_normal { now.saturating_sub(REPLAYED_WITHIN) } else { open.since });
         }
         self.ended_at = (is_normal && (is_replayed || open.continues)).then_some(now);

@@ -185,8 +185,8 @@ fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
     assert_eq!(breaker.broken_len(ms(1_041)), 0);
 }
 
-/// The retries of the hostile namespace are spread over ten seconds. Requests for another namespace must not wait
-/// behind them, unless that namespace's own request hangs.
+/// The hostile namespace has so many retries that they are scheduled up to ten seconds ahead. Requests for another
+/// namespace must not wait behind these retries, unless a request for that other namespace hangs too.
 #[test]
 fn f2_failing_namespace_does_not_postpone_others() {
     let (mut breaker, hostile) = (CircuitBreaker::new(WORKERS), resource("pods"));
@@ -373,7 +373,8 @@ fn f2_free_place_goes_to_the_waiting_namespace() {
     answer(&mut breaker, &tenant, ms(0), ms(3));
     let admissions = [&tenant, &second, &first].map(|it| breaker.admit(it, ms(3)));
     assert_eq!(admissions, [Admission::Wait, Admission::Wait, Admission::Send]);
-    // `second` does not call `admit` again, so it loses its turn after 200 ms.
+    // The next free slot is reserved for `second`. The reservation expires after 200 ms, because `second` does not call
+    // `admit` again.
     answer(&mut breaker, &tenant, ms(0), ms(4));
     assert_eq!(breaker.admit(&tenant, ms(202)), Admission::Wait);
     assert_eq!(breaker.admit(&tenant, ms(203)), Admission::Send);

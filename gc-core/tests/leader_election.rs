@@ -39,7 +39,7 @@ impl Server {
     }
 }
 
-/// Leader electors that are run in turn against a server without latency.
+/// Several leader electors, which the test runs one after another, and a server that responds instantly.
 struct Cluster {
     server: Server,
     instances: Vec<LeaderElector>,

@@ -44,7 +44,7 @@ enum Entry {
 impl Backlog {
     /// Starts the writer thread, named `thread`. Nothing joins it, because a blocked write cannot be interrupted.
     ///
-    /// `write` gets zero or more whole lines. Dropped lines are counted in `lost`.
+    /// The thread calls `write` with zero or more complete lines at a time. Dropped lines are counted in `lost`.
     ///
     /// # Errors
     ///

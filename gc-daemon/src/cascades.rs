@@ -17,7 +17,8 @@ pub const LARGE: [usize; 3] = [100, 1_000, 10_000];
 /// The maximum number of resources that a message lists. Those with the most objects come first.
 const NAMED_RESOURCES_MAX: usize = 10;
 
-/// The display name of a held cascade: an owner, several owners of a kind, or all restored objects of a namespace.
+/// Names the cause of a held cascade, for messages. The cause is one deleted owner, several owners of one kind that
+/// were deleted together, or objects that were restored without their owners.
 pub fn name(cascade: &HeldCascade) -> String {
     match (&cascade.cause, cascade.namespace.as_str()) {
         (CascadeCause::Owner(owner), _) => owner.to_string(),
@@ -27,8 +28,8 @@ pub fn name(cascade: &HeldCascade) -> String {
     }
 }
 
-/// The kubectl command that releases a cascade. `None` if there is no Lease, or if the cascade's key has characters
-/// that are unsafe in a shell.
+/// The kubectl command that releases a held cascade. `None` if there is no Lease, or if the command would contain
+/// characters that are unsafe in a shell.
 pub fn release_command(cascade: &HeldCascade, lease: Option<&Coordinate>) -> Option<String> {
     let (release, Coordinate { namespace, name, .. }) = (cascade.release()?, lease?);
     Some(format!("kubectl -n {namespace} annotate lease {name} --overwrite {RELEASE_ANNOTATION}={release}"))

@@ -38,8 +38,8 @@ const WORKERS_STOP_WITHIN: Duration = Duration::from_secs(3);
 /// The deadline for all threads to end, measured from the start of the shutdown. The rest of
 /// [`STOP_WITHIN`](crate::daemon::STOP_WITHIN) is needed to release the Lease and to flush the files.
 pub(crate) const THREADS_STOP_WITHIN: Duration = Duration::from_millis(3_400);
-/// A controller's watch counts as broken after failing for this long, which tolerates an API server restart. If the
-/// garbage collector is disabled, a broken watch makes the daemon unready.
+/// A controller's watch counts as broken once it has been failing for this long. The delay leaves time for an API
+/// server restart. A broken watch makes the daemon unready, but only if the garbage collector is disabled.
 const FAILING_MAX: Duration = Duration::from_secs(60);
 
 /// Tracks whether the watch of a TTL controller or of the namespace controller works.

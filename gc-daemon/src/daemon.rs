@@ -35,8 +35,9 @@ const IN_FLIGHT_PER_WORKER: usize = 2;
 
 /// The timeout for releasing the Lease at shutdown.
 const RELEASE_WITHIN: Duration = Duration::from_millis(500);
-/// How long the main thread waits for [`daemon`] after a signal. Flushing the log afterwards takes up to 0.3 s, and the
-/// process must exit within 5 s (R6) even if a thread hangs, for example on an unresponsive file system.
+/// How long the main thread waits for [`daemon`] to return after a signal. The process must exit within 5 s (R6), even
+/// if a thread hangs, for example on an unresponsive file system. The rest of the 5 s is for flushing the log, which
+/// takes up to 0.3 s.
 pub const STOP_WITHIN: Duration = Duration::from_millis(4_600);
 // Even if a thread hangs, there must be time to release the Lease, and to flush the journal and the recording.
 const _: () = assert!(

@@ -67,7 +67,8 @@ impl DeletionLog {
     fn log_summary(&self, journal: &SharedJournal, age_min: Duration) {
         let Some(summary) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
         info!("{summary}");
-        // A summary can be late, because `tick` runs only about once per second. So look back 2 s further.
+        // Log the largest cascades of the period that the summary covers. That period can be a little longer than
+        // `SUMMARY_EVERY`, because `tick` runs only about once per second.
         let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
         for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CAUSES_MAX) {
             info!("{objects} objects are gone so far because of the deletion of {owner}");

@@ -22,11 +22,11 @@ const PAUSE_PER_DISCOVERY: u32 = 4;
 /// A request from the event loop to the discovery thread.
 #[derive(Debug)]
 pub enum Question {
-    /// Which resources are served? This runs the next discovery earlier than scheduled.
+    /// Run the next discovery earlier than scheduled.
     Discovery(DiscoveryTrigger),
-    /// Does the server serve the resource of the CustomResourceDefinition with this name?
+    /// Read the CustomResourceDefinition with this name, and report whether its resource is served.
     Definition(ApiResource, String),
-    /// Which APIServices are served by an aggregated API server?
+    /// List the APIServices, and report which of them are served by an aggregated API server.
     ApiServices(ApiResource),
 }
 
@@ -140,7 +140,7 @@ impl Definition {
     }
 }
 
-/// Returns the name of each APIService, and whether it refers to a Service.
+/// Returns the name of each APIService, and whether it is served by an aggregated API server (has `spec.service`).
 pub fn list_api_services(client: &Client, api_services: &ApiResource) -> Result<Vec<(String, bool)>, Error> {
     let fields = Fields::new([["spec", "service"]]).map_err(|error| Error::Invalid {
         request: format!("GET {}", api_services.path("", "")),

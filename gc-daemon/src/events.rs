@@ -31,8 +31,9 @@ const QUEUE_MAX: usize = 1_000;
 const WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of different events on one object within [`WINDOW`], as in client-go.
 const PER_OBJECT_MAX: usize = 25;
-/// The maximum number of objects whose events are remembered, as in client-go. At the limit the oldest object is
-/// evicted, so that one tenant cannot suppress the events of all others.
+/// The maximum number of objects whose recent events are remembered for deduplication, as in client-go. At the limit,
+/// the oldest entry is evicted. If events on new objects were dropped instead, one tenant could suppress the events of
+/// all others.
 const OBJECTS_MAX: usize = 4_096;
 /// The delays before the first and the second retry, if posting an event fails with a temporary error.
 const RETRY_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(10)];
@@ -168,8 +169,8 @@ fn post_all(
                     other => other.to_string(),
                 };
                 dropped.inc();
-                // A tenant can make the events of many objects fail. The warning omits the object's name, so that the
-                // logger can suppress the repeats.
+                // A tenant can cause this failure for many objects. The warning omits the object's name, so that the
+                // lines are identical and the logger can suppress the repeats.
                 log::warn!("an event {} was not posted: {cause}", note.reason);
                 log::debug!("no event {} on {}: {error}", note.reason, note.object);
             }

@@ -168,20 +168,20 @@ pub struct Flags {
 
     /// How long an owner deleted with Orphan waits for resources that cannot be listed; 0 means no limit.
     ///
-    /// Such an owner keeps its finalizer until all resources have been listed, because each of them may contain
-    /// dependents that must stay. A warning event on the owner names the missing resources. With a limit, the owner is
-    /// deleted after this time. Its dependents in the missing resources are then deleted if gc-daemon restarts before
-    /// it can list them.
+    /// Such an owner keeps its finalizer until all resources have been listed, because any of them may contain
+    /// dependents that must stay. A warning event on the owner names the resources that cannot be listed. With a limit,
+    /// the owner is deleted after this time anyway. The risk: if gc-daemon restarts before it can list those resources,
+    /// it later deletes the dependents in them.
     #[arg(long, value_name = "DURATION", help_heading = "Garbage collection", default_value = "0", allow_negative_numbers = true, value_parser = duration)]
     pub orphan_wait_limit: Duration,
 
     /// How many objects may be deleted with one owner, such as `1000,persistentvolumeclaims=10`.
     ///
-    /// A comma-separated list: N limits all objects together, and RESOURCE=N limits one resource. If an owner has more
-    /// direct and indirect dependents, none of them is deleted until you allow it with the command in the log.
-    /// `restored=N` limits the objects per namespace whose owners were already gone when they appeared, as after a
-    /// restore from a backup. `pods=100:5%` holds a deletion only if it has more than 100 pods and more than 5% of all
-    /// pods. There is no limit by default.
+    /// A comma-separated list: N limits the total, and RESOURCE=N limits one resource. If an owner's direct and
+    /// indirect dependents exceed a limit, none of them is deleted until you run the command that gc-daemon logs.
+    /// `restored=N` is a limit per namespace for objects that appear when their owners are already gone, as after a
+    /// restore from a backup. `pods=100:5%` holds a deletion only if it affects more than 100 pods and more than 5% of
+    /// all pods. There is no limit by default.
     #[arg(
         long,
         value_name = "LIST",
@@ -195,8 +195,8 @@ pub struct Flags {
     /// Which controllers run, separated by commas; `*` means all, `-NAME` turns one off.
     ///
     /// The names are garbage-collector-controller, ttl-after-finished-controller, volcano-gc-controller and
-    /// namespace-controller. In a cluster, kube-controller-manager and Volcano already run the others, so only the
-    /// garbage collector is on by default.
+    /// namespace-controller. Only the garbage collector is on by default, because in a cluster, kube-controller-manager
+    /// and Volcano already run the other three.
     #[arg(
         long,
         value_name = "LIST",
@@ -216,14 +216,16 @@ pub struct Flags {
 
     /// The minimum time before a deleted namespace is removed; use 1s or more, even with a single API server.
     ///
-    /// Requests that have begun before the deletion still create objects in the namespace, and so does another API
-    /// server until it has seen the deletion. The contents are deleted immediately, whatever the delay.
+    /// Objects can still be created in a namespace shortly after its deletion: by requests that were already in flight,
+    /// or through another API server that has not seen the deletion yet. Only the removal of the namespace is delayed.
+    /// Its contents are deleted immediately.
     #[arg(long, value_name = "DURATION", help_heading = "Deleted namespaces", default_value = "5s", allow_negative_numbers = true, value_parser = duration)]
     pub namespace_finalize_delay: Duration,
 
     /// How many finished Jobs are processed at the same time, 1 to 1000.
     ///
-    /// For ttl-after-finished-controller: Jobs of `batch/v1`, and as many for each resource in --ttl-config.
+    /// For ttl-after-finished-controller. The number applies separately to `batch/v1` Jobs and to each resource in
+    /// --ttl-config.
     #[arg(long, value_name = "N", help_heading = "Finished Jobs", default_value = "5", allow_negative_numbers = true, value_parser = workers)]
     pub concurrent_ttl_after_finished_syncs: usize,
 
@@ -252,7 +254,7 @@ pub struct Flags {
     )]
     pub ttl_allowed_resources: Vec<String>,
 
-    /// Print all Jobs with their phase, finish time and TTL, and when they are deleted, and exit.
+    /// Print each Job's phase, finish time, TTL and expected deletion time, then exit.
     ///
     /// This changes nothing, and it works with any cluster.
     #[arg(long, help_heading = "Finished Jobs")]
@@ -273,8 +275,9 @@ pub struct Flags {
 
     /// Whether several instances elect a leader: true or false.
     ///
-    /// Only the leader deletes objects. Another instance takes over when the leader stops, or after a crash when its
-    /// Lease has expired. Set it to false for a single instance with an API server for tests.
+    /// Only the leader deletes objects. Another instance takes over when the leader stops. If the leader crashes, the
+    /// other instance first waits for the Lease to expire. Set this flag to false if you run a single instance against
+    /// a test API server.
     #[arg(
         long,
         value_name = "BOOL",
@@ -292,7 +295,7 @@ pub struct Flags {
     #[arg(long, help_heading = "Operation")]
     pub dry_run: bool,
 
-    /// How long after the last renewal by the leader another instance takes over.
+    /// How long the Lease must go without renewal before another instance takes over.
     #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "15s", allow_negative_numbers = true, value_parser = duration)]
     pub leader_elect_lease_duration: Duration,
 
@@ -326,10 +329,10 @@ pub struct Flags {
     )]
     pub metrics_bind_address: MetricsBindAddress,
 
-    /// The port for the same pages over HTTPS, for probes and Prometheus; 0 turns it off.
+    /// The HTTPS port for metrics, health checks and debug pages; 0 turns it off.
     ///
-    /// Anyone can read the health checks on this port. Every other page needs a token, and the API server must allow
-    /// the token's user to get the page's path.
+    /// Use this port for probes and Prometheus. Anyone can read the health checks on it. Every other page needs a
+    /// token, and the API server must allow the token's user to get the page's path.
     #[arg(long, value_name = "PORT", help_heading = "Operation", default_value = "0", allow_negative_numbers = true, value_parser = port)]
     pub secure_port: u16,
 
@@ -787,9 +790,9 @@ impl Controller {
 /// One entry of `--controllers`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ControllerChoice {
-    /// `None` means `*`.
+    /// The controller that the entry names. `None` for the entry `*`.
     pub controller: Option<Controller>,
-    /// False for `-NAME`.
+    /// False if the entry turns the controller off, as in `-NAME`.
     pub runs: bool,
 }
 
@@ -997,8 +1000,8 @@ mod tests {
         Flags::from_args(std::iter::once("gc-daemon").chain(words))
     }
 
-    /// Checks a table of `arguments: error` rows. If an error begins by repeating the arguments, that prefix is
-    /// omitted.
+    /// Checks a table of `arguments: error` rows. Many errors begin by repeating the arguments, and the table omits
+    /// that part of the error.
     #[track_caller]
     fn check_errors(table: &Expect) {
         crate::script::check_table(table, |line| {

@@ -351,7 +351,8 @@ mod tests {
             {
                 health.set_kind_listed(&kind(name), listed);
             }
-            // This leaves one of two kinds unlisted. The daemon stays ready unless more than half are unlisted.
+            // Two kinds remain, and one of them is not listed. The daemon stays ready, because that is not more than
+            // half.
             health.forget_kind("jobs.batch");
         };
         check(

@@ -46,7 +46,7 @@ impl SharedJournal {
         self.start
     }
 
-    /// Also writes all later entries to a file.
+    /// From now on, writes each new entry to the file `path` as well as to memory.
     ///
     /// # Errors
     ///
@@ -139,8 +139,8 @@ impl SharedJournal {
         journal.summary(self.now())
     }
 
-    /// The number of seconds since a direct or indirect dependent of `target` was last removed. The contents of a
-    /// namespace and the objects of a CRD count too.
+    /// The number of seconds since a direct or indirect dependent of `target` was last removed. If `target` is a
+    /// namespace or a CRD, the objects in that namespace or of that kind count as dependents.
     pub fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
         let journal = lock(&self.journal).clone();
         journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
@@ -189,8 +189,8 @@ impl SharedJournal {
         let mut found = lock(&self.journal).find(&query);
         let is_own_deletion =
             |record: &Record| matches!(record.action, ActionName::Delete | ActionName::WouldDelete);
-        // If no match in memory is a DELETE by gc-daemon, search the file too. That entry may have been evicted from
-        // memory, or written before a restart.
+        // If none of the entries found in memory is a deletion by gc-daemon, search the file too. The entry for the
+        // deletion may have been evicted from memory, or written before a restart.
         if let Some(file) = self.file.get()
             && !found.iter().any(is_own_deletion)
         {

@@ -194,7 +194,8 @@ mod tests {
         let path = dir.0.join("journal");
         let lost = Arc::<AtomicU64>::default();
         for number in 0..9 {
-            // Each line fills a file. A new `Rotating` simulates a restart.
+            // The size limit fits only one line, so each further line rotates the file. Creating a new `Rotating`
+            // simulates a restart.
             let mut file = Rotating::new(path.clone(), 3, lost.clone());
             file.write_lines(format!("{number}\n").as_bytes());
         }

@@ -73,8 +73,8 @@ impl WatchLag {
         let Some(delete) = pending.get_mut(uid) else { return };
         match delete.stage {
             Stage::Sent if is_accepted => delete.stage = Stage::Answered(now),
-            // The entry belongs to an earlier DELETE of the same object, because the table was full when this DELETE
-            // was sent. Keep measuring the earlier DELETE.
+            // This DELETE was not tracked, because `pending` was full when it was sent. The entry belongs to an earlier
+            // DELETE of the same object, so keep measuring that one.
             Stage::Answered(_) if is_accepted => {}
             Stage::Observed if is_accepted => {
                 self.seconds.observe(0.0);

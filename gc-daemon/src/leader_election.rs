@@ -36,7 +36,7 @@ pub struct Leadership {
 struct State {
     /// When this instance's leadership expires. `None` if it is not the leader.
     leader_until: Option<Duration>,
-    /// See [`LeaderElector::known_until`].
+    /// Until this time, this instance may assume that there is a leader; see [`LeaderElector::known_until`].
     known_until: Option<Duration>,
     /// The identity of the leader, or empty if no leader is known.
     holder: String,
@@ -135,8 +135,8 @@ impl Leadership {
         client.annotation(RELEASE_ANNOTATION).clone_into(&mut state.releases);
         client.annotation(HELD_ANNOTATION).clone_into(&mut state.held);
         if state.leader_until.is_none() {
-            // This instance is not the leader. Discard its unsaved held cascades, because the next leader may change
-            // them.
+            // Only the leader may save the list of held cascades. Discard the pending list, because the next leader may
+            // change which cascades are held.
             state.held_to_save = None;
         }
         self.changed.notify_all();
@@ -336,8 +336,8 @@ impl LeaseClient {
 
     fn body(&self, lease: &Lease, held: Option<&str>) -> String {
         let mut object = self.with_spec(lease);
-        // Without a new value, write the last one seen, so that the annotation survives if the Lease is deleted and
-        // recreated.
+        // If there is no new list of held cascades, write the annotation as it was last seen. This restores the
+        // annotation if the Lease was deleted and is being recreated.
         let held = held.unwrap_or(self.annotation(HELD_ANNOTATION));
         let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
         match held {

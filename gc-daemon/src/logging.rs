@@ -251,8 +251,9 @@ struct Repeat {
 }
 
 impl Repeats {
-    /// Records a line, and returns the lines to print, each with its number of suppressed repeats. These are the new
-    /// line, unless it is a repeat, and any expired or evicted lines that have unreported repeats.
+    /// Records a line, and returns the lines to print, each with its number of suppressed repeats. The new line is
+    /// returned unless it is a repeat. An earlier line is returned if it has unreported repeats and has just expired or
+    /// been evicted.
     fn seen(&mut self, key: Key, now: Instant) -> Vec<(Key, u64)> {
         let is_over = |key: &Key, repeat: &mut Repeat| {
             let window = if key.level < Level::Info { REPEAT_WINDOW } else { INFO_REPEAT_WINDOW };

@@ -75,13 +75,14 @@ pub struct Sources {
     pub failures: Arc<Failures>,
 }
 
-/// Creates a queue with client-go's rate limits for controllers, and the given maximum back-off. The maximum does not
-/// apply to the token bucket, or a tenant could raise its rate of retries by creating more failing objects (F2).
+/// Creates a queue with client-go's rate limits for controllers: an exponential back-off per object, and a token bucket
+/// for the whole queue. `back_off_max` caps only the back-off. If it also capped the bucket's delay, a tenant could get
+/// more retries per second by creating more failing objects (F2).
 fn queue(back_off_max: Duration) -> Queue<Uid> {
     let back_off = Limit::Exponential { base: Duration::from_millis(5), max: back_off_max };
     let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
-    // A watch event can requeue an object before its back-off ends. Tenants can cause such events, so an early retry
-    // must not lengthen the back-off (F2).
+    // A watch event can requeue an object before its back-off ends. Such an early retry must not lengthen the back-off,
+    // or a tenant could delay the object by causing many events (F2).
     Queue::new(Config { rate_limiter: RateLimiter::new(limit).ignoring_early_retries(), ..Config::default() })
 }
 
@@ -124,8 +125,8 @@ pub struct Metrics {
     /// The metrics of the TTL controllers.
     pub ttl: TtlMetrics,
     registry: Registry,
-    /// Counts discoveries that failed or returned no resources. Also counts each kind that is not listed or watched
-    /// when garbage collection starts or resumes.
+    /// Counts discoveries that failed or returned no resources. When garbage collection starts or resumes, the counter
+    /// also increases by the number of kinds that have not been listed or are not being watched.
     pub sync_errors: Counter,
     requests: Family<Labels<2>, Counter>,
     request_duration: Family<Labels<1>, Histogram>,

@@ -32,7 +32,7 @@ pub fn raise_limit() {
         }
         match setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit }) {
             Ok(()) => return debug!("the limit on open files is now {wanted}"),
-            // macOS refuses the first value, so warn only if the fallback fails too.
+            // macOS refuses `WANTED`, so warn only if the lower `WANTED_ON_MACOS` fails too.
             Err(_) if WANTED_ON_MACOS < wanted => {}
             Err(error) => warn!("cannot raise the limit on open files to {wanted}: {error}"),
         }

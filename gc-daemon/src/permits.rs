@@ -90,7 +90,8 @@ impl Permits {
         if is_contended { self.request_ended.notify_all() } else { self.request_ended.notify_one() }
     }
 
-    /// Returns a reply that postpones an item, because another worker's read of the item's owner is taking too long.
+    /// Returns a reply that makes the attempt retry later. Call this if the attempt needs an owner, and another
+    /// worker's read of that owner is taking too long. `resource` is the owner's resource.
     pub fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
         let now = self.start.elapsed();
         let (delay, should_warn) = lock(&self.breaker).postpone(resource, now);
@@ -157,7 +158,7 @@ mod tests {
         let permits = Permits::new(2);
         permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
         let first = permits.acquire(&delete).unwrap();
-        // A newer request is answered, so the circuit breaker does not trip, however long `first` is in flight.
+        // Complete a newer request, so that the circuit breaker does not trip while `first` stays in flight.
         permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
         let second = permits.acquire(&delete).unwrap();
         assert!(matches!(permits.acquire(&delete), Err(Reply::Failed(_))));

@@ -27,7 +27,8 @@ const LARGE_EVENTS_MAX: usize = 4;
 /// The maximum number of listed objects in a batch. Waking the event loop for each object would cost more than decoding
 /// the object. Larger batches need more memory and are not faster.
 const BATCH_OBJECTS_MAX: usize = 128;
-/// A batch is also sent once it reaches this size, because a single object can have megabytes of owner references.
+/// A batch is sent once it reaches this size, even if it has few objects. A single object can have megabytes of owner
+/// references.
 const BATCH_BYTES: usize = 64 << 10;
 /// A batch above this size counts as large. Only a batch with an unusually large object can reach it.
 const LARGE_BYTES: usize = 2 * BATCH_BYTES;
@@ -38,8 +39,8 @@ const SPARE_BATCHES_MAX: usize = 4;
 /// An event on its way from a watch to the event loop.
 #[derive(Debug)]
 pub struct Received {
-    /// When the reader decoded the event, or the first object of a batch. For the later objects of a batch this time is
-    /// too early, which is safe: they only count as stale sooner (S7).
+    /// When the reader decoded the event. A batch has the time of its first object. This is safe: the other objects
+    /// look older than they are, so they only count as stale sooner (S7).
     pub at: Instant,
     /// The watch that produced the event.
     pub monitor: MonitorId,
@@ -108,7 +109,8 @@ impl Readers {
         (Readers { client, sender, large_events, stops, threads, max, last_start_error, spares }, events)
     }
 
-    /// Starts a reader, and ends the previous reader of the same source. Returns whether the new one could be started.
+    /// Starts a reader for `resource`, and stops the previous reader of that resource. Returns whether the new reader
+    /// could be started.
     pub fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
         self.threads.retain(|thread| !thread.is_finished());
         self.end(id);
@@ -118,8 +120,8 @@ impl Readers {
         is_started
     }
 
-    /// Returns a message if some of the `served` kinds have no reader for lack of threads or file descriptors. The
-    /// event loop tries to start the missing readers again after each discovery.
+    /// Returns a message if some kinds have no reader for lack of threads or file descriptors. `served` is the total
+    /// number of served kinds. The event loop tries to start the missing readers again after each discovery.
     pub fn shortage(&self, served: usize) -> Option<String> {
         let count = self.stops.values().filter(|stop| stop.is_none()).count();
         (0 < count).then(|| format!("{count} of {served} kinds are not watched: {}", self.last_start_error))
@@ -152,8 +154,8 @@ impl Readers {
 
     /// Starts the thread of a reader, and returns its stop channel.
     fn spawn(&mut self, resource: &ApiResource, id: MonitorId) -> Result<Sender<()>, String> {
-        // A stopped reader counts towards the limit until its thread exits, because it keeps its connection open until
-        // its next event.
+        // A reader that was told to stop keeps its connection open until the next event arrives. It therefore counts
+        // towards the limit until its thread exits.
         if self.max <= self.threads.len() {
             return Err(open_files::too_few(open_files::limit()));
         }
@@ -208,14 +210,15 @@ impl Watch {
 struct EventSender {
     /// The bounded channel to the event loop. It fills up if events arrive faster than they are applied to the graph.
     sender: Sender<Received>,
-    /// A semaphore that holds one message for each queued large event. An object may have megabytes of metadata, so a
-    /// limit on the total number of events would not be enough (F3).
+    /// Limits the number of queued large events: this channel is used as a semaphore, with one message per event. An
+    /// object may have megabytes of metadata, so a limit on the total number of events would not be enough (F3).
     large: Sender<()>,
     changes: Arc<GraphChanges>,
 }
 
 impl EventSender {
-    /// Blocks while a channel is full. This applies backpressure to watches that are faster than the graph (S5).
+    /// Sends an event, and blocks while too many events or too many large events are queued. This applies backpressure
+    /// to watches that are faster than the event loop (S5).
     fn send(&self, received: Received) -> ControlFlow<()> {
         self.changes.sent.fetch_add(received.count() as u64, Ordering::Relaxed);
         let is_stopping =

@@ -11,17 +11,19 @@ use hashbrown::{HashMap, HashSet};
 
 use crate::threads::lock;
 
-/// The spacing between the retries after [`Reads::try_begin`] has failed. A read usually takes less time than this.
+/// If [`Reads::try_begin`] fails, the attempt is retried later. Retries in the same namespace are scheduled this far
+/// apart, which is usually enough for one read.
 const READ_RETRY_STEP: Duration = Duration::from_millis(10);
-/// The maximum number of namespaces in `Reads::postponed`. A full map is cleared, which only makes retries earlier.
+/// The maximum number of namespaces in `Reads::postponed`. The map is cleared when it is full. This is harmless: some
+/// retries just happen earlier.
 const POSTPONED_NAMESPACES_MAX: usize = 1_000;
 /// The minimum retry delay for an attempt that gets no slot in `LongAttempts`.
 const LONG_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
 /// A namespace loses its place in `Running::waiting` if its retry is overdue by this long. The retry may never come,
 /// for example if the waiting object has been deleted.
 const RETRY_LATE_MAX: Duration = Duration::from_secs(3);
-/// The spacing between retries of postponed long attempts. Each retry scans all owner references of its object, of
-/// which there may be tens of thousands.
+/// The retries of postponed long attempts are scheduled this far apart, to save CPU time. Each retry scans all owner
+/// references of an object, which may have tens of thousands.
 const LONG_ATTEMPT_STEP: Duration = Duration::from_millis(10);
 
 /// The reads that are in flight, at most one per worker.
@@ -29,7 +31,8 @@ const LONG_ATTEMPT_STEP: Duration = Duration::from_millis(10);
 pub struct Reads {
     in_flight: Mutex<Vec<(Target, Instant)>>,
     one_ended: Condvar,
-    /// The retries of each namespace are spread separately, so that one tenant cannot delay the others (F2).
+    /// The retry schedule of each namespace. The schedules are separate, so that one tenant's retries cannot delay
+    /// those of other tenants (F2).
     postponed: Mutex<HashMap<String, Postponed>>,
 }
 
@@ -79,7 +82,8 @@ impl Reads {
         in_flight.iter().all(|(read, _)| read != target).then(|| self.register(&mut in_flight, target))
     }
 
-    /// The retry delay after [`Reads::try_begin`] has failed. `now` is the time since any fixed moment.
+    /// Schedules a retry after [`Reads::try_begin`] has returned `None`, and returns the delay. `now` is measured from
+    /// an arbitrary starting point.
     pub fn postpone(&self, namespace: &str, now: Duration) -> Duration {
         let mut postponed = lock(&self.postponed);
         if POSTPONED_NAMESPACES_MAX <= postponed.len() {
@@ -134,7 +138,7 @@ impl LongAttempts {
         LongAttempts { running: Mutex::default(), max: (workers / 4).max(1) }
     }
 
-    /// Whether `flow` has a slot.
+    /// Whether a long attempt is running for `flow`, which identifies a namespace.
     pub fn is_running(&self, flow: u64) -> bool {
         lock(&self.running).flows.contains(&flow)
     }
@@ -165,13 +169,13 @@ impl LongAttempts {
             flows.push(flow);
             return Ok(LongAttempt { attempts: self, flow });
         }
-        // Retry one item of each waiting namespace after the minimum delay, so that a free slot is taken soon. The
-        // retries of its other items are spread out.
+        // One object of each waiting namespace is retried after the minimum delay, so that a free slot is taken soon.
+        // The namespace's other objects get longer, staggered delays.
         match waiting.get_mut(place) {
             Some((_, at)) if now < *at => return postpone(),
             Some((_, at)) => *at = retry_at,
-            // No attempt is running, so all slots are reserved for waiting namespaces. Add no further reservation, or
-            // namespaces that never retry could keep the slots idle for ever.
+            // All slots are idle, but reserved for waiting namespaces. Do not add this namespace to the waiting list.
+            // Otherwise, a series of namespaces that never retry could keep the slots idle forever.
             None if flows.is_empty() => {}
             None => waiting.push((flow, retry_at)),
         }
@@ -209,7 +213,7 @@ impl ThreadShares {
 }
 
 impl ThreadShare<'_> {
-    /// How many of `threads` this attempt may use now, but at least one.
+    /// This attempt's current share of a total of `threads` threads. The result is at least 1.
     pub fn thread_limit(&self, threads: usize) -> usize {
         let flows = lock(&self.shares.flows);
         let namespaces = HashSet::<&u64>::from_iter(flows.iter()).len();

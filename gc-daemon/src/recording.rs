@@ -23,12 +23,12 @@ use crate::threads;
 
 /// The maximum total size of the queued lines. It is enough for the initial lists of 200,000 objects.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
-/// A file is rotated when the lines after its snapshot take more bytes than both this limit and the snapshot itself.
-/// The snapshot is therefore at most half of a full file.
+/// The size limit of a file, not counting the snapshot at its start. If the snapshot is larger than this, the
+/// snapshot's size is the limit instead. The snapshot is therefore at most half of a full file.
 const FILE_BYTES_MAX: usize = 64 << 20;
-/// The number of newest files that are always kept. Older files are deleted once the total size exceeds that of
-/// `2 * FILES_MIN` full files. With a limit on the number alone, a few restarts would evict the history, because each
-/// restart begins a new file.
+/// This many of the newest files are always kept. Older files are kept too, while the total size is within
+/// `2 * FILES_MIN * FILE_BYTES_MAX`. Each restart begins a new file, so keeping only a fixed number of files would lose
+/// the history after a few restarts.
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
@@ -139,7 +139,7 @@ fn size_of(entry: &Entry) -> usize {
     match entry {
         Entry::Watch { event, .. } => ENTRY_BYTES + event.objects().map_or(0, |objects| objects.bytes()),
         Entry::Step(step) => {
-            // Include the object in the estimate, because it can have 100,000 owner references and finalizers.
+            // Count the object in the reply too, because it can have 100,000 owner references and finalizers.
             let live = match &step.reply {
                 Some(Reply::Object(live) | Reply::Malformed(live)) => Some(live),
                 _ => None,
@@ -165,7 +165,8 @@ fn write_all(messages: &Receiver<Message>, mut files: Files, progress: &Progress
                     let (path, pause) = (path.display(), copied_in.as_millis());
                     info!("recording to {path}; deletions have waited {pause} ms for a copy of the graph");
                 });
-                // Clear `is_full` first, so that `needs_file` does not see its stale value and rotate again.
+                // Clear `is_full` before `is_beginning`. Otherwise `needs_file` could report that the new file is full,
+                // and cause another rotation.
                 progress.is_full.store(false, Ordering::Release);
                 progress.is_beginning.store(false, Ordering::Release);
                 begun
@@ -185,8 +186,8 @@ fn write_all(messages: &Receiver<Message>, mut files: Files, progress: &Progress
             return;
         }
         progress.is_full.store(files.is_full(), Ordering::Relaxed);
-        // Files are not rotated during a list, so an endless list could fill the disk. To prevent that, stop recording
-        // until the next rotation once the file has reached twice its size limit.
+        // Files are not rotated while a resource is being listed, so an endless list could fill the disk. If the file
+        // exceeds twice its size limit, stop recording until the next rotation.
         if files.is_overfull() {
             progress.is_recording.store(false, Ordering::Relaxed);
         }
@@ -215,8 +216,9 @@ struct Files {
     directory: PathBuf,
     bytes_max: usize,
     file: Option<BufWriter<File>>,
-    /// The size of the open file's snapshot. `bytes` is the size of the lines after the snapshot.
+    /// The size of the snapshot at the start of the open file.
     start_bytes: usize,
+    /// The size of the lines after the snapshot.
     bytes: usize,
 }
 

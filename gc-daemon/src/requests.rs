@@ -61,8 +61,8 @@ pub fn send(
     (reply, end)
 }
 
-/// Classifies a response for the circuit breaker. A 4xx status other than 429 counts as answered. Otherwise a tenant
-/// could trip the breaker for a whole kind with objects that cannot be read or deleted (F1).
+/// Classifies a response for the circuit breaker. A 4xx status other than 429 does not count as a failure. If it did, a
+/// tenant could trip the breaker for a whole kind by creating objects that cannot be read or deleted (F1).
 pub fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
     match (error, reply) {
         (_, Reply::TooManyRequests { retry_after, .. }) => RequestEnd::Busy(*retry_after),

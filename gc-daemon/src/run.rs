@@ -50,7 +50,8 @@ const TICK: Duration = Duration::from_secs(1);
 /// How long a watch must keep failing before a warning is logged. The delay avoids warnings after an API server
 /// restart, when all watches fail briefly.
 const UNWATCHED_WARNING_AFTER: Duration = Duration::from_secs(60);
-/// Each tick reports at most this many blocked Orphan deletions, and as many cascades held by `--cascade-limit`.
+/// The maximum number of blocked Orphan deletions that are reported per tick. The same limit applies separately to the
+/// cascades that `--cascade-limit` holds. Later ticks report the rest.
 const REPORTED_WAITS_MAX: usize = 20;
 /// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
 /// resource stops responding, the spare workers still serve the other resources (F1).
@@ -68,8 +69,8 @@ const NAMED_KINDS_MAX: usize = 20;
 enum Event {
     /// A watch has sent an event.
     Watch(Received),
-    /// A worker has found that an object does not exist, or that it cannot be read at the coordinate in an owner
-    /// reference.
+    /// A worker has found that an object does not exist, or that an owner reference cannot be resolved because it is
+    /// invalid or its kind is not served.
     Finding(Finding),
     /// The discovery thread has answered.
     Answer(Entry),
@@ -189,9 +190,9 @@ struct Loop<'a> {
     lease_monitor: Option<MonitorId>,
     /// Only the leader adds effects to the queues. A standby discards them.
     is_leader: bool,
-    /// Resource names, grouped by the flag that contains them, that still have to be checked against discovery.
+    /// Flags that name resources, each with its list of names. The names still have to be checked against discovery.
     unchecked_names: Vec<(&'static str, Vec<String>)>,
-    /// The warnings, not logged yet, about the resources in `unchecked_names` that are not served.
+    /// Pending warnings, one for each resource in `unchecked_names` that the API server does not serve.
     unserved: Vec<String>,
     /// The effects and notices that have not been applied yet. The buffer is reused for all events.
     output: Output,
@@ -604,8 +605,8 @@ impl Loop<'_> {
             return;
         }
         self.inherit_cascades();
-        // Only the leader acts on approvals. A former leader still rechecks its held cascades, to drop any that the new
-        // leader has completed.
+        // Only the leader resumes approved cascades. A former leader still rechecks its held cascades, to drop any that
+        // the new leader has completed.
         let releases = if self.is_leader { self.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
         if state.has_cascades_to_recheck() || !releases.is_empty() {
@@ -702,7 +703,8 @@ impl Loop<'_> {
         others.extend(self.readers.stop());
         self.context.end_stop(workers, others);
         let leadership = &self.context.leadership;
-        // Do not overwrite the previous leader's held cascades in the Lease if this instance has not loaded them yet.
+        // Save the held cascades in the Lease, unless it still has cascades from the previous leader that this instance
+        // has not loaded. Saving would overwrite those.
         if leadership.inherited_cascades().is_empty() {
             leadership.save_cascades(cascades::to_annotation(&self.shared.state().cascades_to_save()));
         }

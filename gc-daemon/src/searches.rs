@@ -27,39 +27,41 @@ use crate::workers::in_parallel;
 
 /// The number of kinds that a search lists in parallel. Each list needs a thread and a connection.
 const LISTS_IN_PARALLEL: usize = 4;
-/// The maximum number of running searches that started less than `COUNTS_FOR` ago. More searches would only compete for
-/// the server's capacity. Repeated searches have their own limit, `REPEATED_MAX`.
+/// Limits how many searches start at about the same time, because more would only compete for the server's capacity. A
+/// running search counts towards this limit only during its first `STARTED_COUNTS_FOR`. Repeated searches have their
+/// own limit, `REPEATED_MAX`.
 const STARTED_MAX: usize = 8;
 /// How long a running search counts towards `STARTED_MAX`.
-const COUNTS_FOR: Duration = Duration::from_secs(1);
+const STARTED_COUNTS_FOR: Duration = Duration::from_secs(1);
 /// The maximum number of running searches, however long ago they started. Each takes [`LISTS_IN_PARALLEL`] threads.
 const SEARCHES_MAX: usize = 32;
 /// A search counts as repeated if its namespace was searched within this time.
 const REPEATED_WITHIN: Duration = Duration::from_secs(30);
-/// The maximum number of running repeated searches that started less than [`REPEATED_COUNTS_FOR`] ago. Each search
-/// lists every kind, so a tenant that keeps triggering searches in many namespaces could overload the API server.
+/// Limits how many repeated searches start at about the same time. Each search lists every kind, so a tenant that keeps
+/// triggering searches in many namespaces could overload the API server.
 const REPEATED_MAX: usize = 2;
+/// How long a running search counts towards `REPEATED_MAX`.
 const REPEATED_COUNTS_FOR: Duration = Duration::from_secs(5);
 /// The maximum number of owners in a search.
 const OWNERS_MAX: usize = 1_000;
 /// The memory limit for the attempts that wait for one search. A limit on their number is not enough, because an owner
 /// can have many long finalizers.
 const ATTEMPT_BYTES_MAX: usize = 1 << 20;
-/// An attempt that takes more memory than this is large. All large attempts together are limited to about
-/// [`LARGE_BYTES_MAX`], so that a tenant with many namespaces cannot exhaust the memory (F3). A typical attempt takes
-/// less than a kilobyte.
+/// An attempt counts as large if it takes more memory than this. A typical attempt takes less than a kilobyte.
 const LARGE_ATTEMPT_BYTES: usize = 1 << 16;
+/// The approximate memory limit for all large attempts together, so that a tenant with many namespaces cannot exhaust
+/// the memory (F3).
 const LARGE_BYTES_MAX: usize = 16 << 20;
 /// The maximum number of dependents that a search returns; the next search finds the rest. Each owner's first dependent
 /// is returned even beyond this limit.
 const DEPENDENTS_MAX: usize = 10_000;
-/// Each full block of this size in a dependent's name counts as one more dependent towards `DEPENDENTS_MAX`, because
-/// the result has a copy of the name for each owner (F3).
+/// A long name counts extra towards `DEPENDENTS_MAX`: a dependent counts as `1 + name.len() / NAME_BYTES_PER_DEPENDENT`
+/// dependents. This limits memory, because the result has a copy of the name for each owner (F3).
 const NAME_BYTES_PER_DEPENDENT: usize = 256;
 
-/// A search result expires after this time, but only if no worker has taken an owner from the queue for as long, for
-/// example after a change of leader. Without that condition, every result could expire while its owner waits in a long
-/// queue, and no owner would ever finish.
+/// How long a search result is kept if the workers have stopped taking owners, for example after a change of leader.
+/// Results do not expire if a worker has taken any owner from the queue within this time. Otherwise, with a long queue,
+/// every result could expire before it is used, and no owner would ever finish.
 const RESULT_VALID_FOR: Duration = Duration::from_secs(30);
 /// A search result counts as large if it has dependents, or if its attempt takes more memory than this; see
 /// `Schedule::large_results`.
@@ -90,8 +92,8 @@ struct Schedule {
     /// The pending search of each namespace, oldest first.
     next: VecDeque<Search>,
     running: Vec<RunningSearch>,
-    /// The start of each namespace's last search, if it was within `REPEATED_WITHIN`. Namespaces that are not in this
-    /// map have priority, so that one tenant's repeated searches cannot starve them (F2).
+    /// When the last search started, for each namespace that was searched within `REPEATED_WITHIN`. All other
+    /// namespaces have priority, so that one tenant's repeated searches cannot starve them (F2).
     recent: HashMap<String, Instant>,
     /// The owners with a large result that no worker has taken yet, by namespace. No search starts in a namespace while
     /// it is in this map, so large results cannot pile up (F3).
@@ -192,7 +194,7 @@ impl Schedule {
             };
             self.running.iter().filter(is_counted).count()
         };
-        let may_start = started(false, COUNTS_FOR) < STARTED_MAX;
+        let may_start = started(false, STARTED_COUNTS_FOR) < STARTED_MAX;
         let may_repeat = started(true, REPEATED_COUNTS_FOR) < REPEATED_MAX;
         let can_start = |Search { namespace, .. }: &Search| {
             let is_allowed = if self.recent.contains_key(namespace) { may_repeat } else { may_start };
@@ -342,8 +344,8 @@ fn list_all(searches: &Searches, search: &Search) -> Found {
     found
 }
 
-/// Lists `resource`, and adds each dependent to its owner's entry in `found`. The `usize` in `found` is how much of
-/// `DEPENDENTS_MAX` is left.
+/// Lists `resource`, and adds each dependent to its owner's entry in `found`. The `usize` in `found` is the number of
+/// dependents that may still be added before `DEPENDENTS_MAX` is reached.
 fn list_one(
     searches: &Searches,
     namespace: &str,
@@ -512,7 +514,7 @@ mod tests {
         }
         join(&mut schedule, "other", "other");
         assert!(schedule.start(now).is_none());
-        assert_eq!(schedule.start(now + COUNTS_FOR).unwrap().namespace, "other");
+        assert_eq!(schedule.start(now + STARTED_COUNTS_FOR).unwrap().namespace, "other");
     }
 
     #[test]
@@ -527,7 +529,7 @@ mod tests {
         for namespace in &hostile {
             join(&mut schedule, namespace, namespace);
         }
-        let later = now + COUNTS_FOR;
+        let later = now + STARTED_COUNTS_FOR;
         let repeated: Vec<Search> = std::iter::from_fn(|| schedule.start(later)).collect();
         assert_eq!(repeated.len(), REPEATED_MAX);
         join(&mut schedule, "other", "other");

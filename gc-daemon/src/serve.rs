@@ -40,8 +40,8 @@ use certificate::Certificate;
 const CONNECTIONS_MAX: usize = 16;
 /// The connection limit of the secure port, which other machines can reach.
 pub const SECURE_CONNECTIONS_MAX: usize = 64;
-/// When the plain port is at its connection limit, evictions are spaced out so that a new client has about this long to
-/// send its request.
+/// Roughly how long a new client of the plain port has to send its request before its connection can be evicted. At the
+/// connection limit, the server pauses before each eviction to allow this time.
 const REQUEST_WITHIN: Duration = Duration::from_millis(250);
 /// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
 /// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
@@ -220,8 +220,8 @@ impl Connection {
     }
 }
 
-/// Picks the connection to evict: the oldest connection of the client with the most connections. Connections with
-/// `has_slot` are neither counted nor picked.
+/// Picks the connection to evict: the oldest connection of the client with the most connections. Ignores connections
+/// that are being served a page (`has_slot`).
 fn oldest_of_largest_client(connections: &Connections) -> Option<(u64, &Connection)> {
     let waiting = || connections.iter().filter(|(_, it)| !it.has_slot);
     let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
@@ -264,9 +264,9 @@ impl Shared {
 
     /// Registers a new connection. At the limit, evicts another connection first.
     fn add_connection(&self, id: u64, stream: Arc<TcpStream>, client: IpAddr) {
-        // On the plain port, all clients are local and share an address, so wait briefly for a connection to close
-        // before evicting one. On the secure port, waiting would let one client fill the listen queue and lock out the
-        // kubelet.
+        // On the plain port, all clients share a loopback address, so an eviction cannot single out the client that
+        // opens too many connections. Therefore, first wait briefly for a connection to close. Do not wait on the
+        // secure port: one client could then fill the listen queue and lock out the kubelet.
         let (max, pause) = match self.security {
             Some(_) => (SECURE_CONNECTIONS_MAX, Duration::ZERO),
             None => (CONNECTIONS_MAX, REQUEST_WITHIN / CONNECTIONS_MAX as u32),
@@ -318,8 +318,8 @@ impl Shared {
         discard_unread_input(stream, start)
     }
 
-    /// Reads a request, and sends a page or a stream of server-sent events. Each event is authorized and waits for a
-    /// slot, like a new request. Between events, the connection can be evicted.
+    /// Reads a request, and sends a page or a stream of server-sent events. Before each event, the connection waits for
+    /// one of the [`PAGES_MAX`] slots and is authorized again. Between events, the connection can be evicted.
     fn serve_request(&self, id: u64, stream: &mut (impl Read + Write)) -> io::Result<()> {
         let head = match read_head(stream) {
             // Port scanners and connection pools connect without sending a request.

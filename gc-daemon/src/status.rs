@@ -32,7 +32,7 @@ pub struct Status {
     /// Who the leader is; `None` without leader election.
     pub leader: Option<String>,
     pub failing_kinds: Problems,
-    /// Kinds that objects are waiting for, because the API server does not serve them.
+    /// Kinds that the API server does not serve, and that some objects need before they can be processed.
     pub unserved_kinds: Problems,
     pub failing_objects: Problems,
     pub waiting_orphaned_owners: Problems,
@@ -75,7 +75,7 @@ pub struct QueueStatus {
     processing: usize,
     /// How long the slowest worker has been processing its object.
     longest_seconds: f64,
-    /// How long the next object of a namespace has been waiting for a worker: the maximum over all namespaces.
+    /// The longest time that an object has been waiting for a worker. Only the next object of each namespace counts.
     wait_seconds: f64,
 }
 

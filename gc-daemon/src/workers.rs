@@ -29,8 +29,9 @@ use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
 use crate::threads::{STACK_BYTES, lock};
 
-/// The number of threads that orphan dependents. The namespaces share them equally, and each batch computes its share
-/// when it starts. kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000 dependents.
+/// The number of threads that orphan dependents, divided equally among the namespaces. An attempt's share is fixed when
+/// it starts a batch of dependents. kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000
+/// dependents.
 const RELEASES_IN_PARALLEL: usize = 16;
 /// How long a worker may spend orphaning one owner's dependents while other owners wait (F2).
 const ORPHAN_TURN: Duration = Duration::from_secs(1);
@@ -38,8 +39,8 @@ const ORPHAN_TURN: Duration = Duration::from_secs(1);
 /// The check of an owner scans all references to it. An owner with many references is therefore requeued with this
 /// delay per reference, so that the scans take about 1% of the time at most.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The minimum delay for an owner with many references. If they name the owner by more coordinates than the cache of
-/// absent owners holds, the checks never end, so they must be infrequent.
+/// The minimum retry delay for an owner with many references. The references may name the owner by more coordinates
+/// than the cache of absent owners can hold. The owner is then checked endlessly, so the checks must be infrequent.
 const RECHECK_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
@@ -47,20 +48,22 @@ const DELAYED_REFERENCES_MIN: usize = 1_000;
 /// An attempt that reads more owners than this counts as long, and is limited by `LongAttempts`.
 const OWNER_READS_MAX: usize = 16;
 /// A long attempt prefetches owners in batches of this size, with [`OWNER_READERS`] threads. A proof of absence is
-/// valid for a few seconds, which is too short to read thousands of owners sequentially.
+/// valid for only a few seconds, so the first proofs would expire if thousands of owners were read one by one.
 const OWNERS_AT_ONCE: usize = 64;
 const OWNER_READERS: usize = 8;
 /// How long an attempt keeps its slot in `Shared::brief_attempts` if other namespaces wait for one. This is enough to
 /// read hundreds of ordinary owners.
 const BRIEF_TIME_MAX: Duration = Duration::from_secs(1);
-/// After more conflicts than this, a long attempt frees its slot, and a release gives way to waiting owners, because
-/// each new decision may read all owners again (F2). The first retry is cheap: it uses the cached proofs of absence.
+/// Limits the retries after conflicts, because each retry may read all owners again (F2). After more conflicts than
+/// this, a long delete attempt is requeued, and so is an orphan attempt that must yield its worker. One retry is
+/// allowed because it is cheap: it uses the cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
 /// An object with more owner references than this is large, and uses the slots in `Shared::large_attempts`. A response
 /// with such an object takes up to 15 MB (F3), and reading its owners can take minutes (F2).
 const REFERENCES_MAX: usize = 1_000;
 
-/// The retry delay for an orphaning owner if the next search for dependents in its namespace is full.
+/// The retry delay for an orphaning owner that cannot join a search for dependents, because `Searches` has reached a
+/// limit on waiting owners or their memory.
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An orphaning owner is requeued when the search for its dependents ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
@@ -68,8 +71,8 @@ const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 /// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
 
-/// Items whose objects have left the graph are removed from a queue once it is longer than `2 * graph.len() +
-/// STALE_ITEMS_KEPT`.
+/// A queue is purged of stale items, whose objects have left the graph, once its length exceeds twice the size of the
+/// graph plus this number.
 const STALE_ITEMS_KEPT: usize = 10_000;
 
 /// [`Shared::apply`] frees the caller's buffer of effects if its capacity exceeds this number.
@@ -85,7 +88,8 @@ pub struct Shared {
     /// Sends findings to the event loop, which applies them to the graph.
     findings: Sender<Finding>,
     owner_reads: Reads,
-    /// The reads of virtual items in flight: at most one per name, because many virtual nodes can share a name (F2).
+    /// The reads in flight that check whether a virtual node (an owner known only from references) exists. Many virtual
+    /// nodes can share a name, so only one read per name runs at a time (F2).
     item_reads: Reads,
     pub(crate) searches: Searches,
     /// While this is true, no worker begins an attempt.
@@ -94,7 +98,7 @@ pub struct Shared {
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
     long_attempts: LongAttempts,
-    /// Slots with a time limit. An attempt takes one if `long_attempts` is full, which can last for minutes.
+    /// Slots with a time limit. An attempt falls back to these because `long_attempts` can stay full for minutes.
     brief_attempts: LongAttempts,
     /// Separate slots for large objects, so that other long attempts do not wait for them.
     large_attempts: LongAttempts,
@@ -208,8 +212,8 @@ impl Shared {
         let state = lock(&self.sources.state);
         let namespace = |uid| {
             let node = state.graph().get(uid)?;
-            // A virtual cluster-scoped owner uses the flow of its first dependent. Any tenant can create such nodes
-            // with owner references, and their retries must not delay real cluster-scoped objects.
+            // A cluster-scoped owner that is known only from references uses the flow of its first dependent. Any
+            // tenant can make up such owners, and their retries must not delay real cluster-scoped objects.
             let is_only_named = node.is_virtual() && node.namespace().is_empty();
             Some(node.dependents().next().filter(|_| is_only_named).unwrap_or(node).namespace())
         };
@@ -227,14 +231,14 @@ impl Shared {
         self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default()
     }
 
-    /// Whether the graph has more than `REFERENCES_MAX` owner references for this object.
+    /// Whether this object has more than `REFERENCES_MAX` owner references, according to the graph.
     fn is_large(&self, object: &Uid) -> bool {
         let state = lock(&self.sources.state);
         state.graph().get(object).is_some_and(|node| node.named_owners().nth(REFERENCES_MAX).is_some())
     }
 
-    /// Drops queue items whose objects have left the graph, once they are the majority (F3). Otherwise an object whose
-    /// owner references keep changing would fill the queue with stale items.
+    /// Drops queue items whose objects have left the graph, once such items are the majority (F3). Otherwise an object
+    /// whose owner references keep changing would fill the queue with the UIDs of its former owners.
     pub fn drop_stale_items(&self) {
         for queue in [&self.sources.to_delete, &self.sources.to_orphan] {
             let state = lock(&self.sources.state);
@@ -380,7 +384,7 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Optio
                 shared.sources.failures.record(&item, attempts, Some(&reason));
                 item.retry();
             }
-            // The object may fail again, so its last error stays on the status page.
+            // Do not clear the last error from the status page: the object is only postponed, and may fail again.
             Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
             outcome => {
                 shared.sources.failures.record(&item, attempts, None);
@@ -416,7 +420,8 @@ fn settle(shared: &Shared, outcome: Outcome) {
 }
 
 fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
-    // A re-elected leader can still have queued items. They must wait until it has inherited the held cascades (R5g).
+    // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
+    // event loop has loaded the cascades that the previous leader held (R5g).
     if !shared.context.leadership.inherited_cascades().is_empty() {
         return Some(Outcome::RetryAfter(INHERIT_DELAY, "the held cascades are not known yet".into()));
     }
@@ -480,8 +485,8 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         read_ahead.clear();
         let parts = parts_to_read(attempt.needs_owner_references());
         reply = Some(match &request {
-            // Only namespaced items are limited to one read per name. With that limit on cluster-scoped items, a tenant
-            // could delay other namespaces by referring to the same name.
+            // `read_item` allows one read per name at a time. Do not use it for cluster-scoped items: a tenant could
+            // then delay other namespaces by referring to the same name.
             Request::Read(item) if attempt.reads_virtual_item() && !item.namespace.is_empty() => {
                 shared.read_item(item, parts)
             }
@@ -498,7 +503,8 @@ fn parts_to_read(needs_owner_references: bool) -> Parts<'static> {
     if needs_owner_references { Parts::Metadata } else { Parts::WithoutOwners }
 }
 
-/// Counts the reads of one attempt, and holds a slot once the attempt is long or its object is large (F2).
+/// Counts the owner reads of one attempt. Holds the attempt's slot in one of the `LongAttempts`, which it needs if it
+/// reads many owners or if its object is large (F2).
 #[derive(Default)]
 struct ReadBudget<'s> {
     owner_reads: usize,
@@ -533,7 +539,7 @@ impl<'s> ReadBudget<'s> {
         Ok(())
     }
 
-    /// Takes a slot of `long_attempts`, or of `brief_attempts` if other namespaces occupy all of the former.
+    /// Takes a slot in `long_attempts`. If other namespaces occupy all of those slots, takes one in `brief_attempts`.
     fn take_slot(&mut self, shared: &'s Shared, flow: u64) -> Result<(), Duration> {
         let now = shared.now();
         let slots = if shared.brief_attempts.is_running(flow) {
@@ -551,8 +557,8 @@ impl<'s> ReadBudget<'s> {
         Ok(())
     }
 
-    /// Exchanges a brief slot whose time is up for a long one. If there is none, and another namespace needs the brief
-    /// slot, returns the retry delay as the error.
+    /// If the attempt's slot in `brief_attempts` has expired, tries to move the attempt to `long_attempts`. Returns the
+    /// retry delay as the error if that fails and another namespace is waiting for the expired slot.
     fn extend_if_overdue(&mut self, shared: &'s Shared, uid: &Uid) -> Result<(), Duration> {
         if self.is_overdue(shared) {
             match shared.begin_long(&shared.long_attempts, uid) {
@@ -573,8 +579,8 @@ impl<'s> ReadBudget<'s> {
     }
 }
 
-/// Reads the attempt's next owners in parallel, each name once, until the attempt must give up its slot. Returns each
-/// reply with the time at which its request was sent. `Err` is the outcome with which the attempt must end.
+/// Reads the attempt's next batch of owners in parallel, and stops early if the attempt must give up its slot. Returns
+/// each reply with the time at which its request was sent. `Err` is the outcome with which the attempt must end.
 #[expect(clippy::result_large_err, reason = "a network request is slower than any copy")]
 fn prefetch<'s>(
     shared: &'s Shared,
@@ -586,7 +592,8 @@ fn prefetch<'s>(
     }
     budget.extend_if_overdue(shared, attempt.uid()).map_err(wait_for_slot)?;
     let mut owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
-    // Deduplicate without reordering, so that the deadline skips only the owners that the attempt needs last.
+    // Deduplicate without reordering. If the slot expires during the batch, the owners that remain unread are then
+    // those that the attempt needs last.
     let mut seen = HashSet::new();
     owners.retain(|owner| seen.insert(owner.clone()));
     let read = |owner: &Target| {
@@ -677,7 +684,8 @@ fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
 /// Reads an orphaning owner, or removes its finalizer. Returns the retry delay if a large owner gets no slot (F3).
 fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Reply, Duration> {
     let Request::Read(target) = request else {
-        // The request is the patch. It takes no slot, because waiting for one would discard the result of the search.
+        // This is the patch that removes the finalizer. It takes no slot: without a free slot, the attempt would be
+        // requeued and lose the result of its search for dependents.
         return Ok(shared.send(request, Reason::DependentsDone, Parts::WithoutOwners));
     };
     let _slot =

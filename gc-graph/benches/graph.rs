@@ -29,7 +29,7 @@ fn main() {
         measure("first list in random order", &empty, &random, observe("1000"));
         measure("updates", &filled, &listed, observe("1001"));
         measure("updates in random order", &filled, &random, observe("1001"));
-        // Each deletion and the following observation count as a single change.
+        // Deleting an object and observing it again counts as one change in the result.
         measure("deleted and observed again in random order", &filled, &random, |object, graph, effects| {
             object.delete(graph, effects);
             object.observe("1002", graph, effects);

@@ -72,7 +72,8 @@ pub struct Unobserved {
     pub coordinate: Coordinate,
     /// When the owner was last proved absent, or 0; see [`Graph::set_proof_time`](crate::Graph::set_proof_time).
     pub proof_time: u32,
-    /// Whether the proof that the owner is absent is still valid.
+    /// Whether the owner currently counts as absent. This can be false even if `proof_time` is set, for example after a
+    /// new dependent has referred to the owner.
     pub is_absent: bool,
     /// Whether a watch has reported the owner in the past.
     pub was_observed: bool,
@@ -208,9 +209,9 @@ impl Observation<'_> {
 pub enum Effect {
     /// Add the object to the attempt-to-delete queue.
     AttemptToDelete(Uid),
-    /// Add the object to the attempt-to-delete queue after a rate-limited delay. The object is an unobserved owner
-    /// whose next candidate coordinate must be checked (G9), or an owner with many dependents that has entered
-    /// foreground deletion again (F2).
+    /// Add the object to the attempt-to-delete queue after a rate-limited delay. This happens if an unobserved owner
+    /// must be looked up at another of the coordinates by which its dependents refer to it (G9). It also happens if an
+    /// owner with many dependents enters foreground deletion again (F2).
     AttemptToDeleteRateLimited(Uid),
     /// Add the object to the attempt-to-orphan queue.
     AttemptToOrphan(Uid),

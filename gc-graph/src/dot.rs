@@ -10,9 +10,9 @@ use crate::store::{ABSENT, BEING_DELETED, IN_FOREGROUND_DELETION, MALFORMED, NON
 use crate::uid::Uid;
 
 impl Graph {
-    /// The graph in the DOT language, with edges from dependents to owners and without isolated nodes. Unless `around`
-    /// is empty, only the connected components of these UIDs are drawn. Absent owners are included, with the attribute
-    /// `missing`.
+    /// Draws the graph in the DOT language, with edges from dependents to owners, and omits nodes without edges. If
+    /// `around` contains UIDs, draws only the nodes that are directly or indirectly connected to them. Absent owners
+    /// are included, with the attribute `missing`.
     pub fn dot(&self, around: &[Uid]) -> String {
         let mut indexes: Vec<u32> =
             if around.is_empty() { self.store.indexes().collect() } else { self.connected(around) };

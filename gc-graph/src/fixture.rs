@@ -9,10 +9,11 @@
 //! - The kind is a short name such as `cm`, `pod` or `deploy`, or is written with group and version:
 //!   `deployment.extensions/v1beta1/d`, `secret/v1/s`. [`Fixture::run`] returns an error for an unknown short name.
 //! - `@ns` is the namespace. Without it the object is cluster-scoped.
-//! - `rv=` defaults to 1, and `source=` to a separate number for each kind. `uid=` has the same default as `#` below.
+//! - `rv=` defaults to 1, and `source=` to a separate number for each kind.
 //! - After an owner, `!` sets blockOwnerDeletion and `*` sets controller. `#` comes last and introduces the UID, which
-//!   may be empty. The default is the `uid=` of an object with the same kind and name in this text or an earlier one,
-//!   preferably in the same namespace. If there is no such object, the UID is the name.
+//!   may be empty.
+//! - An object without `uid=` or an owner without `#` gets the `uid=` of an object with the same kind and name in this
+//!   text or an earlier one, preferably in the same namespace. If there is no such object, the UID is the name.
 //! - `foreground` is short for `foregroundDeletion`, and `deleting` sets the deletion timestamp.
 //!
 //! A change is a verb, followed by an object or a kind if the verb needs one. The default verb is `observe`:

@@ -28,8 +28,8 @@ pub struct Graph {
     queued: HashSet<u32>,
 }
 
-/// The apiVersion, kind and name in the report of an invalid owner reference are truncated to this length. Few objects
-/// have longer names.
+/// The maximum length of the apiVersion, kind and name in the report of an invalid owner reference. Longer strings are
+/// truncated. Few objects have longer names.
 const REPORTED_CHARS_MAX: usize = 253;
 
 /// If an owner has more incoming references than this and enters foreground deletion a second time, its dependents are
@@ -63,8 +63,9 @@ impl Graph {
 
     /// Adds or updates an object that a list or watch has reported (G3 to G7). The effects have this order:
     ///
-    /// 1. the dependents whose owner references do not match the object, each after its report of an invalid reference
-    /// 2. the new virtual owners and the report about the object's own references, in the order of the references
+    /// 1. the dependents whose owner references do not match the object; a dependent in a wrong namespace is reported
+    ///    before it is queued
+    /// 2. the new virtual owners, and at most one report of an invalid reference, in the order of the references
     /// 3. the owners that the object no longer blocks
     /// 4. the dependents, if the object enters foreground deletion
     /// 5. the object itself
@@ -134,8 +135,8 @@ impl Graph {
         self.end_change();
     }
 
-    /// Switches a virtual node to `coordinate`, by which some of its dependents refer to it (G9). Requeues the node
-    /// with rate limiting.
+    /// Sets the coordinate at which a worker looks for a virtual node next, and requeues the node with rate limiting
+    /// (G9). `coordinate` is one of those that the dependents use in their owner references.
     pub fn choose_coordinate(&mut self, coordinate: &Coordinate, effects: &mut Vec<Effect>) {
         if let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) {
             self.store.set_coordinate(index, coordinate.typed_name(), &coordinate.namespace);
@@ -173,14 +174,14 @@ impl Graph {
         self.proof_time = proof_time;
     }
 
-    /// Discards all proofs of absence, or only the proofs for owners in the API group `group`, because the server was
-    /// restored from a backup and deleted objects may exist again (S7). Absent owners become virtual and are added to
-    /// the attempt-to-delete queue. Observed nodes lose their resourceVersion, because the server can use it again.
+    /// Discards the proofs of absence after the server was restored from a backup, because deleted objects may exist
+    /// again (S7). Absent owners become virtual. Observed nodes lose their resourceVersion, because the server may
+    /// reuse that number. If `group` is given, only the nodes of that API group change.
     ///
-    /// All other nodes whose last decision depended on a read are queued too: virtual nodes, objects whose owner
-    /// references do not match the graph, and dependents of owners in foreground deletion. The restore may have undone
-    /// a write before any watch reported it. The relist then returns the object unchanged, so no event would lead to a
-    /// new decision.
+    /// Then adds to the attempt-to-delete queue every node, in any group, for which the last decision depended on a
+    /// read from the server: virtual nodes, objects whose owner references do not match the graph, and dependents of
+    /// owners in foreground deletion. The restore may have undone a write before any watch reported it. The relist then
+    /// returns the object unchanged, so no event would lead to a new decision.
     pub fn forget_absent(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
         let indexes: Vec<u32> = self.store.indexes().collect();
         for &index in &indexes {
@@ -318,8 +319,8 @@ impl Graph {
         }
     }
 
-    /// Sets the node's flags from `seen` alone (G7), and queues the attempts that the flags require. If `check` is
-    /// true, the node is always added to the attempt-to-delete queue.
+    /// Sets the node's `METADATA_FLAGS` from `seen`, regardless of earlier observations (G7). Then queues the
+    /// attempts that these flags require. If `check` is true, the node is always added to the attempt-to-delete queue.
     fn set_deletion(&mut self, index: u32, seen: &Observation<'_>, check: bool, effects: &mut Vec<Effect>) {
         let (before, flags) = (self.store.flags(index), flags_of(seen));
         if (flags ^ before) & BEING_DELETED != 0 {
@@ -333,8 +334,8 @@ impl Graph {
         self.store.change_flags(index, METADATA_FLAGS, flags);
         let enters_foreground = flags & !before & IN_FOREGROUND_DELETION != 0;
         if enters_foreground && is_large {
-            // The owner enters foreground deletion again, and has too many dependents to queue them all. Its attempt
-            // queues those that block it, and the others are queued when the owner is gone.
+            // The owner enters foreground deletion again, and has too many dependents to queue them all. The attempt
+            // for the owner queues the blocking dependents. The other dependents are queued when the owner is gone.
             return effects.push(Effect::AttemptToDeleteRateLimited(self.store.to_uid(index)));
         }
         if enters_foreground {
@@ -453,7 +454,7 @@ impl Graph {
                 continue;
             }
             touched.push(owner);
-            // A node that owns itself is checked later, in `set_deletion`.
+            // If the node is its own owner, `set_deletion` decides later whether to queue it.
             if freed && owner != index {
                 self.queue_if_waiting(owner, effects);
             }
@@ -489,8 +490,9 @@ impl Graph {
                 // observed later must be queued too, because the order of observations must not matter.
                 check |= owner != index && self.store.is(owner, IN_FOREGROUND_DELETION);
                 check |= if known.references.contains(&(owner, self.store.edge(edge).alias())) {
-                    // The reference is unchanged, but if it does not match its owner, it needs another check. The last
-                    // attempt may have stopped at an earlier reference, which this update may have removed.
+                    // The reference is unchanged, but needs another check if it does not match its owner. The last
+                    // attempt may never have checked it, because an attempt can stop at an earlier reference in the
+                    // list. This update may have removed that earlier reference.
                     self.is_mismatched(edge)
                 } else {
                     self.needs_check(edge, &mut reported, effects)
@@ -500,9 +502,9 @@ impl Graph {
         check
     }
 
-    /// Returns the owner that a reference points to, and whether the owner has just become a virtual node (G3). That
-    /// happens if the owner is not in the graph, or if it is absent and the dependent `index` did not refer to it
-    /// before.
+    /// Returns the owner that a reference points to, and whether this call made the owner a virtual node (G3). An owner
+    /// becomes virtual if it is not in the graph yet. An absent owner becomes virtual if the dependent `index` did not
+    /// refer to it before.
     ///
     /// A reference without a UID has no owner. No object has an empty UID, and a shared node for all such references
     /// would connect unrelated objects.
@@ -516,8 +518,8 @@ impl Graph {
             Some(owner) if self.store.is(owner, ABSENT) && !known.owners.contains(&owner) => {
                 let namespace = self.store.namespaces.get(namespace).clone();
                 self.store.set_coordinate(owner, reference.typed_name(), &namespace);
-                // Unless its coordinate has changed, the node keeps its proof of absence. Other dependents need the
-                // proof if the owner's kind is no longer served.
+                // Unless its coordinate has changed, the node keeps its proof of absence. If the owner's kind is no
+                // longer served, the owner cannot be read again, and its other dependents need this proof.
                 self.store.change_flags(owner, ABSENT, VIRTUAL);
                 (owner, true)
             }
@@ -530,8 +532,8 @@ impl Graph {
         }
     }
 
-    /// Whether a worker must check a reference to an owner that is in the graph (G4). Also reports a reference to an
-    /// owner in another namespace, unless `reported` shows that one was already reported for this dependent.
+    /// Whether a worker must check a reference to an owner that is in the graph (G4). If the owner is in another
+    /// namespace, also reports the reference as invalid. The flag `reported` limits this to one report per dependent.
     fn needs_check(&mut self, edge: u32, reported: &mut bool, effects: &mut Vec<Effect>) -> bool {
         if !self.is_mismatched(edge) {
             return false;
@@ -568,8 +570,9 @@ impl Graph {
 
 /// Removal of objects that were deleted, found absent, or are no longer served.
 impl Graph {
-    /// Removes the nodes of deleted objects (G8) if `is_proved` is true, or else the nodes of a resource that is no
-    /// longer served (S2). A node with dependents outside `indexes` stays, as absent or virtual respectively.
+    /// Removes the nodes `indexes`. `is_proved` is true if the objects were deleted (G8), and false if their resource
+    /// is no longer served (S2). A node with dependents outside `indexes` stays: it becomes absent if `is_proved` is
+    /// true, and virtual otherwise.
     pub(crate) fn remove(&mut self, indexes: &[u32], is_proved: bool, effects: &mut Vec<Effect>) {
         let owners = self.remove_references(indexes);
         for &index in indexes {
@@ -627,8 +630,8 @@ impl Graph {
         is_in_reach && self.store.owner_in_reference(edge) == absent.typed_name()
     }
 
-    /// Reports that no object exists at the coordinate `absent`, and queues the dependents that refer to it. The node
-    /// stays.
+    /// Reports that no object exists at the coordinate `absent`, and queues the dependents whose references use this
+    /// coordinate. The node `index` stays in the graph.
     fn report_absent(&mut self, index: u32, absent: &Coordinate, effects: &mut Vec<Effect>) {
         let names_absent = |first: &u32| self.store.group(*first).any(|edge| self.names(edge, absent));
         let matching: Vec<u32> = self.store.dependents(index).filter(names_absent).collect();
@@ -679,7 +682,8 @@ impl Graph {
         self.source_mut(source).listing = false;
     }
 
-    /// Like [`Graph::end_list`], but only for the namespaces in which the list is complete. The list stays in progress.
+    /// Like [`Graph::end_list`], but removes nodes only in the namespaces for which `is_complete` returns true. The
+    /// list stays in progress.
     pub fn delete_unlisted(
         &mut self,
         source: SourceId,
@@ -699,9 +703,9 @@ impl Graph {
     /// Handles a resource that is no longer served (S2). This does not prove that its objects are deleted, so no node
     /// becomes absent.
     ///
-    /// Nodes with dependents of other resources become virtual, lose their owner references, and are added to the
-    /// attempt-to-delete queue, as after a restart. The other nodes are removed. In both cases, the node's owners that
-    /// are in foreground deletion are queued.
+    /// A node of this resource becomes virtual if it owns an object of another resource. It loses its owner references
+    /// and is added to the attempt-to-delete queue, as after a restart. The resource's other nodes are removed. In both
+    /// cases, the node's owners that are in foreground deletion are queued.
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         let nodes = self.nodes_of(source);
         self.remove(&nodes, false, effects);

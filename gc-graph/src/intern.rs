@@ -27,7 +27,7 @@ impl<T: Default> Interner<T> {
         &self.entries.slots[id as usize].value
     }
 
-    /// Returns the ID of the stored value for which `is` returns true. Does not change its reference count.
+    /// Returns the ID of the stored value that matches the predicate `is`. Does not change its reference count.
     pub(crate) fn find(&self, hash: impl FnOnce() -> u64, is: impl Fn(&T) -> bool) -> Option<u32> {
         let entries = &self.entries.slots;
         if let Some(entry) = entries.get(self.last as usize)
@@ -134,7 +134,8 @@ mod tests {
         interner.intern(|| text.len() as u64, |held| held == text, || text.to_owned())
     }
 
-    /// `hold` uses the length as the hash. All values here collide, so the interner must compare the values themselves.
+    /// The helper `hold` uses a string's length as its hash. All values here collide, so the interner must compare the
+    /// values themselves.
     #[test]
     fn released_values_leave_the_table() {
         let mut interner = Interner::default();

@@ -3,7 +3,8 @@
 //! # Behaviour
 //!
 //! The graph has one node for each UID. A node is *observed* if a watch has reported its object. It is *virtual* if it
-//! is known only from owner references. These are the main methods that change the graph:
+//! is known only from owner references, and *absent* if its object is proved not to exist. A *coordinate* identifies an
+//! object by apiVersion, kind, namespace, name and UID. These are the main methods that change the graph:
 //!
 //! - [`Graph::observe`]: an object was added or updated.
 //! - [`Graph::delete`]: a watch has reported the deletion of an object.
@@ -63,7 +64,7 @@
 //! of the references to it.
 //!
 //! Adding or removing a dependent takes constant time, however many dependents the owner has. Freed memory is reused.
-//! When less than half of the memory is in use, the arena is rebuilt without gaps; the amortized cost of a change is
+//! When less than half of the memory is in use, the graph is rebuilt without gaps; the amortized cost of a change is
 //! constant. Vectors grow by an eighth. After 99 % of a million objects are deleted, 2.5 MB of 110 MB remain with musl,
 //! and with glibc if `MALLOC_TRIM_THRESHOLD_=131072` is set. Otherwise glibc keeps up to 64 MB of the freed memory for
 //! later use.

@@ -43,7 +43,7 @@ pub enum OwnerState<'g> {
     Virtual(Node<'g>),
     /// The owner is known not to exist at the coordinate in the reference (D15).
     Absent,
-    /// The reference has no UID, or an object with this UID was deleted under another coordinate.
+    /// The reference has no UID, or the owner was proved absent only at a coordinate that the reference does not use.
     Unknown,
 }
 
@@ -197,8 +197,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// Whether an owner reference with `api_version`, `kind` and `name`, in a dependent in `namespace`, resolves to
-    /// this object. Only the API group of `api_version` is compared, not the version.
+    /// Whether an owner reference with `api_version`, `kind` and `name` resolves to this object. `namespace` is the
+    /// namespace of the dependent. Only the API group of `api_version` is compared, not the version.
     pub fn is_found_by(self, [api_version, kind, name]: [&str; 3], namespace: &str) -> bool {
         self.kind() == kind
             && self.graph.store.has_name(self.index, name)

@@ -28,7 +28,7 @@ pub struct BlockingChain<'g> {
 pub struct BlockingStep<'g> {
     /// The node.
     pub node: Node<'g>,
-    /// The index in `steps` of the owner that this node blocks. `None` for the stuck node.
+    /// The index in [`BlockingChain::steps`] of the owner that this node blocks. `None` for the first step.
     pub holds: Option<usize>,
     /// True if the node does not wait for any dependent, so the chain ends here. Always false for a repeated step.
     pub is_end: bool,
@@ -77,8 +77,8 @@ impl Graph {
         self.store.malformed_len
     }
 
-    /// The time at which exactly this coordinate was proved absent, as set by [`Graph::set_proof_time`] (D15). `None`
-    /// if the node is not absent, or if no owner reference has its UID any more.
+    /// The time at which exactly this coordinate was proved absent (D15); see [`Graph::set_proof_time`]. `None` if the
+    /// node is not absent. The graph keeps a proof only while an owner reference has the object's UID.
     pub fn absent_since(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, ABSENT)?;
         let is_same = self.store.is_at(index, coordinate.typed_name(), &coordinate.namespace);
@@ -124,8 +124,8 @@ impl Graph {
         self.nodes().filter(move |node| self.store.node(node.index()).kind == kind)
     }
 
-    /// The UIDs of the nodes of this group and kind, in any version, that have dependents. Includes virtual and absent
-    /// owners. Scans all nodes.
+    /// The UIDs of all owners that have this API group and kind, in any version. Includes virtual and absent owners.
+    /// Scans all nodes.
     pub fn owners_of_kind(&self, group: &str, kind: &str) -> impl Iterator<Item = Uid> {
         let owners =
             self.store.indexes().map(|index| Node::new(self, index)).filter(|it| it.has_dependents());
@@ -173,12 +173,14 @@ impl Graph {
     }
 
     /// Calls `visit` for each object in the cascading deletion of `owner`: its dependents, their dependents, and so on.
-    /// `owner` is absent or in foreground deletion. The search skips malformed objects, and objects that have another
-    /// live owner; a virtual owner does not count as live. It does not continue below an object that is being deleted
-    /// with the Orphan policy. Returns false if it stopped early, after more than `references_max` owner references.
+    /// `owner` is absent or in foreground deletion. Returns false if the search stopped early, because it had read more
+    /// than `references_max` owner references.
     ///
-    /// If the owner's `namespace` is not empty, direct dependents outside it are skipped, because their references
-    /// cannot resolve to `owner`.
+    /// The search skips malformed objects, and objects that have another live owner. A virtual owner does not count as
+    /// live. The search does not follow the dependents of an object that is being deleted with the Orphan policy.
+    ///
+    /// `namespace` is the namespace of `owner`. If it is not empty, direct dependents in other namespaces are skipped,
+    /// because their references cannot resolve to `owner`.
     pub fn cascade<'g>(
         &'g self,
         owner: &Uid,
@@ -194,8 +196,8 @@ impl Graph {
     /// Like [`Graph::cascade`], for the objects in `namespace` whose owner is proved absent and was never observed. An
     /// empty namespace means cluster-scoped objects. Scans all nodes.
     ///
-    /// `is_absent` says whether a virtual owner counts as absent. This is needed because the node of an absent owner
-    /// stays virtual while another object refers to it by a wrong coordinate.
+    /// `is_absent` says whether a virtual owner counts as absent. The graph cannot always tell: an owner that does not
+    /// exist keeps its virtual node while some object refers to it by a wrong coordinate.
     pub fn cascade_of_never_observed<'g>(
         &'g self,
         namespace: &str,
@@ -224,9 +226,9 @@ impl Graph {
         self.cascade_of(&roots, roots.iter().copied().collect(), |_| true, references_max, visit)
     }
 
-    /// Visits the objects in the cascading deletion of `roots`, which must be sorted. `is_possible` filters the direct
-    /// dependents of `roots`. The other owners count only in their own namespace, or everywhere if they have none. The
-    /// nodes in `visited` count as deleted.
+    /// Visits the objects in the cascading deletion of `roots`, which must be sorted. A direct dependent of a root is
+    /// skipped unless `is_possible` returns true for it; further down, a dependent is skipped if its owner is in
+    /// another namespace. The nodes in `visited` count as already deleted.
     fn cascade_of<'g>(
         &'g self,
         roots: &[u32],

@@ -22,7 +22,7 @@ pub(crate) const ABSENT: u16 = 1 << 1;
 pub(crate) const BEING_DELETED: u16 = 1 << 2;
 pub(crate) const IN_FOREGROUND_DELETION: u16 = 1 << 3;
 pub(crate) const ORPHANING: u16 = 1 << 4;
-/// Marks the nodes that were observed since the latest list of their watch began: in those nodes, this bit equals
+/// Tracks whether a node was seen since the latest list of its watch began. The node was seen if this bit equals
 /// `Source::parity`. Each new list flips `Source::parity`, which marks all nodes as unseen at once.
 pub(crate) const PARITY: u16 = 1 << 5;
 /// The UID is not canonical. The first eight bytes of the `uid` field hold a [`TextRef`].
@@ -68,7 +68,7 @@ pub(crate) struct NodeSlot {
 pub(crate) const CONTROLLER: u32 = 1;
 pub(crate) const BLOCKS: u32 = 1 << 1;
 const FLAG_BITS: u32 = 2;
-/// Sentinel alias ID for a reference whose kind, apiVersion and name match the owner's node.
+/// The alias ID of a reference that needs no `Alias`, because its apiVersion, kind and name match the owner's node.
 pub(crate) const NO_ALIAS: u32 = NONE >> FLAG_BITS;
 
 /// An owner reference (24 bytes).
@@ -142,7 +142,8 @@ pub(crate) struct ReferenceCounts {
 }
 
 impl ReferenceCounts {
-    /// Returns the three reference counters, each with whether it includes the given reference.
+    /// Returns the counters `references`, `blocking` and `idle`. Each is paired with a flag that says whether a
+    /// reference with the given properties counts towards it.
     fn of(&mut self, blocks: bool, is_idle: bool) -> [(&mut u32, bool); 3] {
         [(&mut self.references, true), (&mut self.blocking, blocks), (&mut self.idle, blocks && is_idle)]
     }
@@ -530,7 +531,8 @@ impl Store {
         self.node_mut(index).version = halves;
     }
 
-    /// For a virtual or absent node, this clears the proof time and undoes [`Store::set_ambiguous`].
+    /// Resets the field `version`. In a virtual or absent node, this clears the proof time and the mark that
+    /// [`Store::set_ambiguous`] sets.
     pub(crate) fn clear_version(&mut self, index: u32) {
         self.node_mut(index).version = [0; 2];
     }
@@ -583,8 +585,8 @@ impl Store {
         (node.kind, node.name) = (kind, new_name);
     }
 
-    /// Prepares the references to a node for its new name. Those that match the old name get an alias, and those that
-    /// match the new name lose their alias.
+    /// Updates the aliases of the references to a node. Call this before renaming the node. References that use the old
+    /// name get an `Alias` that preserves it, and references that use the new name lose their alias.
     fn update_aliases(&mut self, index: u32, new_name: TypedName<'_>) {
         let new = self.find_alias(new_name);
         let [api_version, kind, name] = self.typed_name(index).map(str::to_owned);
@@ -616,7 +618,7 @@ impl Store {
     }
 
     fn intern_alias(&mut self, [api_version, kind, name]: TypedName<'_>) -> u32 {
-        // An alias counts as one use of its kind, however many edges use the alias.
+        // An alias adds one to the reference count of its kind, no matter how many edges use the alias.
         let kind = self.intern_kind(api_version, kind);
         let hash = || self.hasher.hash_one((kind, name));
         let is = |held: &Alias| held.kind == kind && *held.name == *name;

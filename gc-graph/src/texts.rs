@@ -7,11 +7,11 @@ pub(crate) struct TextRef {
     pub(crate) len: u32,
 }
 
-/// Texts are allocated in units of this many bytes, so a freed block fits another text of similar length, and 32 bits
-/// can address 32 GiB.
+/// Texts are allocated in units of this many bytes. This lets a text reuse the freed block of a text of similar length,
+/// and lets a 32-bit position address 32 GiB.
 pub(crate) const UNIT: usize = 8;
-/// For blocks of up to this many units, each size has its own size class. Above that, there are eight classes per power
-/// of two, so that a block is at most an eighth too large.
+/// The number of size classes that hold exactly one block size: 1 unit, 2 units, and so on. Larger sizes are rounded up
+/// to one of eight classes per power of two, so a block is at most an eighth too large.
 const EXACT_CLASSES: usize = 32;
 /// The number of size classes. With 32-bit lengths, there are 24 powers of two above the exact classes.
 const CLASSES: usize = EXACT_CLASSES + 8 * 24;

@@ -13,13 +13,13 @@ pub(crate) const DEFAULT: u64 = 0;
 /// When only the default flow remains, `Flows::flows` shrinks to this capacity.
 const FLOWS_KEPT: usize = 64;
 
-/// The maximum number of flows that are compared to choose the next item. The comparison ends at the first flow that
-/// occupies no worker, so the limit matters only if at least this many workers are busy.
+/// The maximum number of flows that `next` compares to choose an item. `next` stops at the first flow that occupies no
+/// worker, so it reaches this limit only if at least this many workers are busy.
 const FLOWS_COMPARED_MAX: usize = 128;
 
 #[derive(Debug, Default)]
 pub(crate) struct Flows {
-    /// The first flow is [`DEFAULT`]. It is never removed, so a queue without other flows needs no lookup.
+    /// Index 0 holds the [`DEFAULT`] flow, which is never removed. Items of that flow need no lookup in `by_key`.
     flows: Vec<Flow>,
     free: Vec<u32>,
     by_key: HashMap<u64, u32>,
@@ -38,7 +38,7 @@ struct Flow {
     key: u64,
     /// The slots (indices into `WorkQueue::entries`) of the flow's ready items.
     ready: VecDeque<u32>,
-    /// How many items were removed from the front of `ready`. It wraps around.
+    /// How many items were removed from the front of `ready`. The count wraps around on overflow.
     popped: u32,
     /// Number of the flow's items in the queue, ready or not. Always 0 for the default flow, which is never removed.
     items: u32,
@@ -119,7 +119,7 @@ impl Flows {
         self.len += 1;
     }
 
-    /// Removes a ready item from its flow. The flow's last item takes its place.
+    /// Removes a ready item from its flow, and moves the flow's last item into the gap.
     pub(crate) fn remove(&mut self, flow: u32, slot: u32) {
         let Flow { ready, popped, .. } = &mut self.flows[flow as usize];
         let position = self.positions[slot as usize];
@@ -194,7 +194,8 @@ impl Flows {
         self.rebuild(|slot| keep(slot).then_some(slot));
     }
 
-    /// Moves each item to its new slot. `new_slots` is indexed by the old slots.
+    /// Updates the slots of the ready items after the queue has compacted its entries. `new_slots[old]` is the new slot
+    /// of the item that was in slot `old`.
     pub(crate) fn renumber(&mut self, new_slots: &[u32]) {
         self.rebuild(|slot| Some(new_slots[slot as usize]));
     }

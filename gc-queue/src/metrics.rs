@@ -26,8 +26,8 @@ pub struct Snapshot {
     /// Items outside the queue whose requeue count is still stored; see
     /// [`MAX_REMEMBERED_ITEMS`](crate::MAX_REMEMBERED_ITEMS).
     pub remembered: usize,
-    /// Number of adds, excluding those that were deduplicated because the item was already pending. A delayed add is
-    /// counted when it is due.
+    /// Number of adds, excluding duplicates. An add is a duplicate if the item is already ready, or will be ready when
+    /// its worker is done. A delayed add is counted when it is due.
     pub adds_total: u64,
     /// Number of adds with a delay (`add_after`, `add_rate_limited`, `reschedule_after`), even if they change nothing.
     pub retries_total: u64,
@@ -76,7 +76,7 @@ impl Histogram {
     }
 
     pub(crate) fn add(&mut self, nanos: Nanos, count: u64) {
-        // The bounds are 10^(bucket + 1) nanoseconds, inclusive: 10 belongs to bucket 0, 11 to bucket 1.
+        // Bucket `n` ends at 10^(n + 1) ns, inclusive. So 10 ns belongs to bucket 0, and 11 ns to bucket 1.
         let digits = nanos.saturating_sub(1).checked_ilog10().unwrap_or(0) as usize;
         self.counts[digits.min(Self::BOUNDS_SECONDS.len())] += count;
         self.sum_ns += u128::from(nanos) * u128::from(count);

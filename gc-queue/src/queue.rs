@@ -25,8 +25,8 @@ use crate::metrics::Snapshot;
 use crate::rate_limiter::RateLimiter;
 use crate::work_queue::{Hash32, LastStep, WorkQueue};
 
-/// The longest sleep of the timekeeper. As in client-go, this limits how late an item can be if the system's timers and
-/// its clock ever disagree.
+/// The maximum time that the timekeeper sleeps before it checks the clock again. If the system's timers drift from its
+/// clock, this limits how late an item is handed out. client-go does the same.
 const LONGEST_SLEEP: Duration = Duration::from_secs(10);
 
 /// The clock of a [`Queue`].
@@ -127,8 +127,8 @@ struct State<T> {
     waking_followers: usize,
     timekeeper: Option<Timekeeper>,
     drainers: usize,
-    /// The number of calls of `shut_down`. A drain compares this number to detect that it was interrupted. A flag would
-    /// not work, because another drain could reset it first.
+    /// How often `shut_down` was called. If this number changes during a drain, the drain was interrupted. A flag would
+    /// not work, because a new drain could reset the flag before the interrupted drain has seen it.
     shut_downs: u64,
 }
 
@@ -418,8 +418,9 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         }
         state.sleeping_followers += 1;
         state = wait(&self.shared.followers, state, None);
-        // After a spurious wake-up, this follower may decrement `waking_followers` in place of a follower that was
-        // notified. That follower then decrements `sleeping_followers`, so both counters end up correct.
+        // A follower cannot tell whether it was notified or woke spuriously. After a spurious wake-up, it may decrement
+        // `waking_followers` although the notification was for another follower. The other follower then decrements
+        // `sleeping_followers`, so both counters end up correct.
         if state.waking_followers > 0 {
             state.waking_followers -= 1;
         } else {
@@ -489,8 +490,8 @@ impl<T: Eq + Hash + Clone> State<T> {
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
         let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
         let needs_timekeeper = next.is_some() && self.timekeeper.is_none();
-        // Prefer a follower to the timekeeper. If the timekeeper took a ready item, a second thread would have to be
-        // woken to replace it.
+        // Wake a follower rather than the timekeeper. If the timekeeper took a ready item, a second thread would have
+        // to be woken to become the new timekeeper.
         if (is_ready || needs_timekeeper) && self.sleeping_followers > 0 {
             self.sleeping_followers -= 1;
             self.waking_followers += 1;

@@ -29,7 +29,8 @@ pub enum Limit {
         /// The longest delay. The calculation never overflows.
         max: Duration,
     },
-    /// One bucket of tokens for all items that use this limiter. In a queue, each flow has its own bucket.
+    /// A token bucket that is shared by all items that use this limiter. A queue copies its limiter for each flow, so
+    /// each flow has its own bucket.
     TokenBucket(TokenBucket),
     /// `fast` for the first `max_fast_attempts` requeues of an item, then `slow`.
     FastSlow {
@@ -40,7 +41,7 @@ pub enum Limit {
         /// Number of requeues with the fast delay.
         max_fast_attempts: u32,
     },
-    /// The longest delay of several limits. All of them are evaluated each time. Without limits, there is no delay.
+    /// Evaluates all of these limits, and returns the longest delay. An empty list means no delay.
     MaxOf(Vec<Limit>),
 }
 
@@ -111,8 +112,9 @@ impl RateLimiter {
         self
     }
 
-    /// Makes an item's delay grow only after the item has waited for its previous delay. By default, as in client-go,
-    /// every requeue counts: after 18 failures during a short outage, an item waits for 11 minutes.
+    /// Increases an item's back-off only when its previous delay has expired. An *early retry*, where another add has
+    /// cancelled the delay, then does not increase the back-off. By default, as in client-go, every requeue increases
+    /// it: after 18 failures during a short outage, an item waits for 11 minutes.
     ///
     /// ```
     /// use gc_queue::{RateLimiter, WorkQueue};
@@ -156,7 +158,8 @@ impl RateLimiter {
         self
     }
 
-    /// The delay for an item that was requeued `requeues` times before. Takes a token from every bucket.
+    /// The delay for an item that was requeued `requeues` times before. Takes a token from each [`TokenBucket`] of this
+    /// limiter.
     ///
     /// `now` is the time since any fixed start, which must be the same in all calls.
     pub fn when(&mut self, now: Duration, requeues: u32) -> Duration {
@@ -167,8 +170,8 @@ impl RateLimiter {
         }
     }
 
-    /// Puts back the token that a call of [`when`](Self::when) took from each bucket. Call this if the item no longer
-    /// waits for its token.
+    /// Puts back the token that a call of [`when`](Self::when) took from each bucket. Call this if the delay that
+    /// `when` returned is cancelled or not used.
     pub fn give_back(&mut self) {
         self.limit.give_back();
     }
@@ -240,7 +243,8 @@ impl Jitter {
         delay.saturating_add(to_duration(Nanos::try_from(extra).unwrap_or(Nanos::MAX)))
     }
 
-    /// One step of splitmix64. It is sufficient to spread retries, and gives the same results on every machine.
+    /// Returns the next number of the splitmix64 generator. The generator is random enough for jitter, and gives the
+    /// same numbers on every machine.
     fn next_random(&mut self) -> u64 {
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.random;
@@ -323,7 +327,7 @@ mod tests {
         assert_eq!(delays(&mut limiter, [0, 0, 20]), [ms(100), ms(200), Duration::from_secs(1000)]);
     }
 
-    /// The values that the authors of splitmix64 publish for this seed.
+    /// The expected numbers are the reference output that the authors of splitmix64 publish for this seed.
     #[test]
     fn q4_jitter_is_drawn_from_splitmix64() {
         let mut jitter = Jitter { max_percent: 10, random: 1_234_567 };

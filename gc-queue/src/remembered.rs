@@ -8,9 +8,9 @@ use crate::time::{Nanos, to_nanos};
 
 /// The maximum number of items outside the queue whose requeue count is stored.
 ///
-/// Items in the queue (ready, delayed, or being processed) store their own count, so no item that will be retried can
-/// lose it. This limit is for callers that stop retrying without forgetting the item. With 16-byte items, the stored
-/// counts take up to about 6 MB.
+/// Items in the queue (ready, delayed, or being processed) store their own count, so this limit never affects an item
+/// that waits for a retry. The limit bounds memory if a caller stops retrying items but never calls `forget`. With
+/// 16-byte items, the stored counts take up to about 6 MB.
 pub const MAX_REMEMBERED_ITEMS: usize = 131_072;
 
 /// The minimum time for which the requeue count of an item outside the queue is kept, unless [`MAX_REMEMBERED_ITEMS`]

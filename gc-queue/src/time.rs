@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-/// Nanoseconds since the caller's start, or a length of time in nanoseconds.
+/// A point in time (nanoseconds since a starting point that the caller chooses), or a duration in nanoseconds.
 pub(crate) type Nanos = u64;
 
 const NANOS_PER_SECOND: Nanos = 1_000_000_000;

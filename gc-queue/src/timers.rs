@@ -65,7 +65,8 @@ impl Timers {
         std::mem::take(&mut self.queue).into_iter().map(|(.., slot)| slot)
     }
 
-    /// Moves each item to its new slot. `new_slots` is indexed by the old slots, and `len` is the number of new slots.
+    /// Updates the slots after the queue has compacted its entries. `new_slots[old]` is the new slot of the item that
+    /// was in slot `old`, and `len` is the new number of slots.
     pub(crate) fn renumber(&mut self, new_slots: &[u32], len: usize) {
         self.by_slot = vec![ABSENT; if self.queue.is_empty() { 0 } else { len }];
         let old = std::mem::take(&mut self.queue);

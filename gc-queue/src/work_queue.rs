@@ -79,7 +79,7 @@ struct Place {
     slot: u32,
 }
 
-/// An item's hash, truncated to 32 bits to save memory. This is enough for the hash table's bucket index and tag.
+/// An item's hash, truncated to 32 bits to save memory. `spread` extends it to the 64 bits that the hash table expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Hash32(u32);
 
@@ -98,11 +98,13 @@ struct Entry<T> {
     /// The number of rate-limited adds since the item was last forgotten. It saturates at 16 bits, which keeps the
     /// entry small.
     requeues: u16,
-    /// The number of rate-limited delays that have expired, instead of being cancelled by another add.
+    /// How many of the item's rate-limited delays have expired, rather than being cancelled by another add. With
+    /// `RateLimiter::ignoring_early_retries`, the back-off depends on this count instead of `requeues`.
     elapsed_delays: u16,
-    /// The item is ready, or is being processed and becomes ready when it is done.
+    /// Set if the item is ready, or if it was added again while being processed ("pending again").
     pending: bool,
-    /// Set while the item waits for a rate-limited delay.
+    /// Set while the item waits for a rate-limited delay. The item has then taken a token from the rate limiter's
+    /// bucket, and the token is given back if the delay is cancelled.
     holds_token: bool,
 }
 
@@ -153,8 +155,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    /// Turns off the measurement of waiting and processing times. The histograms and the gauges in seconds stay zero,
-    /// and the counters still work. The queue then needs correct values of `now` only for delays.
+    /// Turns off the measurement of waiting and processing times. The histograms and the gauges that measure time stay
+    /// zero, but the counters still work. The parameter `now` then has to be accurate only for delays.
     #[must_use]
     pub fn without_timing(mut self) -> Self {
         self.timing = false;
@@ -182,8 +184,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.add_hashed(now, item, hash, flow)
     }
 
-    /// Adds the item after a delay. If it is already delayed, the earlier due time applies. If it is ready or pending
-    /// again, nothing changes. A delay of zero is an immediate add. The call is ignored if the queue is shutting down.
+    /// Adds the item after a delay. If the item is already delayed, the earlier due time applies. If the item is ready,
+    /// or will be ready when its worker is done, nothing changes. A delay of zero is an immediate add. The call is
+    /// ignored if the queue is shutting down.
     ///
     /// Returns whether this call has made the item ready.
     pub fn add_after(&mut self, now: Duration, item: T, delay: Duration) -> bool {
@@ -199,9 +202,10 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Adds the item after the delay that the rate limiter returns. This is for retries of a failed item, not for
     /// events about an item (kubernetes#75577). Use [`add`](Self::add) for those.
     ///
-    /// As in client-go, every call counts as a requeue until the item is forgotten. Unlike in client-go, a token is
-    /// taken only if the item will wait for it: not if it is ready or pending again, and not if it already has an
-    /// earlier due time (controller-runtime#1594).
+    /// As in client-go, every call counts as a requeue until the item is forgotten. Unlike in client-go, a call that
+    /// does not change when the item is due takes no token from the rate limiter's bucket (controller-runtime#1594).
+    /// This is the case if the item is ready, will be ready when its worker is done, or already has an earlier due
+    /// time.
     ///
     /// Returns whether this call has made the item ready.
     pub fn add_rate_limited(&mut self, now: Duration, item: T) -> bool {
@@ -215,9 +219,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.admit(now, item, hash, flow).is_some_and(|slot| self.rate_limit_slot(slot))
     }
 
-    /// Replaces the due time of a delayed item, even by a later one (client-go#1104). An item that is not delayed is
-    /// added after the delay. If it is ready or pending again, nothing changes. The call is ignored if the queue is
-    /// shutting down.
+    /// Like [`add_after`](Self::add_after), but always replaces the due time of a delayed item, even with a later time
+    /// (client-go#1104). If the item is ready, or will be ready when its worker is done, nothing changes. The call is
+    /// ignored if the queue is shutting down.
     ///
     /// Returns whether this call has made the item ready.
     pub fn reschedule_after(&mut self, now: Duration, item: T, delay: Duration) -> bool {
@@ -330,8 +334,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.next_waiting()
     }
 
-    /// Stops the queue. New items are ignored. Items that are ready or pending again are still handed out, and delayed
-    /// items are dropped.
+    /// Stops the queue. New items are ignored, and delayed items are dropped. Ready items are still handed out, and so
+    /// are items that were added again without a delay while being processed.
     ///
     /// To drain the queue, continue with `get` and `done` until [`is_drained`](Self::is_drained) returns true.
     pub fn shut_down(&mut self) {
@@ -456,8 +460,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if entry.pending {
             return false;
         }
-        // If the item has a token, give it back before taking a new one. Otherwise its own reservation would lengthen
-        // its delay.
+        // If the item holds a token from an earlier rate-limited add, give that token back first. Otherwise the item
+        // would use up two tokens, and could get a longer delay.
         let held_token = self.release_token(slot);
         let rate_limiter = self.ready.rate_limiter(flow);
         let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
@@ -656,7 +660,8 @@ impl Hash32 {
         Self(hasher.hash_one(item) as u32)
     }
 
-    /// Extends the hash to 64 bits. The table takes its index from the lower bits and its tag from the upper ones.
+    /// Extends the hash to 64 bits by repeating it. hashbrown uses both ends of a hash: the lowest bits select the
+    /// bucket, and the highest bits filter the candidates.
     fn spread(self) -> u64 {
         u64::from(self.0) << 32 | u64::from(self.0)
     }
@@ -772,7 +777,7 @@ mod tests {
         let rest: Vec<u64> = std::iter::from_fn(|| queue.get(end)).collect();
         assert_eq!(rest, (20_000..20_010).collect::<Vec<u64>>());
         rest.iter().for_each(|item| _ = queue.done(end, item));
-        // A healthy queue is often empty, so it keeps the memory for a few items.
+        // An empty queue must keep a capacity of `ENTRIES_KEPT`, to avoid repeated reallocation.
         (0..).take(ENTRIES_KEPT).for_each(|item| _ = queue.add(START, item));
         queue.entries.shrink_to_fit();
         assert_eq!(queue.entries.capacity(), ENTRIES_KEPT);

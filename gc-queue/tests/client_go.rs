@@ -84,7 +84,8 @@ fn q1_delayed_items_are_ordered_by_deadline() {
     "#]]);
 }
 
-/// `TestRateLimitingQueue`. Every rate-limited add counts as a requeue, but the earliest due time applies.
+/// `TestRateLimitingQueue`. Every rate-limited add increments the requeue count. If the item is already delayed, it
+/// keeps the earlier of the two due times.
 #[test]
 fn q1_rate_limited_adds_are_counted_until_forgotten() {
     check(&expect![[r#"

@@ -158,7 +158,8 @@ impl Tab {
 
 impl Drop for Tab {
     fn drop(&mut self) {
-        // `wait` first closes the pipe for DevTools commands, which makes Chromium exit.
+        // `Child::wait` closes Chromium's standard input before it waits. That is the pipe for DevTools commands, and
+        // Chromium exits when the pipe closes.
         self.chromium.wait().ok();
     }
 }

@@ -1,6 +1,7 @@
 //! `cargo xtask demo`: shows what a garbage collector does, to readers who know little about Kubernetes.
 //!
-//! Only the six result lines of `gc_tests::experiment` go to standard output. The explanations go to standard error.
+//! The explanations go to standard error. Standard output has only the result of comparing the propagation policies:
+//! the six lines that `gc_tests::experiment` prints.
 
 use std::error::Error;
 use std::io;

@@ -48,14 +48,15 @@ Create an owner and a dependent yourself:
 "#;
 
 const CHECK_EVERY: Duration = Duration::from_millis(100);
-/// The startup timeout of the background process, which itself waits up to a minute for gc-daemon to become ready.
+/// The startup timeout of the background process. It exceeds the minute for which that process waits for gc-daemon to
+/// become ready.
 const START_DEADLINE: Duration = Duration::from_secs(70);
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
 /// A simulated API server with some objects, and gc-daemon.
 pub struct Playground {
-    // Fields are dropped in declaration order, so gc-daemon stops before the API server stops and the directory is
-    // deleted.
+    // Fields are dropped in declaration order: first gc-daemon stops, then the API server stops, and then the directory
+    // is deleted.
     pub collector: Collector,
     _server: Front,
     directory: Directory,

@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use gc_tests::simulation::small_worlds::{Bound, Time, explore};
 use gc_tests::simulation::{Check, KNOWN};
 
-/// Injected bugs that the exhaustive search of small worlds must find, each with the search bound and the check that
-/// must fail.
+/// Injected bugs that the exhaustive search of small worlds (clusters of at most three objects) must find. Each entry
+/// has the name of the bug, the limits of the search, and the check that must fail.
 const IN_SMALL_WORLDS: [(&str, Bound, Check); 3] = [
     ("OrphanedForgotten", bound(1, false), Check::OrphanDeleted),
     ("DependentsNotAskedAgain", bound(1, false), Check::ForegroundTooEarly),

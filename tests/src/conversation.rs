@@ -64,9 +64,10 @@ pub trait Server {
     /// Waits before a request is repeated.
     fn wait(&mut self);
 
-    /// Handles the line `! compact` in a conversation: compacts the history, so that earlier changes can no longer be
-    /// watched. The default does nothing. That is enough for a real server, because the conversation watches a new
-    /// custom resource from a version before its CRD existed.
+    /// Handles the line `! compact` in a conversation: compacts the history, so that a watch from an old
+    /// resourceVersion fails with 410. The default does nothing, which is enough for a real server. The conversation
+    /// watches a custom resource from a resourceVersion that is older than its CRD, and a real server rejects
+    /// such a watch.
     fn forget_history(&mut self) {}
 }
 
@@ -372,7 +373,8 @@ impl Placeholders {
             }
         }
         for (name, value) in ["$uid", "$rv", "$token"].into_iter().zip(&self.last) {
-            // Leave an unknown placeholder such as `$uid-9` intact, so that it is reported below.
+            // If the text still contains a numbered placeholder such as `$uid-9`, that placeholder is unknown. Do not
+            // replace its prefix `$uid`, so that the check below reports it.
             if !text.contains(&format!("{name}-")) {
                 text = text.replace(name, value);
             }
@@ -400,7 +402,7 @@ impl Placeholders {
     }
 
     /// Rounds the resourceVersion of a list down to a version that this conversation has already seen. On a real
-    /// server, unrelated writes also advance the list's version, so it would differ between runs.
+    /// server, unrelated writes also advance the list's version, so without rounding it would differ between runs.
     fn round_down_version(&self, version: &mut Value) {
         let number = |text: &str| text.parse::<u64>().unwrap_or(0);
         let Some(listed) = version.as_str().map(number) else { return };

@@ -2,7 +2,7 @@
 //!
 //! Like kube-apiserver 1.36, the encoder writes fields in the order of their numbers and does not omit empty strings.
 //!
-//! gc-client's own tests include this file, since a dependency on this package would be circular.
+//! gc-client's tests compile this file with `#[path]`, because a dependency on gc-tests would be circular.
 //!
 //! # Example
 //!
@@ -87,7 +87,8 @@ pub fn full_object(meta: &EncodeMeta<'_>, rest: &[u8]) -> Vec<u8> {
     })
 }
 
-/// Encodes bytes as a field within nested messages. `numbers` are the field numbers, the outermost first.
+/// Wraps `bytes` in nested protobuf fields, one for each field number in `numbers`, the outermost first. For example,
+/// `[2, 1]` puts `bytes` in field 1 of a message, and that message in field 2.
 pub fn nested(numbers: &[u8], bytes: &[u8]) -> Vec<u8> {
     numbers.iter().rfold(bytes.to_vec(), |inner, number| {
         let mut outer = Writer(Vec::new());
@@ -158,7 +159,8 @@ pub fn watch_frame(event_type: &str, object: &[u8]) -> Vec<u8> {
     w.0
 }
 
-/// Encodes the magic bytes, followed by `Unknown{typeMeta, raw, contentEncoding, contentType}`.
+/// Encodes the Kubernetes protobuf envelope: `MAGIC`, followed by a `runtime.Unknown` message. The fields of that
+/// message are `typeMeta`, `raw` (the object), `contentEncoding` and `contentType`.
 fn envelope(api_version: &str, kind: &str, raw: impl FnOnce(&mut Writer)) -> Vec<u8> {
     let mut w = Writer(MAGIC.to_vec());
     w.message(1, |w| {

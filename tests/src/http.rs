@@ -39,8 +39,8 @@ const MAX_HEADERS: usize = 64;
 /// How often the thread of an idle watch wakes up. It then checks whether a bookmark is due, the watch has timed out,
 /// or the client has disconnected.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The stack size of each connection's thread. It can be small, because serde_json accepts at most 128 levels of
-/// nesting.
+/// The stack size of each connection's thread. A small stack is enough for recursion over JSON, because serde_json
+/// accepts at most 128 levels of nesting.
 const STACK_BYTES: usize = 1024 * 1024;
 
 /// A running HTTP server. It stops when it is dropped.

@@ -325,7 +325,7 @@ fn each_assumption_about_servers_has_a_check() {
         let of_row: Vec<&str> = quoted(cells.last().unwrap()).collect();
         assert!(!of_row.is_empty(), "no check tries to break this: {row}");
         named.extend(of_row);
-        // Only the first table refers to code, in the second of its three columns.
+        // The first table is the only one with three columns. Its second column has paths and identifiers.
         let places = if cells.len() == 3 { cells[1] } else { "" };
         for place in quoted(places) {
             assert!(exists(place, &sources), "docs/assumptions.md: there is no {place}");

@@ -6,7 +6,8 @@ mod world;
 use self::world::{Object, Work, World};
 use gc_core::Propagation;
 
-/// The two cascade sizes. `MANY` leaves the hash tables almost full, so the memory limits can be tight.
+/// The numbers of dependents in the small and in the large run. With `MANY`, the hash tables are almost full and waste
+/// little memory, so the tests can set tight memory limits.
 const FEW: usize = 2_500;
 const MANY: usize = 25_000;
 
@@ -144,8 +145,8 @@ fn g8_background_deletion_is_linear() {
     is_linear(run, 60, 200, 1.1);
 }
 
-/// A relist reveals that `n` owners were deleted, each with one dependent. The collector accepts the list as proof of
-/// their absence for only five seconds, so in the large run it must still read most owners.
+/// A relist reveals that `n` owners were deleted. Each owner had one dependent. The list proves their absence for only
+/// five seconds, so with `MANY` owners the collector must still send a read for most of them.
 #[test]
 fn s5_relist_with_many_deleted_owners_is_linear() {
     let run = |n: usize| {

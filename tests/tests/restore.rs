@@ -17,7 +17,7 @@ use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
 use gc_core::{Options, State};
 use gc_tests::experiment::config_maps;
 
-/// One watched resource, with its reader and the graph builder.
+/// The collector's graph builder and the reader (a `ListWatch`) of one resource, ConfigMaps.
 struct World {
     state: State,
     builder: GraphBuilder,
@@ -188,9 +188,9 @@ fn check(expected: &Expect) {
     expected.assert_eq(&trace);
 }
 
-/// Found by simulation. A restore must be reported as soon as a probe (a list with `limit=1`) detects it. By the next
-/// full list, gc-daemon's own writes may have raised the resourceVersion above its pre-restore value (here 61 > 60),
-/// which hides the restore.
+/// Found by simulation. The reader must report a restore as soon as a probe (a list with `limit=1`) returns a lower
+/// resourceVersion. The next full list may be too late: by then, gc-daemon's own writes may have raised the
+/// resourceVersion above its value before the restore (here 61 > 60).
 #[test]
 fn s7_probe_reveals_a_restore_before_the_list() {
     check(&expect![[r#"
@@ -203,7 +203,8 @@ fn s7_probe_reveals_a_restore_before_the_list() {
     "#]]);
 }
 
-/// A restore is also detected after a list that failed on its second page, and from a bookmark with a lower version.
+/// The reader must also detect a restore that interrupts a list between two pages. A bookmark with a lower
+/// resourceVersion reveals a restore too.
 #[test]
 fn s7_page_or_bookmark_reveals_a_restore() {
     check(&expect![[r#"

@@ -36,8 +36,8 @@ fn same_seed_repeats_the_same_run() {
     }
 }
 
-/// Covers only the bugs that are injected into the simulation's client. `cargo xtask simulate --mistakes` covers the
-/// other bugs, which are injected by editing the source of gc-core.
+/// Checks that the simulation finds the known bugs that can be injected into its client. The other known bugs require
+/// edits to the source of gc-core, so `cargo xtask simulate --mistakes` checks those.
 #[test]
 fn historical_mistakes_are_found() {
     let soon = KNOWN.iter().filter(|known| known.edits.is_empty());

@@ -17,7 +17,8 @@ use crate::rig::free_ports;
 /// How long a collector may take to become ready. It waits up to 30 s for its initial lists (S4), and the rest is a
 /// margin for slow machines.
 const READY_DEADLINE: Duration = Duration::from_secs(75);
-/// The longest interval between readiness checks. It is short, because the benchmark measures the startup time.
+/// The maximum interval between readiness checks. It is short, because it limits the precision of the startup time that
+/// the benchmarks measure.
 const READY_PRECISION: Duration = Duration::from_millis(10);
 /// The value of `--concurrent-gc-syncs`, unless a test sets another one. Both programs have this default.
 pub const WORKERS: u32 = 20;
@@ -119,8 +120,8 @@ pub struct Reference {
     pub certificate: PathBuf,
     /// A PEM file with the key of the certificate.
     pub private_key: PathBuf,
-    /// The kubeconfig for delegated authentication and authorization. The controllers use another kubeconfig, so that
-    /// they have the same permissions as gc-daemon.
+    /// The kubeconfig that kube-controller-manager uses to authenticate and authorize requests to its own endpoints.
+    /// Its controllers use another kubeconfig, which gives them the same permissions as gc-daemon.
     pub admin_kubeconfig: PathBuf,
 }
 
@@ -304,8 +305,8 @@ impl Collector {
         Ok(sum_of_samples(&self.api.text("/metrics")?, name, label))
     }
 
-    /// A fingerprint that changes with the set of watched resources. For gc-daemon, it lists the synced resources. For
-    /// kube-controller-manager, it is the number of resyncs after discovery.
+    /// Returns a string that changes whenever the set of watched resources changes. For gc-daemon, the string lists the
+    /// synced resources. For kube-controller-manager, it counts how often the garbage collector has synced its watches.
     pub fn watched(&self) -> Result<String, Failure> {
         if self.is_reference {
             return Ok(self.process.whole_log().matches("synced garbage collector").count().to_string());

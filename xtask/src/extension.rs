@@ -85,8 +85,8 @@ pub fn register(api: &Api, group: &str, namespace: &str, port: u16) -> Result<St
     Ok(kinds::api_service().path("", &name))
 }
 
-/// A discovery response that lists `resources`, each given as a name and its verbs. They all get the API version and
-/// the kind of `resource`.
+/// A discovery response with one entry for each pair of a resource name and its verbs in `resources`. The parameter
+/// `resource` only supplies the API version and the kind, which are the same for all entries.
 pub fn discovery(resource: &ApiResource, resources: &[(&str, &[&str])]) -> Response {
     let described = resources.iter().map(|(name, verbs)| {
         json!({ "name": name, "singularName": "", "kind": resource.kind, "namespaced": true, "verbs": verbs })

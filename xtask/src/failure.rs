@@ -43,7 +43,8 @@ impl From<gc_client::ConfigError> for Failure {
 
 /// An extension trait that adds context to the error of a `Result`.
 pub trait Doing<T> {
-    /// Converts the error into a [`Failure`] whose message starts with `words`, which say what failed.
+    /// Converts the error into a [`Failure`], and prefixes its message with the text that `words` returns. That text
+    /// should say what failed.
     fn doing(self, words: impl FnOnce() -> String) -> Result<T, Failure>;
 }
 

@@ -17,7 +17,7 @@ const PLAYGROUND: &str = "To begin:
 pub struct Xtask {
     #[command(subcommand)]
     pub command: Command,
-    /// Keep the logs
+    /// Keep the temporary directory with the logs, even if the command succeeds
     #[arg(long, global = true)]
     pub keep: bool,
 }
@@ -37,9 +37,9 @@ pub enum Command {
     Simulate(Simulate),
     /// Delete thousands of objects on a real API server while gc-daemon, servers and connections fail
     Chaos(Chaos),
-    /// Run gc-daemon under load for an hour, and check that it needs no more memory, threads or files than before
+    /// Run gc-daemon under load for an hour, and check that its memory, threads and open files do not grow
     Soak(Soak),
-    /// Check on real API servers every fact about them that gc-daemon relies on
+    /// Check gc-daemon's assumptions about API servers (docs/assumptions.md) against real servers
     Assumptions(Assumptions),
     /// Measure gc-daemon and the garbage collector of kube-controller-manager on the same real API server
     Bench(Bench),
@@ -108,7 +108,7 @@ pub struct Suite {
 pub struct E2e {
     #[command(flatten)]
     pub suite: Suite,
-    /// The garbage collector to test; `reference` is that of kube-controller-manager, to check the scenarios themselves
+    /// The garbage collector to test; use `reference` (kube-controller-manager) to check that the scenarios are correct
     #[arg(long, value_enum, default_value = "daemon", hide = true)]
     pub collector: CollectorKind,
 }
@@ -122,14 +122,14 @@ pub struct Simulate {
     /// The first seed
     #[arg(long, value_name = "SEED", default_value_t = 0)]
     pub from: u64,
-    /// Instead of seeds: try every order of events in small clusters; `all` takes ten minutes
+    /// Try every order of events in small clusters, instead of running seeds; `all` takes ten minutes
     #[arg(long, value_name = "SIZE", num_args = 0..=1, default_missing_value = "quick")]
     #[arg(conflicts_with_all = ["seeds", "from", "minutes", "trace", "skip"])]
     pub small_worlds: Option<SmallWorlds>,
-    /// Instead of seeds: compare `kubectl gc preview delete` with deletions in 10,000 simulated clusters
+    /// Compare `kubectl gc preview delete` with deletions in 10,000 simulated clusters, instead of running seeds
     #[arg(long, conflicts_with_all = ["seeds", "from", "minutes", "trace", "skip", "small_worlds"])]
     pub previews: bool,
-    /// Instead of seeds: check that the simulation finds each known mistake
+    /// Inject known bugs and check that the simulation finds each one, instead of running seeds
     #[arg(long, conflicts_with_all = ["seeds", "from", "minutes", "trace", "skip", "small_worlds", "previews"])]
     pub mistakes: bool,
     /// Stop after this many minutes, even if seeds are left
@@ -141,19 +141,19 @@ pub struct Simulate {
     /// Continue after a seed that fails
     #[arg(long)]
     pub keep_going: bool,
-    /// The maximum number of steps with faults
+    /// The maximum number of steps in the phase in which users act and faults are injected
     #[arg(long, value_name = "N")]
     pub steps: Option<u32>,
     /// The maximum number of objects at the start
     #[arg(long, value_name = "N")]
     pub objects: Option<u32>,
-    /// Events to leave out, by their numbers in the trace (`#7`)
+    /// User actions and faults to skip, by their numbers in the trace (7 for `#7`)
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
     pub skip: Vec<u32>,
-    /// Let no request fail
+    /// Do not inject faults into individual requests; server outages and other faults still happen
     #[arg(long)]
     pub calm: bool,
-    /// How long to watch the idle collector, in virtual minutes; by default three, or an hour for one seed in ten
+    /// How long to observe the idle collector, in simulated minutes; by default 3, but one seed in ten uses 60
     #[arg(long, value_name = "M")]
     pub idle_minutes: Option<u64>,
 }
@@ -163,7 +163,7 @@ pub struct Simulate {
 pub enum SmallWorlds {
     /// About 1.7 million states
     Quick,
-    /// Another 74 million states
+    /// About 74 million other states; does not include those of `quick`
     All,
 }
 
@@ -178,7 +178,7 @@ pub struct Chaos {
     /// Repeat the scenarios for this many minutes, with more objects, longer pauses, and a new seed each time
     #[arg(long, value_name = "M")]
     pub minutes: Option<u64>,
-    /// How many seconds a process or a connection is paused; by default 4, or 60 with --minutes
+    /// How many seconds a fault pauses a process or a connection; by default 4, or 60 with --minutes
     #[arg(long, value_name = "S")]
     pub pause_seconds: Option<u64>,
     /// How many objects a scenario has; by default 1200, or 4000 with --minutes
@@ -210,7 +210,7 @@ pub struct Assumptions {
     /// Run only the checks whose name contains this; may be given several times
     #[arg(long, value_name = "NAME")]
     pub only: Vec<String>,
-    /// Print the facts with their checks, and exit
+    /// Print the assumptions with their checks, and exit
     #[arg(long)]
     pub list: bool,
 }
@@ -221,10 +221,10 @@ pub struct BenchWhy {
     /// The number of objects
     #[arg(long, default_value_t = 100_000)]
     pub objects: usize,
-    /// Use this gc-daemon instead of building a release
+    /// Use this gc-daemon instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     pub daemon: Option<PathBuf>,
-    /// Use this kubectl-gc instead of building a release
+    /// Use this kubectl-gc instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     pub cli: Option<PathBuf>,
 }
@@ -232,19 +232,20 @@ pub struct BenchWhy {
 /// `cargo xtask bench`
 #[derive(Args, Debug)]
 pub struct Bench {
-    /// Measure only these rows of the table
+    /// Run only these benchmarks (rows of the result table); --list prints their names
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub rows: Vec<String>,
     /// Print all rows, with what they measure and how, and exit
     #[arg(long)]
     pub list: bool,
-    /// How often to measure each figure; the result is the median
+    /// How many times to repeat each measurement; the result is the median
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub rounds: u32,
-    /// How many objects the filled cluster has; by default 105000, or 5250 with --quick
+    /// How many objects to create for benchmarks that need a populated cluster; by default 105000, or 5250 with --quick
     #[arg(long, value_name = "N")]
     pub objects: Option<usize>,
-    /// Measure ratios once, with few objects; fail if one of them is below its floor
+    /// Run one round with few objects; fail if a result, as a ratio to that of kube-controller-manager, misses its
+    /// required minimum
     #[arg(long, conflicts_with = "rounds")]
     pub quick: bool,
     /// Measure this gc-daemon instead of building one
@@ -255,13 +256,13 @@ pub struct Bench {
 /// `cargo xtask fuzz`
 #[derive(Args, Debug)]
 pub struct Fuzz {
-    /// How long each parser gets damaged inputs
+    /// How many seconds to fuzz each parser
     #[arg(long, value_name = "S", default_value_t = 10)]
     pub seconds: u64,
-    /// Instead of seconds: how many damaged inputs each parser gets; with --seed, every such run is the same
+    /// Fuzz each parser with this many inputs instead of for a fixed time; with --seed, the run is reproducible
     #[arg(long, value_name = "N", conflicts_with = "seconds")]
     pub cases: Option<u64>,
-    /// Only this parser; each run prints the names of all
+    /// Fuzz only this parser; each run prints the names of all parsers
     #[arg(long, value_name = "NAME")]
     pub target: Option<String>,
     /// The seed of every random choice, printed at the start of each run
@@ -324,7 +325,7 @@ pub struct Conformance {
     /// The seed for the order of the tests, printed at the start of each run
     #[arg(long, value_name = "N")]
     pub seed: Option<u32>,
-    /// The garbage collector to test; `reference` is that of kube-controller-manager, to check the set-up itself
+    /// The garbage collector to test; use `reference` (kube-controller-manager) to check that the test setup works
     #[arg(long, value_enum, default_value = "daemon")]
     pub collector: CollectorKind,
 }
@@ -332,7 +333,7 @@ pub struct Conformance {
 /// `cargo xtask differential`
 #[derive(Args, Debug)]
 pub struct Differential {
-    /// How many histories to run
+    /// How many histories (random sequences of changes) to run
     #[arg(long, value_name = "N", default_value_t = 300)]
     pub histories: u64,
     /// The seed of the first history; the following histories use S+1, S+2, and so on
@@ -350,8 +351,8 @@ pub struct Differential {
     /// Test this gc-daemon instead of building one
     #[arg(long, value_name = "FILE")]
     pub daemon: Option<PathBuf>,
-    /// The garbage collector on gc-daemon's side; `reference` compares kube-controller-manager with itself, to check
-    /// the histories
+    /// The garbage collector to compare with kube-controller-manager; use `reference` (a second
+    /// kube-controller-manager) to check that the histories cause no false differences
     #[arg(long, value_enum, default_value = "daemon", hide = true)]
     pub collector: CollectorKind,
 }

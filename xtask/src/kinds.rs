@@ -116,8 +116,9 @@ pub fn definition(resource: &ApiResource, versions: &[Value]) -> Value {
     })
 }
 
-/// A patch for a CustomResourceDefinition whose objects are stored as `v1`. It adds `v2`, which the server prefers, and
-/// a webhook that has to convert the objects. If the webhook does not work, the objects cannot be listed as `v2`.
+/// A patch for a CustomResourceDefinition whose objects are stored as `v1`. The patch adds `v2`, which becomes the
+/// preferred version, and a conversion webhook at `url`. If the webhook does not work, the objects cannot be listed as
+/// `v2`.
 pub fn conversion_webhook(url: &str) -> Value {
     let webhook = json!({ "clientConfig": { "url": url }, "conversionReviewVersions": ["v1"] });
     json!({ "spec": {

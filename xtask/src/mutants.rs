@@ -119,8 +119,9 @@ fn lines(path: &Path) -> Result<Vec<String>, Failure> {
     Ok(text.lines().map(Into::into).collect())
 }
 
-/// Parses `tests/mutants.md` into the number of mutants per description. An item is ``- `FILE: DESCRIPTION`: reason``,
-/// or ``- 2 × `…`: reason``. Items have no line numbers, so they stay valid when the code moves.
+/// Parses `tests/mutants.md`, and returns the number of listed mutants per description. A list item has the form
+/// ``- `FILE: DESCRIPTION`: reason``, or ``- 2 × `…`: reason`` if two mutants have the same description. Items have no
+/// line numbers, so they stay valid when the code moves.
 fn listed(lines: &[String]) -> BTreeMap<String, usize> {
     let item = |line: &String| {
         let (count, rest) = line.strip_prefix("- ")?.split_once('`')?;
@@ -130,7 +131,7 @@ fn listed(lines: &[String]) -> BTreeMap<String, usize> {
     lines.iter().filter_map(item).collect()
 }
 
-/// Removes the line and the column from `src/file.rs:47:20: replace …`.
+/// Removes the line and column numbers from a mutant's name, such as `src/file.rs:47:20: replace …`.
 fn without_place(mutant: &str) -> String {
     let Some((place, what)) = mutant.split_once(": ") else { return mutant.to_owned() };
     format!("{}: {what}", place.split(':').next().unwrap_or(place))

@@ -29,7 +29,8 @@ pub fn eventually<T>(
     eventually_to(LONGEST_PAUSE, what, deadline, look)
 }
 
-/// Like [`eventually`], but pauses at most `longest_pause` between checks, for callers that measure the waiting time.
+/// Like [`eventually`], but pauses at most `longest_pause` between checks. A short pause gives a more precise result to
+/// callers that measure how long the wait takes.
 pub fn eventually_to<T>(
     longest_pause: Duration,
     what: &str,

@@ -1,4 +1,5 @@
-//! `cargo xtask dist` and `cargo xtask deploy`. They mostly call other programs, so they are shell scripts.
+//! `cargo xtask dist` and `cargo xtask deploy`. Both commands mostly call other programs, so they are implemented as
+//! shell scripts, which this module starts.
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;

@@ -50,8 +50,8 @@ pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     runs.report()
 }
 
-/// The state that the threads share. Threads take seeds in ascending order. After a failure, they still finish all
-/// lower seeds, so every run reports the same lowest failed seed.
+/// The state that the threads share. Threads take seeds in ascending order, and still finish all lower seeds when a
+/// seed fails. The reported failure is therefore always the one with the lowest seed, regardless of timing.
 struct Runs<'a> {
     flags: &'a Simulate,
     options: &'a Options,

@@ -11,8 +11,9 @@ use crate::kinds;
 /// An abridged CRD of Volcano's Job.
 const VOLCANO: &str = include_str!("e2e/volcano-job.yaml");
 
-/// The `--ttl-config` file with the profile of [`TtlKind::custom_kind`]. The profile sets a minimum TTL, a default TTL
-/// for failed objects, the Background policy, and an annotation that protects objects from deletion.
+/// The `--ttl-config` file with the TTL settings (the *profile*) for [`TtlKind::custom_kind`]. The profile sets a
+/// minimum TTL, a default TTL for failed objects, the Background policy, and an annotation that protects objects from
+/// deletion.
 pub const TTL_CONFIG: &str = include_str!("e2e/ttl-config.yaml");
 
 /// The annotation that protects an object from deletion after its TTL, as configured in [`TTL_CONFIG`].
@@ -84,7 +85,8 @@ impl TtlKind {
         Ok(json!({ "status": (self.status)(end, &at.to_string()) }))
     }
 
-    /// The CustomResourceDefinition for [`TtlKind::custom_kind`]. Its schema does not fit the other kinds.
+    /// The CustomResourceDefinition for [`TtlKind::custom_kind`]. Do not call this method on another `TtlKind`, because
+    /// the schema is specific to the custom kind.
     pub fn definition(&self) -> Value {
         let text = json!({ "type": "string" });
         let mut version = kinds::version(&self.resource.version, true);
@@ -106,8 +108,9 @@ fn container() -> Value {
     json!({ "name": "c", "image": "example.invalid/none" })
 }
 
-/// The status of a finished Job. Since Kubernetes 1.32, API servers require a start time, a completion time if the Job
-/// succeeded, and the interim condition that precedes `Complete` or `Failed`.
+/// The status of a finished Job. Since Kubernetes 1.32, API servers require a start time, and a completion time if the
+/// Job succeeded. They also require the condition `SuccessCriteriaMet` with `Complete`, and `FailureTarget` with
+/// `Failed`.
 fn batch_status(end: End, at: &str) -> Value {
     const START: &str = "2026-01-01T00:00:00Z";
     let condition = |kind: &str| json!({ "type": kind, "status": "True", "lastTransitionTime": at });

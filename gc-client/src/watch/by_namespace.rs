@@ -19,12 +19,13 @@ use crate::{ApiResource, Error, WatchEvent};
 /// The pause between the lists of two namespaces. Each list reads from etcd, and a cluster can have thousands of
 /// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(10);
-/// The back-off between two rounds of per-namespace lists is capped at this value or at the duration of the last round
-/// without its slow lists, whichever is longer. The normal back-off is too long, because owners in foreground deletion
-/// wait for the next round.
+/// The minimum pause between two rounds (passes over all namespaces) while some namespace keeps failing. The normal
+/// back-off would be too long, because owners in foreground deletion wait for the next round. This is also the duration
+/// from which a failed cluster-wide list counts as slow.
 const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
-/// A list of the whole cluster can take a minute to fail, and no namespace is listed meanwhile. So its retry waits for a
-/// multiple of its duration. The factor begins at 2, and doubles with each slow failure up to this limit.
+/// A cluster-wide list can take a minute to fail, and no namespace is listed meanwhile. So while some namespace keeps
+/// failing, the reflector delays the retry by the duration of the failed list times a factor. The factor begins at 2,
+/// and doubles with each slow failure up to this limit.
 const RETRY_FACTOR_MAX: u32 = 10;
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
@@ -32,7 +33,8 @@ const TRUSTED_NAMESPACE: &str = "kube-system";
 
 /// The result of listing each namespace once.
 struct Round {
-    /// The longest pause before the next round.
+    /// The pause before the next round: the duration of this round without its slow lists, but at least
+    /// `PAUSE_LIMIT_MIN`. If `is_complete`, it caps the back-off before the cluster-wide list instead.
     pause: Duration,
     /// Whether all namespaces were listed, so that a list of the whole cluster may succeed.
     is_complete: bool,
@@ -51,7 +53,8 @@ impl Reflector {
         if !self.resource.namespaced || !may_be_unreadable_object(error) {
             return ControlFlow::Continue(());
         }
-        // A slow failure is not repeated if the server's own list has failed too.
+        // Normally the fallback begins only after several failures. One slow failure is enough if the server's watch
+        // cache cannot list the resource either.
         let is_confirmed = || self.watch_cache_error().is_some_and(|it| may_be_unreadable_object(&it));
         if !(self.list_watch.keeps_failing() || is_slow && is_confirmed()) {
             return ControlFlow::Continue(());
@@ -63,7 +66,7 @@ impl Reflector {
             retry_at += list_time.min(LIST_WITHIN) * factor;
         }
         let retry_after = if let Error::Status(status) = error { status.retry_after } else { None };
-        // The watch cache's `Retry-After` does not apply to the rounds, because the server reads their lists from etcd.
+        // Ignore a `Retry-After` that came from the watch cache: the server reads the per-namespace lists from etcd.
         let pause_min = retry_after.filter(|_| !is_cache_initializing(error)).unwrap_or_default();
         while let Some(Round { pause, is_complete }) = self.list_round(stop, sink)? {
             let pause = pause.max(pause_min.min(RETRY_AFTER_MAX));
@@ -80,8 +83,9 @@ impl Reflector {
         ControlFlow::Continue(())
     }
 
-    /// Whether to try a list of the whole cluster, although a namespace has just failed. If the server's watch cache
-    /// cannot load the resource, that list would fail too, and the cache's error goes to `sink` instead.
+    /// Whether to retry the cluster-wide list after a round that could not list every namespace. If the server's watch
+    /// cache has not loaded the resource, the list would fail again. In that case, this passes the cache's error to
+    /// `sink` and returns false.
     fn may_list_cluster(&self, sink: Sink<'_>) -> ControlFlow<(), bool> {
         match self.watch_cache_error() {
             Some(error) => sink(WatchEvent::Failed(error)).map_continue(|()| false),
@@ -89,8 +93,8 @@ impl Reflector {
         }
     }
 
-    /// The server's error if its watch cache has not loaded the resource. The server answers at once, because only the
-    /// cache serves a list that has no limit.
+    /// Asks the server's watch cache for a list, and returns the error if the cache has not loaded the resource. The
+    /// request has `resourceVersion=0` and no `limit`, so the server answers at once instead of reading from etcd.
     fn watch_cache_error(&self) -> Option<Error> {
         let path = format!("{}?resourceVersion=0", self.resource.path(TRUSTED_NAMESPACE, ""));
         self.client.open(&path, ACCEPT_METADATA_LIST, PAUSE_LIMIT_MIN).err().filter(is_cache_initializing)
@@ -131,8 +135,8 @@ impl Reflector {
         sink(WatchEvent::NamespacesListed(listed)).map_continue(|()| Some(round))
     }
 
-    /// Lists one namespace, and returns how long that took without the time in `sink`. The list fails if the server is
-    /// silent for `timeout`, or if the list takes twice as long.
+    /// Lists one namespace. Returns the result and the duration, excluding the time spent in `sink`. The list fails if
+    /// the server is silent for `timeout`, or if the duration exceeds twice `timeout`.
     fn list_namespace(
         &self,
         namespace: &str,
@@ -173,12 +177,12 @@ impl Reflector {
 }
 
 /// Whether a single unreadable object could have caused `error`. Such an object makes lists fail with 500, 504 or an
-/// undecodable response, and can make the server's watch cache answer 429. A 500 or 504 needs no particular message,
-/// because the message can quote the object, which a tenant controls.
+/// undecodable response, and can make the server's watch cache answer 429. A 500 or 504 is not required to have a
+/// particular message, because the message can quote the object, which a tenant controls.
 fn may_be_unreadable_object(error: &Error) -> bool {
     match error {
-        // This message means that the server's watch cache cannot list the resource. If the wording changes, the
-        // problem is still detected when a later list fails.
+        // "failed to list" means that the server's watch cache cannot load the resource. If Kubernetes changes this
+        // wording, the problem is still detected when a later list fails.
         Error::Status(status) if status.code == 429 => status.message.contains("failed to list"),
         Error::Status(status) => matches!(status.code, 500 | 504) && !is_cache_behind(error),
         _ => matches!(error, Error::Decode { .. }),

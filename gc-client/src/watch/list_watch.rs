@@ -39,8 +39,8 @@ const WATCH_STABLE: Duration = Duration::from_secs(10);
 /// none. Any bookmark resets the count.
 const WATCHES_WITHOUT_BOOKMARK_MAX: u32 = 2;
 
-/// After this many failures in a row, the cause is assumed to be permanent. A non-transient watch error then triggers a
-/// relist, since the server may be unable to serve the watch's resourceVersion. See also `ListWatch::keeps_failing`.
+/// After this many failures in a row, `ListWatch::keeps_failing` returns true. A non-transient watch error then
+/// triggers a relist, since the server may be unable to serve the watch's resourceVersion.
 const FAILURES_BEFORE_LIST: u32 = 3;
 
 /// After this many watches in a row have failed to open, each failure triggers a relist. A proxy may buffer the
@@ -53,8 +53,9 @@ const UNOPENED_WATCHES_MAX: u32 = 3;
 /// resourceVersion would hit that event again.
 const SHORT_WATCHES_MAX: u32 = 3;
 
-/// The server-side timeout for each page of a relist, if the server's watch cache has just refused the watch. The cause
-/// can be a tenant's slow objects, and the fallback to lists by namespace must not wait a minute for them (S11).
+/// The server-side timeout for each page of a relist, if the server has just refused the watch because its watch cache
+/// is not loaded. The cause can be a tenant's objects that are slow to read. With the default timeout, the relist would
+/// then delay the fallback to per-namespace lists by a minute (S11).
 const UNCACHED_PAGE_TIMEOUT: &str = "&timeout=10s";
 
 /// Receives the events. `Break` ends the reflector.
@@ -119,8 +120,8 @@ struct Listing {
     /// Empty before the first page.
     continue_token: String,
     pages: u32,
-    /// True if the list is requested without pagination, because a continue token was unsafe or the server's watch
-    /// cache is behind.
+    /// Whether the list is requested without pagination. This is the fallback if `can_continue` rejects a continue
+    /// token, or if the server's watch cache is behind etcd.
     is_unpaged: bool,
     /// The resourceVersion of the list; empty before the first page.
     resource_version: String,
@@ -165,7 +166,8 @@ pub struct ListWatch {
     wait: Option<Duration>,
     /// Whether the last request got no answer at all.
     is_unanswered: bool,
-    /// Whether the server's watch cache has refused the last request that failed, and no watch has opened since.
+    /// Whether the most recent error said that the server's watch cache has not loaded the resource. Opening a watch
+    /// resets this flag.
     is_cache_initializing: bool,
 }
 
@@ -254,8 +256,8 @@ impl ListWatch {
             return sink(WatchEvent::ListDone(resource_version));
         }
         if is_older(&resource_version, &self.resource_version) {
-            // A lower resourceVersion means that the server was restored from a backup. Report it now: if the next page
-            // fails, the resourceVersion may have caught up by the time of the relist.
+            // A lower resourceVersion means that the server was restored from a backup. Report the restore now: if the
+            // next page fails, the server's resourceVersion may catch up before the relist and hide the restore.
             self.resource_version.clone_from(&resource_version);
             sink(WatchEvent::VersionDecreased(resource_version.clone()))?;
         }

@@ -28,11 +28,11 @@ use timeout_reader::{TimeoutReader, is_stopped};
 /// How much longer than requested a watch may last before its connection counts as dead.
 const WATCH_GRACE: Duration = Duration::from_secs(30);
 
-/// The timeout for the response headers of a list, and for each read. It exceeds the API server's default timeout of 60
-/// s, so that a slow but working server can answer with 504.
+/// The timeout for the response headers of a list, and for each read of its body. It exceeds the API server's default
+/// timeout of 60 s, so that a slow but working server can answer with 504.
 const LIST_WITHIN: Duration = Duration::from_secs(65);
 
-/// The timeout for reading one page of a list. The API server times out a request after one minute by default
+/// The total timeout for reading one page of a list. The API server times out a request after one minute by default
 /// (`--request-timeout`), but a slow network may need longer to deliver the data.
 const LIST_MAX: Duration = Duration::from_secs(600);
 
@@ -121,15 +121,16 @@ pub struct Reflector {
     resource: ApiResource,
     options: ReflectorOptions,
     list_watch: ListWatch,
-    /// The client's count of ended outages when the last request was sent. A higher count means that the server has
-    /// recovered since.
+    /// The value of `Client::ended_outages` when this reflector sent its last request. If the client's count is higher
+    /// now, the server has recovered from an outage since that request.
     ended_outages: u64,
     /// The namespaces that existed when the resource was last listed namespace by namespace (S11).
     previous_namespaces: BTreeSet<String>,
     slow_namespaces: SlowNamespaces,
-    /// The time spent on the pages of a list since the last failure or watch.
+    /// The total duration of the list requests since the last failure or watch. It shows whether a list failed slowly.
     list_time: Duration,
-    /// The number of slow failures that led to lists by namespace since the last watch that worked.
+    /// How often a cluster-wide list has failed slowly and triggered the fallback to per-namespace lists. A successful
+    /// watch resets the count.
     slow_failures: u32,
 }
 
@@ -237,8 +238,9 @@ impl Reflector {
         or_stop(self.list_watch.page(end, sink))
     }
 
-    /// Whether the server's watch cache fails to reach the resourceVersion of `list`. Watches then stay open, but get no
-    /// events. Polling is no remedy: each list could make the server decode the object that stalls the cache again.
+    /// Whether the server's watch cache is stuck behind the resourceVersion of `list`. Watches then stay open, but get
+    /// no events. The reflector does not switch to periodic lists, because each list could make the server decode the
+    /// slow object that stalled the cache.
     fn is_cache_stalled(&self, list: &ListEnd) -> bool {
         let mut path =
             self.resource.path("", "") + "?limit=1&resourceVersionMatch=NotOlderThan&resourceVersion=";

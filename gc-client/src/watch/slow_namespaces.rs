@@ -14,7 +14,7 @@ const LONG_TIMEOUT: Duration = Duration::from_secs(15);
 /// back-off, because a busy server may have caused it.
 const BACK_OFF_MIN: Duration = Duration::from_secs(20);
 const BACK_OFF_MAX: Duration = Duration::from_secs(320);
-/// The pause between two lists with `LONG_TIMEOUT`, as a multiple of how long the first list took.
+/// After a list with `LONG_TIMEOUT`, the next such list waits for the duration of that list times this factor.
 const LONG_LIST_PAUSE_FACTOR: u32 = 4;
 
 /// Decides which namespaces a round lists, and with which timeout.
@@ -79,8 +79,8 @@ impl SlowNamespaces {
 mod tests {
     use super::*;
 
-    /// Simulates rounds with a pause of two seconds between them. `namespaces` has each name and how many seconds its
-    /// list takes. Returns the slow lists as `namespace@start+seconds`.
+    /// Simulates rounds for `seconds`, with a pause of two seconds between them. Each entry of `namespaces` is a name
+    /// and the number of seconds needed to list it. Returns the slow lists as `namespace@start+duration`.
     fn slow_lists(namespaces: &[(&str, u64)], seconds: u64) -> String {
         let names = namespaces.iter().map(|(name, _)| (*name).to_owned()).collect();
         let (mut slow, start, mut lists) = (SlowNamespaces::default(), Instant::now(), Vec::new());

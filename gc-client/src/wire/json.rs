@@ -122,8 +122,8 @@ fn invalid<R: Read>(source: &Source<R>, error: &serde_json::Error) -> WireError 
     source.malformed(format!("JSON: {error}"))
 }
 
-/// Replaces each invalid UTF-8 sequence with an escaped unpaired surrogate, so that serde_json can parse the document.
-/// After unescaping, the affected string is again invalid UTF-8, so the damage is still detected.
+/// Replaces each invalid UTF-8 sequence with the JSON escape `\ud800`, so that serde_json can parse the document. The
+/// escape is an unpaired surrogate, which decodes to invalid UTF-8 again, so the damaged string is still detected.
 fn valid_text(json: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = std::str::from_utf8(json) {
         return Cow::Borrowed(text);
@@ -159,7 +159,8 @@ fn parse_object(json: &str, buffer: &mut MetaBuffer, fields: Option<&Fields>) ->
     Ok(())
 }
 
-/// Reads the values at `paths`. The first keys of all paths are looked up in one pass, since an object can be large.
+/// Reads the values at `paths`. The object can be large, so it is scanned only once to find the top-level key of every
+/// path.
 fn read_fields(object: &str, paths: &[Vec<String>]) -> serde_json::Result<Vec<Field>> {
     let first_key = |index: usize| paths.get(index).and_then(|path| path.first()).map_or("", String::as_str);
     let keys: [&str; FIELDS_MAX] = std::array::from_fn(first_key);

@@ -12,8 +12,8 @@ use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status
 /// for each finalizer and owner reference.
 pub const METADATA_BYTES_MAX: usize = 10 << 20;
 
-// Finalizers and owner references are cut off at lower limits, so that a huge number of them cannot use up the space
-// for the object's own name and UID.
+// The following limits for finalizers and owner references are below `METADATA_BYTES_MAX`. This leaves room for the
+// name and UID of an object that has a huge number of finalizers or owners.
 
 /// Once the buffered metadata exceeds this size, further finalizers are skipped, except `POLICY_FINALIZERS`.
 const FINALIZERS_LIMIT: usize = 2 << 20;
@@ -164,8 +164,8 @@ impl MetaBuffer {
         self.owners.push(OwnerSpans { uid, controller, block_owner_deletion, ..OwnerSpans::default() });
     }
 
-    /// Sets the object's UID. In a malformed object, an empty UID counts as unknown, because it may have been
-    /// unreadable.
+    /// Sets the object's UID. In a malformed object, an empty UID counts as unknown, because the decoders also return
+    /// an empty string for a value that they cannot read.
     pub(super) fn set_uid(&mut self, uid: Span) {
         self.uid = uid;
         self.is_uid_known = uid.length > 0 || self.malformed.is_none();
@@ -240,7 +240,8 @@ impl MetaBuffer {
         Ok(())
     }
 
-    /// Checks the identity of the buffered list item, and passes the item to `sink`. `offset` is used in errors.
+    /// Passes the buffered list item to `sink`. Fails if the item has no metadata or no reliable UID. `offset` is used
+    /// in errors.
     pub(super) fn send_item(&self, offset: u64, sink: ItemSink<'_>) -> Result<(), WireError> {
         self.check_identity(offset)?;
         self.with_meta(sink).continue_value().ok_or(WireError::Stopped)
@@ -249,8 +250,8 @@ impl MetaBuffer {
     /// Passes the metadata and the requested fields to `call`. Does not allocate for a valid object with only a few
     /// finalizers and owners.
     ///
-    /// Finalizers and strings of owner references that are not valid UTF-8 become empty, so that a corrupted UID never
-    /// matches another owner (S9).
+    /// If a finalizer or a string in an owner reference is not valid UTF-8, it is replaced by an empty string. A
+    /// corrupted UID therefore never matches another owner (S9).
     pub(super) fn with_meta<T>(&self, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
         const FEW: usize = 4;
         // For speed, validate the whole text as UTF-8 once. A string is validated separately only if it cannot be

@@ -1,7 +1,8 @@
 //! Decodes the Kubernetes protobuf encoding (apimachinery `pkg/runtime/generated.proto`,
 //! `pkg/apis/meta/v1/generated.proto`).
 //!
-//! The decoder is not recursive, so no input can overflow the stack.
+//! The decoder is not recursive, so no input can overflow the stack. In the comments, `TypeMeta{apiVersion 1, kind 2}`
+//! describes a protobuf message with its field names and field numbers.
 
 use std::io::Read;
 use std::time::Duration;
@@ -100,8 +101,8 @@ impl<R: Read> Decoder<'_, R> {
     }
 
     /// Reads the magic bytes and `Unknown{typeMeta 1, raw 2, contentEncoding 3, contentType 4}`. The closure `raw`
-    /// decodes the content, unless the content is a Status. Only `typeMeta` tells the two apart, so it must come first,
-    /// as it does in the responses of API servers.
+    /// decodes the content, unless `typeMeta` says that the content is a Status. So `typeMeta` must come before the
+    /// content, as it does in the responses of API servers.
     fn envelope(
         &mut self,
         end: u64,
@@ -152,7 +153,8 @@ impl<R: Read> Decoder<'_, R> {
     }
 
     /// Reads an object of any kind; its metadata is field 1. In a metadata-only list (`is_partial`), any other field is
-    /// an error: it could be the next item, included in this one by a corrupted length.
+    /// an error. Such a field could be the next list item, if a corrupted length makes this item look longer than it
+    /// is.
     fn object(&mut self, message: Value, is_partial: bool) -> Result<(), WireError> {
         let end = self.end(message)?;
         while let Some((field, value)) = self.field(end)? {

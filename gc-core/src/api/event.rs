@@ -33,8 +33,8 @@ pub enum WatchEvent<O> {
     /// All changes up to this resourceVersion have been delivered. The value is never empty.
     Bookmark(String),
     /// The server's resourceVersion has decreased to this value: the server was restored from a backup, and earlier
-    /// deletions may be undone (S7). The relist that follows may not show the decrease, because the server's
-    /// resourceVersion keeps growing.
+    /// deletions may be undone (S7). Do not rely on the next `ListDone` to show the decrease, because the
+    /// resourceVersion may have caught up by then.
     VersionDecreased(String),
     /// The watch has ended normally, after all of its events. No changes arrive until the next
     /// [`Watching`](WatchEvent::Watching).

@@ -14,7 +14,8 @@ use crate::State;
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
-/// The minimum time for which a deleted CRD is remembered. After that time, discovery no longer returns its kind.
+/// The minimum time for which a deleted CRD is remembered. This is long enough for discovery to stop returning its
+/// kind.
 const DEFINITION_LASTS: Duration = Duration::from_secs(600);
 
 /// A kind, in all versions of its API group.
@@ -96,7 +97,8 @@ impl State {
         }
     }
 
-    /// Groups the owners of a resource that stops being served, because they may be gone when it is served again.
+    /// Groups all objects of a resource that have dependents, when the resource stops being served. These owners may be
+    /// gone when the resource is served again.
     pub(crate) fn group_unserved_owners(&mut self, source: SourceId) {
         if let Some(resource) = self.watches.resource(source)
             && 1 < self.graph.source_len(source)
@@ -115,8 +117,8 @@ impl State {
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
             return Some(kind);
         }
-        // After a restart, a dependent can be listed after its held cascade was inherited from the previous leader. The
-        // dependent's owner was then never observed and is not in the group, so it must be added here.
+        // After a restart, the graph may learn of a dependent only after this instance has inherited the held cascade.
+        // The dependent's owner was never observed and is not in the group yet, so add it here.
         let is_late = self.graph.was_never_observed(&owner.uid);
         let is_inherited =
             self.cascades.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
@@ -131,7 +133,8 @@ impl State {
         Some(kind)
     }
 
-    /// Groups all owners of this kind that are gone, or that the API server is about to delete together with their CRD.
+    /// Adds to the group all owners of this kind that are gone. If their CRD is being deleted, also adds those that
+    /// still exist, because the API server is about to delete them.
     pub(super) fn search_group(&mut self, kind: &GroupKind) {
         let owners = self.graph.owners_of_kind(&kind.group, &kind.kind).collect();
         self.extend_group(kind, owners);

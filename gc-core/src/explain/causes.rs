@@ -16,8 +16,8 @@ pub enum Cause {
     InUse(&'static str),
     /// The object waits until a controller removes this finalizer.
     Finalizer(String),
-    /// The object is not terminating yet, but its owner, namespace or CRD is. The value is the finalizer on that
-    /// parent. The controller for that finalizer has to delete the object first.
+    /// The object is not terminating yet, but its parent (owner, namespace or CRD) is. The value is the parent's
+    /// finalizer that waits for the object. The controller of that finalizer has to delete the object.
     NotDeleted(&'static str),
     /// The object is a pod whose containers have not stopped yet. It has no finalizers.
     Containers,
@@ -39,7 +39,8 @@ pub struct FoundCause {
 /// A target, or an object that blocks a target's deletion directly or transitively.
 pub(crate) struct Step {
     pub(crate) object: Uid,
-    /// The index of the step that this object blocks, and the finalizer on the blocked object. `None` for a target.
+    /// The index of the step that `object` blocks, and the blocked object's finalizer that waits for `object`. `None`
+    /// for a target.
     holds: Option<(usize, &'static str)>,
 }
 

@@ -127,8 +127,9 @@ impl ControllerEvidence {
         let belongs = |lease: &&Lease| names.split(',').any(|name| name == lease.name);
         let found: Vec<Health> = self.leases.iter().filter(belongs).map(|it| self.holder_of(it)).collect();
         let is_running = |it: &Health| matches!(it, Health::Running(_));
-        // If only some of the Leases are held, the health is unknown. For example, kube-controller-manager still holds
-        // its Lease when gc-daemon has replaced its garbage collector.
+        // If only some of the Leases are held, the health is unknown, because the holder may not run this controller.
+        // For example, kube-controller-manager still holds its Lease after gc-daemon has replaced its garbage
+        // collector.
         if found.iter().any(is_running) && !found.iter().all(is_running) {
             let evidence: Vec<&str> = found.iter().map(Health::evidence).collect();
             return Health::Unknown(evidence.join(", but "));
@@ -165,8 +166,8 @@ impl ControllerEvidence {
         }
     }
 
-    /// The most recently renewed matching Lease, preferring Leases that are held. Without this preference, anybody
-    /// could make a controller seem dead by creating a Lease with the same name in another namespace.
+    /// The most recently renewed Lease for which `belongs` is true. Leases that are held take precedence. Otherwise,
+    /// anybody could make a controller seem dead by creating a Lease with the same name in another namespace.
     fn newest(&self, belongs: impl Fn(&&Lease) -> bool) -> Option<&Lease> {
         let is_held = |lease: &Lease| matches!(self.holder_of(lease), Health::Running(_));
         self.leases.iter().filter(belongs).max_by_key(|lease| (is_held(lease), lease.renewed_s))

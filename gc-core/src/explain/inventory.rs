@@ -71,7 +71,7 @@ impl Inventory {
         &self.graph
     }
 
-    /// The resource that listed an object. `None` if the object is known only from owner references.
+    /// The resource from whose list the object came. `None` if the object is known only from owner references.
     pub fn resource(&self, node: Node<'_>) -> Option<&ApiResource> {
         self.resources.get(usize::from(node.source()?.0))
     }
@@ -121,8 +121,8 @@ impl Inventory {
         self.absent.contains(owner)
     }
 
-    /// The objects that block a node's deletion (its dependents, contents and users), each with the finalizer that
-    /// waits for it.
+    /// The objects that block the deletion of `node`: its dependents, the contents of a namespace or CRD, and the
+    /// objects that use a claim or volume. Each is paired with the finalizer of `node` that waits for it.
     pub(crate) fn holders(&self, node: Node<'_>) -> Vec<(Uid, &'static str)> {
         let uid = node.uid();
         let mut holders: Vec<(Uid, &str)> = self.contents(node);
@@ -134,7 +134,8 @@ impl Inventory {
         holders
     }
 
-    /// The objects that are deleted with a namespace or a CRD, each with the finalizer that waits for it.
+    /// The objects in a namespace, or the instances of a CRD. Each is paired with the finalizer of `node` that waits
+    /// for it.
     pub(crate) fn contents(&self, node: Node<'_>) -> Vec<(Uid, &'static str)> {
         if is_namespace(node) {
             let contents = self.graph.nodes().filter(|it| !it.is_virtual() && it.namespace() == node.name());

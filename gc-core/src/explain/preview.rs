@@ -27,8 +27,8 @@ pub struct Preview {
 
 impl Inventory {
     /// Predicts the result of deleting `targets`, by applying the garbage collector's rules until nothing changes.
-    /// `kinds` are all kinds that are served. If an owner was not listed, its existence is unknown, unless
-    /// [`Inventory::record_absent`] was called for it.
+    /// `kinds` must contain every kind that the cluster serves. If an owner was not listed, its existence is unknown,
+    /// unless [`Inventory::record_absent`] was called for it.
     pub fn preview(&self, kinds: &Kinds, targets: &[Uid], policy: Propagation) -> Preview {
         let mut cascade = Cascade {
             inventory: self,
@@ -68,7 +68,7 @@ struct Cascade<'a> {
     to_do: VecDeque<Action>,
     /// The objects in foreground deletion, owners first.
     waiting: Vec<Uid>,
-    /// Objects whose references no longer block their owners, because they are part of a cycle (D9).
+    /// Objects whose owner references were made non-blocking to break an ownership cycle (D9).
     unblocking: HashSet<Uid>,
     released: HashSet<Uid>,
     preview: Preview,
@@ -106,7 +106,7 @@ impl<'a> Cascade<'a> {
         preview
     }
 
-    /// Whether the object stays only because of owners whose existence is unknown.
+    /// Whether the result for this object is unknown, because the only owners that could keep it may or may not exist.
     fn is_unknown(&self, uid: &Uid) -> bool {
         let Some(item) = self.node(uid).filter(|item| !item.is_malformed()) else { return false };
         // Orphaning keeps the object, whatever its other owners are (O1).
@@ -161,7 +161,7 @@ impl<'a> Cascade<'a> {
             node.dependents().for_each(|dependent| self.release(dependent.uid()));
         }
         self.to_do.extend(node.dependents().map(|it| Action::Check(it.uid())));
-        // Owners that were already in foreground deletion may have waited only for this object.
+        // An owner that was already in foreground deletion may be unblocked now. Let `finish_waiting` check it.
         let owners = node.owners().filter(|it| it.is_in_foreground_deletion());
         for owner in owners {
             if !self.stages.contains_key(&owner.uid()) {
@@ -206,8 +206,8 @@ impl<'a> Cascade<'a> {
             }
         }
         if blocked.len() == count {
-            // No progress: each object is blocked by a cycle or by an object that is never deleted. Remove the objects
-            // that only a cycle blocks, since the garbage collector breaks cycles.
+            // No progress: each object is blocked by a cycle or by an object that is never deleted. The garbage
+            // collector breaks cycles, so remove the objects that are blocked only by a cycle.
             let staying = self.blocked_by_others(&blocked);
             blocked.retain(|node| {
                 let is_staying = staying.contains(&node.uid());

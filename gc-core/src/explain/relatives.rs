@@ -8,7 +8,7 @@ use serde::Serialize;
 
 /// The maximum number of objects that are shown. A larger diagram would be hard to read.
 const OBJECTS_MAX: usize = 50;
-/// The maximum number of transitive owners that are shown. Only a hostile object has more.
+/// The maximum number of transitive owners that are shown. Only a maliciously crafted object has more.
 const OWNERS_MAX: usize = 20;
 /// The maximum number of dependents that are shown per owner. The rest are only counted.
 const DEPENDENTS_MAX: usize = 10;
@@ -63,8 +63,9 @@ pub enum RelativeState {
     Unknown,
 }
 
-/// Finds the object with this UID, or objects by words such as `pod shop/web`. Each word must be a substring of the
-/// name, or equal the namespace or the kind. The shortest names come first, because they usually belong to owners.
+/// Finds objects by `text`, which is either a UID or search words such as `pod shop/web`. Each word must be a substring
+/// of the name, or equal the namespace or the kind. The shortest names come first, because they usually belong to
+/// owners.
 ///
 /// `is_included` filters the matches before the results are truncated. A lookup by UID is not filtered.
 pub fn search(graph: &Graph, text: &str, mut is_included: impl FnMut(Node<'_>) -> bool) -> Vec<Coordinate> {
@@ -190,7 +191,7 @@ fn state_of(node: Node<'_>) -> RelativeState {
     }
 }
 
-/// The coordinate and the state of an owner. If the owner has no node, its namespace is left empty.
+/// The coordinate and the state of an owner. If the owner is not in the graph, its namespace is left empty.
 fn describe(reference: &OwnerReference, state: OwnerState<'_>) -> (Coordinate, RelativeState) {
     let state = match state {
         OwnerState::Observed(owner) | OwnerState::Virtual(owner) => {

@@ -34,7 +34,8 @@ const OWNERS_MAX: usize = 8;
 /// The length at which strings are truncated. Names of objects have at most 253 bytes, but an owner reference can
 /// contain any text.
 const TEXT_BYTES_MAX: usize = 253;
-/// The assumed maximum lag between watches: an owner's deletion may be observed this long after its dependents'.
+/// The assumed maximum lag between watches. An owner's deletion may be observed this much later than the deletions of
+/// its dependents.
 const WATCH_LAG_MAX: Duration = Duration::from_secs(2);
 /// The maximum cascade depth that the journal follows. Cascades of built-in kinds have only a few levels.
 const LEVELS_MAX: usize = 32;
@@ -60,14 +61,14 @@ pub enum FactSource {
     Watch,
     /// The attempt has read the owner.
     Read,
-    /// An earlier watch event, or a read for another dependent.
+    /// The owner was already known to be absent, for example from a watch event or from a read for another dependent.
     Earlier,
 }
 
 /// Why a request changes an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason<'a> {
-    /// The state of the object's owners (D8 to D10): the reference, class and evidence for each owner.
+    /// The decision follows from the state of the object's owners (D8 to D10). Each slice has one element per owner.
     Owners(&'a [OwnerReference], &'a [Class], &'a [OwnerFact]),
     /// This owner was deleted with the policy Orphan (O1).
     Orphaned(&'a Uid),
@@ -79,7 +80,7 @@ pub enum Reason<'a> {
     NamespaceDeleted,
 }
 
-/// A [`Reason`] without its facts.
+/// The variant of a [`Reason`], without its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ReasonName {
@@ -93,7 +94,7 @@ pub enum ReasonName {
     Expired,
     /// See [`Reason::NamespaceDeleted`].
     NamespaceDeleted,
-    /// Another client deleted the object.
+    /// The reason is unknown, because another client deleted the object.
     Unknown,
 }
 
@@ -130,9 +131,11 @@ struct OwnerEntry {
 #[derive(Clone, Debug, Default)]
 struct Owner {
     object: Name,
-    /// Whether `object` is verified: it comes from the owner's deletion entry, or from a reference that resolved.
+    /// Whether the kind and name in `object` are known to be correct. This is true if they come from the owner's
+    /// deletion entry, or from an owner reference by which the owner was found.
     is_name_known: bool,
-    /// When the owner was deleted, or first known to be absent. The time in its deletion entry takes precedence.
+    /// When the owner was deleted, or first known to be absent. Used only if the journal has no entry for the owner's
+    /// deletion.
     deleted_at: Option<Duration>,
     /// Whether the journal had an entry for the owner's deletion. Set when that entry is evicted.
     was_observed: bool,
@@ -172,7 +175,8 @@ pub struct Journal {
     entries: VecDeque<Entry>,
     /// The sequence number of the oldest entry.
     first: u64,
-    /// The sequence number of each object's deletion entry: the latest request, unless another client deleted it.
+    /// For each object, the sequence number of the entry for its deletion. If another client deleted the object, this
+    /// is the entry for that deletion. Otherwise it is the entry for the latest delete request.
     deletions: HashMap<Uid, u64>,
     /// The deleted namespaces, by name.
     namespaces: HashMap<Box<str>, Uid>,
@@ -181,7 +185,7 @@ pub struct Journal {
     sizes: HashMap<Uid, sizes::Size>,
 }
 
-/// Adds entries.
+/// Methods that add entries.
 impl Journal {
     /// An empty journal, which allocates nothing before the first entry. `instance` must be different for each process,
     /// so that audit IDs are unique. `started` is the wall-clock time that corresponds to a `now` of zero.
@@ -228,7 +232,7 @@ impl Journal {
                 (ReasonName::Owners, owners.collect())
             }
             Reason::Orphaned(owner) => {
-                // The owner's name comes from the entry that was added when its deletion was observed.
+                // `owner` is only a UID. Look up its kind and name in the journal.
                 let owner = self.reference_to(owner);
                 let fact = OwnerFact { source: FactSource::Watch, since: now };
                 (ReasonName::Orphaned, [self.add_owner(now, &owner, Some(Class::Orphaned), fact)].into())
@@ -274,8 +278,9 @@ impl Journal {
             }
         };
         let after = entry.bytes();
-        // If the object is gone although this request had no effect, another client has deleted it, for example another
-        // garbage collector. The journal attributed that deletion to this request, so add a separate entry for it.
+        // If the object is gone although this request had no effect, another client has deleted it, such as a second
+        // garbage collector. So far the journal has attributed the deletion to this request. Correct that with a new
+        // entry.
         let lost_race =
             ((entry.is_refused || *reply == Reply::DryRun) && entry.gone_at.is_some()).then(|| entry.clone());
         self.bytes = self.bytes + after - before;
@@ -337,8 +342,8 @@ impl Journal {
             return;
         }
         if !is_gone && state.graph().get(&uid).is_some_and(Node::is_being_deleted) {
-            // Record nothing, because the time of this deletion is unknown: its entry was evicted, or it began before
-            // this process started.
+            // The object was already terminating, so the time of its deletion is unknown. Either its entry was evicted,
+            // or the deletion began before this process started. Record nothing.
             return;
         }
         let fact = OwnerFact { source: FactSource::Watch, since: now };
@@ -429,13 +434,14 @@ impl Journal {
     }
 }
 
-/// Evicts entries.
+/// Methods that evict entries.
 impl Journal {
     /// Evicts the oldest entry. Returns false if the journal is empty.
     fn drop_oldest(&mut self) -> bool {
         let Some(entry) = self.entries.front() else { return false };
         if self.deletions.get(&entry.uid) == Some(&self.first) {
-            // Preserve the causes in the owner's summary, because entries of its dependents still need them.
+            // If the object is an owner, copy the causes of its deletion to `self.owners`. The entries of its
+            // dependents still need them.
             let is_owner = entry.is_deletion() && self.owners.contains_key(&entry.uid);
             let summary = is_owner.then(|| (entry.object(), self.causes(entry)));
             if let Some((owner, (object, causes))) = self.owners.get_mut(&entry.uid).zip(summary) {
@@ -464,7 +470,7 @@ impl Journal {
     }
 }
 
-/// Finds the causes of deletions.
+/// Methods that find the causes of deletions.
 impl Journal {
     fn entry(&self, number: u64) -> Option<&Entry> {
         self.entries.get(usize::try_from(number.checked_sub(self.first)?).ok()?)
@@ -503,8 +509,9 @@ impl Journal {
         causes
     }
 
-    /// The object whose deletion caused this entry. For a deletion, this is the owner that was deleted last, or else
-    /// the namespace. For a patch of owner references, it is the first owner that was gone or being deleted.
+    /// The object whose deletion caused this entry. For a deletion, this is the owner that was deleted last, or the
+    /// deleted namespace if the owners were not the cause. For a patch of owner references, it is the first owner that
+    /// was gone or being deleted.
     fn cause<'a>(&'a self, entry: &'a Entry) -> Option<&'a Uid> {
         if entry.action == ActionName::PatchOwnerReferences {
             return entry.owners.iter().find(|it| it.class != Some(Class::Solid)).map(|it| &it.uid);
@@ -520,8 +527,8 @@ impl Journal {
             let deleted_at = deletion.map(|deletion| deletion.at).filter(|at| *at <= latest);
             let is_gone = match owner.class {
                 Some(Class::Dangling | Class::Waiting) => true,
-                // The owner existed, and no watch has reported its deletion. Ignore `deleted_at`, which may come from
-                // another dependent that refers to this UID by a wrong kind.
+                // The owner existed, and no watch has reported its deletion. `deleted_at` may be set anyway, so ignore
+                // it: another dependent may have used this UID with a wrong kind, which made the owner seem absent.
                 Some(Class::Solid | Class::Orphaned) if !was_observed => false,
                 Some(Class::Solid | Class::Orphaned) | None => {
                     entry.action == ActionName::ObservedDeletion

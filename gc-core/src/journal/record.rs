@@ -92,7 +92,8 @@ pub struct OwnerRecord {
     pub api_version: String,
     /// The owner's kind.
     pub kind: String,
-    /// The owner's name. Empty if it is not verified and the owner references with this UID disagree about it.
+    /// The owner's name. Empty if the owner references with this UID have different names, and it is not known which
+    /// name is correct.
     pub name: String,
     /// The owner's UID.
     pub uid: String,

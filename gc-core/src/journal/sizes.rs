@@ -1,4 +1,5 @@
-//! The sizes of the largest cascades of the last week (R5h). They show which cascades a limit would have held.
+//! The sizes of the largest cascades of the last week (R5h). They show which cascades would have exceeded a given
+//! `--cascade-limit`.
 //!
 //! Objects are counted when a watch shows that they are gone, so it does not matter which garbage collector runs.
 
@@ -11,8 +12,8 @@ use super::{Deletion, Journal};
 
 /// How long the size of a cascade is kept.
 pub const SIZES_KEPT: Duration = Duration::from_secs(7 * 86_400);
-/// The maximum number of cascades whose sizes are stored. When it is reached, the half with the fewest objects is
-/// dropped.
+/// The maximum number of cascades whose sizes are stored. At this limit, the smallest cascades are dropped until half
+/// remain.
 const SIZES_MAX: usize = 512;
 
 /// The objects that were deleted because of one owner.
@@ -20,7 +21,7 @@ const SIZES_MAX: usize = 512;
 pub struct PastCascade {
     /// The owner that a user or a controller has deleted.
     pub owner: Coordinate,
-    /// The number of objects, without the owner.
+    /// The number of deleted objects, not counting the owner.
     pub objects: usize,
     /// When the owner was deleted.
     pub time: String,
@@ -35,7 +36,7 @@ pub(super) struct Size {
 }
 
 impl Journal {
-    /// The cascades that deleted an object no longer than `within` ago, largest first.
+    /// The recent cascades, largest first. `within` is the maximum time since a cascade last deleted an object.
     pub fn cascades(&self, now: Duration, within: Duration) -> Vec<PastCascade> {
         let recent = self.sizes.values().filter(|size| now.saturating_sub(size.last_at) <= within);
         let mut recent: Vec<&Size> = recent.collect();

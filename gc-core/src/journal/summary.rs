@@ -52,7 +52,7 @@ pub struct RootCause {
 #[derive(Default)]
 struct Group<'a> {
     example: Option<&'a Entry>,
-    /// For each deletion, its index in [`Summary::minutes`].
+    /// The minute in which each deletion happened, as an index into [`Summary::minutes`].
     minutes: Vec<usize>,
 }
 

@@ -18,8 +18,8 @@ pub(crate) struct Condition {
     message: String,
 }
 
-/// Builds a condition. If there are `problems`, it is `True` with the reason and message in `problem`. Otherwise it is
-/// `False` with those in `fine`.
+/// Builds a condition that is `True` if there are `problems`, and `False` otherwise. `problem` is the reason and
+/// message for `True`, and `fine` is the reason and message for `False`.
 fn condition(
     kind: &'static str,
     fine: (&'static str, &str),

@@ -21,8 +21,9 @@ pub struct NamespacedKinds {
 }
 
 impl NamespacedKinds {
-    /// Combines the three sources. `definitions` has the names of all CustomResourceDefinitions. `api_services` has the
-    /// name of each APIService, and whether an aggregated API server serves it.
+    /// Combines the kinds from discovery, CRDs and APIServices. `definitions` has the names of all
+    /// CustomResourceDefinitions. `api_services` has the name of each APIService, and whether an aggregated API server
+    /// serves it.
     pub fn new(
         discovery: &Discovery,
         definitions: &[String],

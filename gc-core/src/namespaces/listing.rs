@@ -12,7 +12,8 @@ use crate::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request, Target
 
 /// The maximum number of requests that are created from one list. The remaining objects are deleted after a later list.
 const DELETIONS_MAX: usize = 10_000;
-/// The total size of patches after which no more are created from one list. A single patch can take a megabyte (F3).
+/// Once the patches from one list reach this total size, no more patches are created from that list. A single patch can
+/// take a megabyte (F3).
 const PATCH_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of distinct finalizers that are counted, since users can create any number of them.
 const FINALIZERS_MAX: usize = 50;

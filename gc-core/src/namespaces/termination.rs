@@ -16,8 +16,8 @@ use crate::{ApiResource, Request};
 const READ_AGE_MAX: Duration = Duration::from_secs(5);
 /// The namespace is read again before more deletions if the last read is older than this.
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
-/// The maximum number of deletions in one step. They take less than [`READ_AGE_MAX`] on any server that is not
-/// overloaded.
+/// The maximum number of deletions in one step. A server that is not overloaded handles this many within
+/// [`READ_AGE_MAX`].
 const DELETIONS_AT_ONCE: usize = 200;
 /// The maximum number of list-and-delete rounds in one attempt, so that other namespaces get their turn.
 const ROUNDS_MAX: u32 = 10;
@@ -28,9 +28,9 @@ const DELAY_MAX: Duration = Duration::from_secs(30);
 /// The delay before the namespace is read again after a 404. A single 404 can be wrong (kubernetes#98471), so a second
 /// read must confirm it.
 const ABSENCE_CONFIRMED_AFTER: Duration = Duration::from_secs(2);
-/// The minimum interval between relists of all kinds while objects remain. The interval grows to an eighth of the time
-/// that the namespace has been terminating. The relists find objects that were created after the namespace was deleted,
-/// for example because of a slow webhook.
+/// While objects remain in the namespace, all kinds are relisted periodically, to find objects that were created late
+/// (for example because of a slow webhook). The interval is an eighth of the time that the namespace has been
+/// terminating, but at least this long.
 const LIST_ALL_AFTER: Duration = Duration::from_secs(60);
 
 /// The next step of an attempt.
@@ -38,11 +38,13 @@ const LIST_ALL_AFTER: Duration = Duration::from_secs(60);
 pub enum Step {
     /// Read the namespace, with a quorum read. The reply is [`Reply::Namespace`].
     Read,
-    /// Discover the kinds, without using data from before this step. The reply is [`Reply::Kinds`].
+    /// Run discovery. Do not use a cached result from before this step, because it could lack a new kind. The reply is
+    /// [`Reply::Kinds`].
     FindKinds,
     /// List each of these resources in the namespace. The reply is [`Reply::Listed`].
     List(Vec<Arc<ApiResource>>),
-    /// Send these deletions and patches in any order, but none after this deadline. The reply is [`Reply::Deleted`].
+    /// Send these deletions and patches in any order. The `Duration` is a deadline, after which no more of them may be
+    /// sent. The reply is [`Reply::Deleted`].
     Delete(Vec<Request>, Duration),
     /// Update the namespace's `status` subresource with this object. The reply is [`Reply::Namespace`].
     UpdateStatus(Namespace),
@@ -112,16 +114,17 @@ pub struct Termination {
     finalize_delay: Duration,
     /// When the namespace was first read as terminating.
     since: Option<Duration>,
-    /// The non-empty lists of the last attempt, if nothing else blocks the deletion. Later attempts usually relist only
-    /// these resources, because new objects are rare in a terminating namespace.
+    /// The non-empty lists of the last attempt. Set only if their objects were all that kept the namespace from being
+    /// finalized. Later attempts usually relist only these resources, because new objects are rare in a terminating
+    /// namespace.
     leftover: Vec<Listing>,
     /// When [`Step::FindKinds`] was last returned. The lists that allow finalizing the namespace all began after this
     /// time.
     began_at: Duration,
     #[serde(skip)]
     stage: Stage,
-    /// Whether the last read was answered with 404. A 404 to an update proves nothing, because it can
-    /// come from a webhook.
+    /// Whether the last read of the namespace returned 404. An update that returns 404 does not count, because that 404
+    /// can come from a webhook.
     is_absent: bool,
     /// When the last step was returned.
     requested_at: Duration,

@@ -1,5 +1,5 @@
-//! Deletes a job whose TTL has expired. An attempt checks the due time from the watch, reads the job and checks again,
-//! and then deletes exactly the version that it read (T2).
+//! Deletes a job whose TTL has expired. An attempt first checks that the job is due according to the watch. It then
+//! reads the job, checks again, and deletes exactly the version that it read (T2).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,7 +60,7 @@ pub enum Outcome {
     NotDue {
         /// When the job is due, in Unix milliseconds.
         due_ms: i64,
-        /// When to read the job again. If our clock is ahead of the server's, the skew is added to `due_ms`. The extra
+        /// When to read the job again: `due_ms` plus the time by which our clock is ahead of the server's. The extra
         /// wait is at most a minute, because the server's clock may be wrong (T6).
         again_ms: i64,
         /// How far our clock is ahead of the server's; `None` if it is not known to be ahead.

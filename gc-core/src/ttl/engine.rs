@@ -33,7 +33,7 @@ const CONFIRM_FIRST_MS: i64 = 60_000;
 const NOT_FOUND_MAX: u8 = 2;
 /// Clocks that are synchronized by NTP differ by less than this. A larger difference is reported.
 const SKEW_MS: i64 = 1_000;
-/// If the clock is set back by more than this, the engine moves its back-offs back by the same amount.
+/// If the clock is set back by more than this, the engine moves its retry times back by the same amount.
 const JUMP_MS: i64 = 1_000;
 /// The capacity to which the job table shrinks when it becomes empty.
 const JOBS_KEPT: usize = 1_000;
@@ -163,8 +163,8 @@ impl Entry {
         }
     }
 
-    /// Counts a failure, and returns the job's next stage and retry time. If the job is not due until after the
-    /// back-off, the failure count is reset and the job waits for its due time.
+    /// Counts a failure, and returns the job's next stage and retry time. If the job's due time is later than the end
+    /// of the back-off, the failure count is reset and the job waits for its due time.
     fn back_off(&mut self, now_ms: i64, (first_ms, max_ms): (i64, i64)) -> (Stage, i64) {
         let at_ms = now_ms.saturating_add(doubled(first_ms, self.consecutive_errors, max_ms));
         self.consecutive_errors = self.consecutive_errors.saturating_add(1);
@@ -243,7 +243,8 @@ impl Engine {
             } else {
                 [meta.namespace, "/", meta.name].concat().into()
             };
-            // A job that was removed during its attempt must not get a second attempt at the same time.
+            // If the job was removed and is now added again while its attempt still runs, it must not get a second
+            // attempt in parallel.
             let was_observed = self.in_flight.contains(&uid);
             let mut new =
                 Entry { key, due_ms, finished_s, was_observed, is_listed: true, ..Entry::default() };
@@ -379,8 +380,9 @@ impl Engine {
         self.jobs.iter().map(|(uid, job)| (job.job(uid), job.stage, job.at_ms))
     }
 
-    /// Sets the current time. If the clock was set back, back-offs are moved back as well. Otherwise a clock that goes
-    /// back by a day would extend them by a day. Due times are wall-clock times and do not change.
+    /// Sets the current time. If the clock was set back, the retry times are moved back by the same amount. Otherwise
+    /// setting the clock back by a day would delay each retry by a day. Due times are wall-clock times and do not
+    /// change.
     fn set_now(&mut self, now_ms: i64) {
         let back_ms = self.now_ms.saturating_sub(now_ms);
         self.now_ms = now_ms;

@@ -68,8 +68,9 @@ pub(crate) struct ReportHistory {
 }
 
 impl ReportHistory {
-    /// Records a report, and returns true unless it is a duplicate. Only `InvalidTtl` reports are also compared by
-    /// their message. Other messages, such as a server's refusal, can vary although the problem stays the same.
+    /// Records a report, and returns true unless it is a duplicate. Reports are compared by reason and, unless the
+    /// reason is cluster-wide, by job. Messages are compared only for `InvalidTtl`, because other messages, such as a
+    /// server's refusal, can vary although the problem stays the same.
     pub(crate) fn add(&mut self, Report { job, reason, message }: &Report) -> bool {
         if REMEMBERED_MAX <= self.known.len() {
             self.known.clear();

@@ -146,12 +146,12 @@ impl From<Seconds> for SecondsSpec {
 }
 
 impl SecondsSpec {
-    /// The same value after a success and after a failure.
+    /// The same number of seconds for objects that succeeded and objects that failed.
     pub fn both(seconds: i64) -> SecondsSpec {
         SecondsSpec { success: Some(seconds), failure: Some(seconds) }
     }
 
-    /// The value after a success or a failure.
+    /// The number of seconds for an object that finished with the result `end`.
     pub(crate) fn after(self, end: End) -> Option<i64> {
         match end {
             End::Success => self.success,

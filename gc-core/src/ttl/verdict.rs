@@ -119,7 +119,7 @@ impl Profile {
         Ok(Some(Finished { end, at_ms, because: because.into() }))
     }
 
-    /// The TTL that an object sets itself, in seconds. It is never negative.
+    /// The TTL in the object's own TTL field, in seconds. It is never negative.
     ///
     /// # Errors
     ///

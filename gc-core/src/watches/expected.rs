@@ -54,8 +54,8 @@ struct Definition {
     resource_version: String,
     /// Whether the object has been observed since the current list began.
     is_listed: bool,
-    /// A flag from a separate read, because the watch returns only metadata, and the resourceVersion for which the flag
-    /// is valid. `None` before the first read.
+    /// A flag, and the resourceVersion for which it is valid. The flag needs a separate read, because the watch returns
+    /// only metadata. `None` before the first read.
     ///
     /// For a CustomResourceDefinition, the flag says whether its resource is served. It is false after a name conflict,
     /// or if no version is marked as served. For an APIService, the flag says whether the API is aggregated.
@@ -124,8 +124,8 @@ impl ExpectedKinds {
     /// Records whether an APIService is served by an aggregated API server.
     pub(crate) fn record_aggregated(&mut self, api_service: &str, is_aggregated: bool) {
         if let Some(api_service) = self.api_services.get_mut(api_service) {
-            // The APIService may have changed since `is_aggregated` was read. In that case a status update follows
-            // soon, and triggers another read.
+            // The APIService may have changed since it was read, so the flag may be stale. In that case the server soon
+            // updates the APIService's status, and that event triggers another read.
             api_service.status = Some((is_aggregated, api_service.resource_version.clone()));
         }
     }
@@ -173,8 +173,8 @@ impl ExpectedKinds {
         group_versions.filter(|group_version| may_have_stored_objects(group_version))
     }
 
-    /// The group versions that have an APIService, but whose whole group is missing from `answer`. Discovery is
-    /// unreliable for these versions.
+    /// The group versions that have an APIService, although the discovery response `answer` does not mention their
+    /// group at all. Their absence from `answer` does not prove that they were removed.
     pub(crate) fn absent_groups(&self, answer: &Discovery) -> Vec<String> {
         let failed = answer.failed.iter().map(|(group_version, _)| group_version);
         let versions = failed.chain(&answer.without_resources);

@@ -12,11 +12,13 @@ use super::{DiscoveryTrigger, Notice, Output};
 use crate::State;
 use crate::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, WatchEvent};
 
-/// How long collection waits for all resources to be listed, at startup (S4) and after a restore, or for watches to
-/// reconnect after an outage (S7). After this timeout, collection runs with the resources that are available.
+/// How long collection waits for the lists of all resources, at startup (S4) and after a restore. It is also how long
+/// collection waits for the watches to reconnect after an outage (S7). After this timeout, collection runs with the
+/// resources that are available.
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
-/// The maximum number of CRDs to read after each discovery response or list of definitions. When a server has just
-/// started, hundreds of kinds are missing for a few seconds, and most reads would be wasted.
+/// The maximum number of CRDs that are read individually after each discovery response or list of CRDs. A CRD is read
+/// if its kind is missing from discovery. When a server has just started, hundreds of kinds are missing for a few
+/// seconds, and most reads would be wasted.
 const DEFINITIONS_READ_MAX: usize = 8;
 /// The delay before collection is started again, if the caller could not start any worker.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
@@ -30,7 +32,7 @@ enum Phase {
     /// Attempts may start.
     Collecting,
     /// Attempts are paused because a watch cannot reach the API server (S7). They resume when all watches have
-    /// reconnected, or [`FIRST_LISTS_WITHIN`] after a server has responded.
+    /// reconnected, or when [`FIRST_LISTS_WITHIN`] has passed since the server began to respond again.
     Lost,
     /// Attempts are paused because the server was restored from a backup. They continue when all resources have been
     /// listed again, or after a timeout (S7).
@@ -70,8 +72,8 @@ impl GraphBuilder {
         self.first_lists_due
     }
 
-    /// Applies an event of a watch. For a deletion, the proof of absence dates from `received_at`. Events of a watch
-    /// that was replaced or has ended are ignored.
+    /// Applies an event of a watch. A deletion event proves that the object was absent at `received_at`, not at `now`.
+    /// Events of a watch that was replaced or has ended are ignored.
     pub fn handle_event(
         &mut self,
         state: &mut State,
@@ -88,9 +90,9 @@ impl GraphBuilder {
         state.set_now(now);
     }
 
-    /// The first response during [`Phase::Lost`] restarts the [`FIRST_LISTS_WITHIN`] timeout, so that the other watches
-    /// have time to reconnect. An error status counts as a response. An open but silent watch does not, because its
-    /// connection may be dead.
+    /// Restarts the [`FIRST_LISTS_WITHIN`] timeout if `event` is the server's first response during [`Phase::Lost`], so
+    /// that the other watches have time to reconnect. An error status counts as a response. A watch that merely stays
+    /// open does not count, because its connection may be dead.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,
@@ -169,7 +171,7 @@ impl GraphBuilder {
         if self.monitors.record_stored_version(id, error, state.now()) {
             out.notices.push(Notice::Discover(DiscoveryTrigger::Changed));
         }
-        // An aggregated API has its own server, so collection continues without it (S3).
+        // Do not pause collection for an unreachable aggregated API, because it has its own server (S3).
         let is_aggregated = self.monitors.get(id).is_some_and(|monitor| {
             self.monitors.expected.is_aggregated(&monitor.resource.group, &monitor.resource.version)
         });
@@ -217,7 +219,7 @@ impl GraphBuilder {
         state.watches.set_missing_kinds(self.monitors.missing());
     }
 
-    /// Requests the fields of CRDs and APIServices that the watched metadata lacks (S8).
+    /// Asks the caller to read CRDs and APIServices in full, because the watches return only their metadata (S8).
     fn look_up_definitions(&self, out: &mut Output) {
         let expected = &self.monitors.expected;
         if let Some(api_services) =
@@ -269,8 +271,9 @@ impl GraphBuilder {
         self.resume_if_ready(state.now(), were_all_lost, out);
     }
 
-    /// Handles a decrease of the server's resourceVersion. The reader reports the decrease before it relists, because
-    /// new writes, mostly by this program, could raise the resourceVersion again and hide the restore.
+    /// Handles a decrease of the server's resourceVersion, which indicates a restore from a backup. The reader reports
+    /// the decrease before it relists. During the list, new writes (mostly by this program) could raise the
+    /// resourceVersion again and hide the restore.
     fn version_decreased(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
         let Some(monitor) = self.monitors.get_mut(id) else { return };
         if monitor.version_decreased(version, state.now(), &mut out.notices) {
@@ -319,8 +322,8 @@ impl GraphBuilder {
     fn resume_if_ready(&mut self, now: Duration, were_all_lost: bool, out: &mut Output) {
         let is_back = were_all_lost && !self.monitors.are_all_lost();
         if is_back && self.phase != Phase::Collecting {
-            // The first watch has reconnected after an outage, so restart the timeout. The timeout equals the maximum
-            // back-off of a watch, which gives the other watches time to reconnect too.
+            // This is the first watch to reconnect after an outage. Restart the timeout, so that the other watches have
+            // time to reconnect too: the timeout is as long as their maximum back-off.
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
         }
         self.collect_if_all_listed(out);

@@ -88,11 +88,11 @@ pub enum Notice {
     Discovered,
     /// Start no attempts until [`Notice::Collecting`], because a watch cannot reach the API server.
     PausedWithoutServer,
-    /// Start no attempts until [`Notice::Collecting`], because the server was restored from a backup: the watch of this
-    /// resource saw its resourceVersion decrease to this value. All resources are listed again.
+    /// Start no attempts until [`Notice::Collecting`], because the server was restored from a backup. All resources are
+    /// listed again. The fields are the resource whose resourceVersion decreased, and the new resourceVersion.
     PausedAfterRestore(ApiResource, String),
-    /// An aggregated API was restored or restarted: the watch of this resource saw its resourceVersion decrease to this
-    /// value. The resources of this API are listed again, and collection continues.
+    /// An aggregated API was restored or restarted. The resources of this API are listed again, and collection
+    /// continues. The fields are the resource whose resourceVersion decreased, and the new resourceVersion.
     ListingAgain(ApiResource, String),
     /// The initial lists have timed out and none has completed, so there is nothing to collect. The string is the last
     /// error of one of the watches, if any has failed.

@@ -19,8 +19,8 @@ const MISSING_FOR: Duration = Duration::from_secs(3);
 /// Replaces [`MISSING_FOR`] while the CRDs and APIServices have not been listed, or if the server has neither (kcp). It
 /// is longer because an API server that has just started omits its custom resources from discovery for several seconds.
 const MISSING_FOR_WITHOUT_DEFINITIONS: Duration = Duration::from_secs(15);
-/// How many resourceVersion decreases of one watch count as restores from a backup. Further decreases are ignored, so
-/// that a server with one counter per replica cannot keep pausing collection.
+/// The maximum number of times that a lower resourceVersion on one watch is treated as a restore from a backup. If each
+/// replica of a server has its own resourceVersion counter, decreases are frequent, and would keep pausing collection.
 const RESTORES_MAX: u32 = 3;
 /// After this time without a decrease, the count for [`RESTORES_MAX`] starts again.
 const RESTORES_FORGOTTEN_AFTER: Duration = Duration::from_secs(3_600);
@@ -86,8 +86,8 @@ impl Monitor {
         self.is_synced
     }
 
-    /// Whether the resource has been listed, but no server answers now. Its objects stay in the graph. They are listed
-    /// again if the server turns out to have been restored from a backup (S7).
+    /// Whether the resource has been listed, but its server is now unreachable. The resource's objects stay in the
+    /// graph. They are listed again if the server turns out to have been restored from a backup (S7).
     pub fn is_lost(&self) -> bool {
         self.is_synced && LOST_MIN <= self.lost
     }
@@ -365,8 +365,9 @@ impl Monitors {
         updated.kinds = Some(self.to_kinds().with_unserved(unserved));
     }
 
-    /// Whether `resource` is currently watched in a different version that may belong to a different server. If so,
-    /// objects that are missing from a list of the new version must not count as deleted (S2).
+    /// Whether switching the watch to the version of `resource` may also switch it to another server, such as an
+    /// aggregated API server. If so, objects that are missing from a list of the new version must not count as deleted
+    /// (S2).
     fn has_other_server(&self, resource: &ApiResource) -> bool {
         let watched = self.monitor_of(resource).filter(|it| it.resource.version != resource.version);
         let is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);
@@ -425,7 +426,8 @@ impl Monitors {
         Some(&monitor.resource)
     }
 
-    /// Whether the kinds of `group_version` are known or irrelevant, so that it does not count as missing.
+    /// Whether `group_version` need not be reported as missing: its kinds are cached, it is in `unwatched`, or it has
+    /// no resources.
     fn knows(&self, group_version: &str) -> bool {
         self.kinds.contains_key(group_version)
             || self.unwatched.contains(group_version)

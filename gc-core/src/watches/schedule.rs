@@ -30,7 +30,7 @@ const WHILE_MISSING: Duration = Duration::from_secs(1);
 pub enum DiscoveryTrigger {
     /// A CustomResourceDefinition or an APIService has changed, or a resource must be watched in another version.
     Changed,
-    /// An expected or previously served resource was missing.
+    /// A discovery response lacked a resource that was served before, or that a CRD or APIService says should exist.
     Missing,
 }
 

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery, Error};
 
-/// How long a namespaced resource stays on the preferred version after the storage version has also failed. The wait is
-/// long because the resource can still be listed per namespace (S11), and each version switch would interrupt those
-/// lists.
+/// If the storage version fails too, the watch returns to the preferred version. A namespaced resource then waits this
+/// long before it tries the storage version again. The wait is long because the resource can still be listed per
+/// namespace (S11), and each version switch would interrupt those lists.
 const NAMESPACED_INTERVAL: Duration = Duration::from_secs(600);
 /// Like `NAMESPACED_INTERVAL`, for cluster-scoped resources. It is shorter, because such a resource cannot be listed at
 /// all while its watched version fails.
@@ -28,8 +28,8 @@ impl StoredVersions {
     pub(super) fn record_error(&mut self, resource: &ApiResource, error: &Error, now: Duration) -> bool {
         let (name, version) = (resource.to_string(), stored_version(resource, error));
         if let Some(chosen) = self.0.get_mut(&name).filter(|(chosen, _)| *chosen == resource.version) {
-            // Fall back to the preferred version if the chosen version fails too. A single old object may have caused
-            // the switch, and other objects may not be convertible to its version.
+            // Fall back to the preferred version if the chosen version fails too. The chosen version may be the storage
+            // version of just one old object, and the webhook may fail to convert the other objects to it.
             let has_failed =
                 version.is_some() || matches!(error, Error::Status(status) if status.code == 500);
             if has_failed {

@@ -84,7 +84,8 @@ fn r5_f2_objects_in_another_namespace_do_not_hold_a_cascade() {
     "#]]);
 }
 
-/// A namespace was copied with its owner references. The owner still exists in the original namespace.
+/// The objects of a namespace were copied to another namespace with their owner references, but without their owner.
+/// The copies must be held as one cascade, although the owner still exists in the original namespace.
 #[test]
 fn r5_copies_in_another_namespace_are_a_cascade() {
     check_with_cascade_limits(expect![[r#"
@@ -235,8 +236,9 @@ fn r5e_restored_objects_of_many_owners_are_held_together() {
     "#]]);
 }
 
-/// Controllers sometimes create an object just after its owner was deleted. Such an object looks restored, but if the
-/// namespace has only a few of them, they must be deleted after a minute, without a release.
+/// Controllers sometimes create an object just after its owner was deleted. Such an object looks as if it was restored
+/// from a backup. If the namespace has only a few of them, they must be deleted after a minute, without a user's
+/// confirmation.
 #[test]
 fn r5e_few_late_dependents_are_deleted_after_a_minute() {
     check_with_restore_limit(expect![[r#"
@@ -274,7 +276,8 @@ fn r5e_replaced_owners_hold_nothing() {
     "#]]);
 }
 
-/// Anybody can create objects whose owners never existed, so such objects must not hold deletions in other namespaces.
+/// Anybody can create objects whose owners never existed, and such objects count as restored. They must not cause
+/// deletions in other namespaces to be held.
 #[test]
 fn r5e_restored_objects_hold_nothing_in_other_namespaces() {
     check_with_restore_limit(expect![[r#"

@@ -6,8 +6,8 @@ use gc_core::{ApiResource, Finding, Kinds, Options, State};
 use gc_graph::Uid;
 use gc_graph::fixture::Fixture;
 
-/// Observes dependents of a missing owner with the UID `u`, and finds its first coordinate absent. Returns the next
-/// coordinate.
+/// Adds `dependents` to the graph, and records that their owner (UID `u`) is absent at its first coordinate. Returns
+/// that coordinate and the one to read next, as `first -> next`.
 fn next_coordinate(dependents: &str) -> String {
     let (mut state, mut effects) = (State::new(Options::default()), Vec::new());
     let nodes = ApiResource { namespaced: false, ..crate::resource("", "nodes", "Node") };

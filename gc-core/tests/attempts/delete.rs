@@ -162,7 +162,8 @@ fn d6_unresolvable_reference_does_not_affect_other_dependents() {
     "#]]);
 }
 
-/// The attempt for the virtual owner must count both dependents as waiting. The attempt for `a` must not add to this.
+/// The owner's kind is not served. After the attempt for the virtual owner, both dependents count as waiting for that
+/// kind. The attempt for `a` must not count `a` a second time.
 #[test]
 fn r2b_dependents_of_an_unserved_owner_are_counted() {
     let mut world =
@@ -273,8 +274,8 @@ fn d5_owner_that_stops_waiting_keeps_its_dependent() {
     "#]]);
 }
 
-/// `bait` is in another namespace, so the attempt must ignore it and leave the owner reference of `middle` blocking.
-/// Otherwise a tenant could make somebody else's owner disappear before its dependents.
+/// `bait` refers to `middle` from another namespace, so the attempt must ignore `bait`. The reference from `middle` to
+/// `top` must stay blocking. Otherwise a tenant could make somebody else's owner disappear before its dependents.
 #[test]
 fn d9_dependent_in_another_namespace_unblocks_nothing() {
     check(expect![[r#"
@@ -1119,8 +1120,9 @@ fn d6_d17_impossible_coordinates_are_skipped() {
     "#]]);
 }
 
-/// Found by simulation. The owner existed, but its kind could not be listed, and one dependent referred to it by an
-/// unserved kind. Before the fix, the virtual node waited for that kind, so the owner's deletion was missed.
+/// Found by simulation. Two dependents refer to an owner that no watch has shown, one by an unserved kind and one by
+/// the correct kind. Before the fix, the owner's virtual node waited for the unserved kind, so the owner's deletion was
+/// missed.
 #[test]
 fn d7_g9_unserved_kind_is_skipped_for_alternative_coordinates() {
     check(expect![[r#"
@@ -1137,8 +1139,9 @@ fn d7_g9_unserved_kind_is_skipped_for_alternative_coordinates() {
     "#]]);
 }
 
-/// Creates a virtual owner that one dependent refers to by an unserved kind, and another by a served kind. Also returns
-/// the unserved coordinate, which an attempt has found unreadable; that finding is not applied yet.
+/// Creates a virtual owner that one dependent refers to by an unserved kind, and another by a served kind. Runs an
+/// attempt for the owner, but does not apply its `Finding::Impossible`. Returns the world and the finding's coordinate,
+/// which has the unserved kind.
 fn owner_with_unserved_and_served_kind() -> (World, Coordinate) {
     let mut world = World::new(
         "graph cm/a @ns uid=a owners=[late/o#o]
@@ -1197,8 +1200,9 @@ fn d7_g9_observed_owner_is_not_queued_again() {
     assert_eq!(world.effects(), "");
 }
 
-/// Two dependents name the same owner UID: `a` with an unserved kind, `b` with the kind Node. The Node's absence is
-/// cached without a namespace, although `b` has one. The last attempt must find that entry and skip the Node.
+/// Two dependents refer to the same owner UID: `a` by an unserved kind, `b` by the kind Node. Nodes are cluster-scoped,
+/// so the Node's absence is cached without the namespace of `b`. The last attempt must find that cache entry, and must
+/// not read the Node again.
 #[test]
 fn d7_g9_absence_of_cluster_scoped_alternative_is_remembered() {
     check(expect![[r#"

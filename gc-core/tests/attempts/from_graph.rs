@@ -394,8 +394,9 @@ fn d15_s7_foreground_state_is_as_old_as_its_request() {
     "#]]);
 }
 
-/// The owner's 404 takes six seconds, and a proof's age counts from the request. The attempt that sent the read may use
-/// the result, but the next attempt must read the owner again.
+/// The read of the owner returns 404 after six seconds. A proof's age counts from when the request was sent, so this
+/// proof has already expired. The attempt that sent the read may still use it, but the next attempt must read the owner
+/// again.
 #[test]
 fn d15_s7_absence_is_as_old_as_its_request() {
     check_from_graph(expect![[r#"

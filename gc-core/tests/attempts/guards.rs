@@ -33,8 +33,8 @@ fn d3_d13_cycle_is_broken_only_in_foreground_deletion() {
     }
 }
 
-/// The object was recreated with a new UID, and must not be patched. The server would accept the patch, because its
-/// precondition is the UID that was just read.
+/// The object was recreated with a new UID, so the attempt must not patch it. The patch's UID precondition would not
+/// protect the new object, because the attempt takes that UID from its latest read.
 #[test]
 fn d3_d12_recreated_object_in_a_cycle_is_not_patched() {
     check(expect![[r#"
@@ -147,7 +147,8 @@ fn d9_webhook_that_restores_blocking_references_prevents_nothing() {
     "#]]);
 }
 
-/// Foreground deletion needs both a deletion timestamp and the finalizer. With only one, the owner is solid (D5).
+/// Foreground deletion needs both a deletion timestamp and the finalizer. An owner that has only one of them counts as
+/// existing, and keeps its dependent alive (D5).
 #[test]
 fn d5_owner_outside_foreground_deletion_counts_as_existing() {
     for owner in ["finalizers=[hold] deleting", "finalizers=[foregroundDeletion]"] {
@@ -193,8 +194,8 @@ fn d5_absence_is_kept_when_the_owner_changes() {
     "#]]);
 }
 
-/// The owner was deleted with the Orphan policy, and only another finalizer blocks it. A dependent that is observed
-/// this late must not be deleted.
+/// The owner was deleted with the Orphan policy. It lost the `orphan` finalizer first, and another finalizer kept it
+/// for a while. A dependent that is observed only after the owner is gone must not be deleted.
 #[test]
 fn kubernetes_131307_orphaned_owner_with_finalizer_stays_orphaned() {
     check(expect![[r#"
@@ -579,8 +580,9 @@ fn d15_conflict_discards_proofs_from_the_graph() {
     assert_eq!(world.transcript().matches("delete ").count(), 1, "the one that met the conflict");
 }
 
-/// Found by simulation. The scope of an unserved kind is unknown. Before the fix, a cluster-scoped owner's Orphan
-/// deletion was looked up only in the namespace of the dependent.
+/// Found by simulation. If a kind is not served, it is unknown whether the kind is namespaced. Before the fix, the
+/// attempt looked for the owner's Orphan deletion only in the dependent's namespace, and so missed a cluster-scoped
+/// owner.
 #[test]
 fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
     check(expect![[r#"
@@ -619,8 +621,9 @@ fn d7_observed_deletion_proves_absence_of_unserved_owner() {
     }
 }
 
-/// A CRD is deleted, and discovery omits its kind at once. For a few seconds, this looks the same as a server that has
-/// just started. So a dependent whose proof has expired must wait until the kind is known to be gone.
+/// A CRD is deleted, and discovery omits its kind at once. A server that has just started omits kinds too, for a few
+/// seconds. So once the proof of the owner's absence has expired, the dependent must wait until the kind is known to be
+/// gone.
 #[test]
 fn d7_s8_dependents_are_deleted_although_their_owners_kind_is_gone() {
     check_from_graph(expect![[r#"
@@ -661,8 +664,9 @@ fn s7_old_proof_is_not_sufficient_while_definitions_are_unknown() {
     "#]]);
 }
 
-/// An aggregated API has separate storage, so its restore must discard only the proofs about its own group. The owner's
-/// kind is no longer served, so a discarded proof cannot be replaced by a read.
+/// An aggregated API has its own storage, so a restore of that API must discard only the proofs of absence for owners
+/// in its group. The test uses an owner whose kind is no longer served, so that the attempt cannot replace a discarded
+/// proof with a read.
 #[test]
 fn s7_restarted_aggregated_api_keeps_proofs_about_other_owners() {
     check_from_graph(expect![[r#"

@@ -66,7 +66,8 @@ fn o1_f2_new_dependents_keep_the_owner_for_a_few_rounds() {
     assert!(8 <= world.transcript().matches("owner references removed").count());
 }
 
-/// A truncated search cannot rule out older dependents, so the owner keeps its finalizer.
+/// Each search returns only one of the 30 dependents. The owner must keep its finalizer, because a truncated search may
+/// have missed dependents that existed before the deletion.
 #[test]
 fn o3_incomplete_searches_keep_the_owner() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
@@ -116,8 +117,8 @@ fn d3_cycle_search_visits_ten_thousand_owners() {
     assert_eq!(circle_of(10_002), Outcome::Forget(Why::WaitsForDependents));
 }
 
-/// The 110 objects have 11,990 references to each other. A separate search for each owner of `0` would use up the limit
-/// of 10,000 references on the first few owners.
+/// The 110 objects have 11,990 references to each other, and the search for a cycle follows at most 10,000. If it
+/// searched separately from each owner of object `0`, it would reach this limit after the first few owners.
 #[test]
 fn d3_dense_cycle_is_broken() {
     let object = |i: usize| {
@@ -293,8 +294,9 @@ fn o3_object_with_impossible_name_hides_no_dependent() {
     assert!(world.transcript().contains("patch ns/victim"));
 }
 
-/// After ten conflicts, the dependent may be patched without a resourceVersion, but only if its other owner exists. In
-/// that case every third request is a patch, because the dependent and the other owner are read before each.
+/// After ten conflicts, the dependent may be patched without a resourceVersion, but only if its other owner exists.
+/// `patches` has the numbers of the requests that get a conflict. If the other owner exists, these are every third
+/// request, because the dependent and that owner are read before each patch.
 #[test]
 fn o1_busy_dependent_needs_an_existing_other_owner() {
     let release = |other_owner: &str| {
@@ -310,8 +312,8 @@ fn o1_busy_dependent_needs_an_existing_other_owner() {
     assert!(matches!(release("gone"), Outcome::Retry(_)), "the release alone would make it garbage");
 }
 
-/// The dependent has 16 other owners in the graph, which may be stale. `o` may lose its finalizer only if a read
-/// confirms that the first of them exists.
+/// The dependent has 16 other owners in the graph, but the graph may be stale. `o` may lose its finalizer only if a
+/// read confirms that the first of these owners exists.
 #[test]
 fn o1_late_watch_hides_none_of_many_owners() {
     assert_eq!(
@@ -333,8 +335,9 @@ fn o1_delete_attempt_confirms_one_of_many_owners() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/x0"));
 }
 
-/// `x0` is confirmed, and then deleted with Orphan. The server refuses the format of the first patch. The second patch
-/// must keep the reference to `x0`, because no read has confirmed any other owner.
+/// A read confirms that owner `x0` exists, and then `x0` is deleted with Orphan. The server rejects the first patch
+/// with 415, so the attempt sends a JSON patch. This patch must keep the reference to `x0`, because no read has
+/// confirmed that any other owner exists.
 #[test]
 fn o1_patch_after_415_keeps_the_confirmed_owner() {
     let mut world = World::new(&format!(
@@ -421,8 +424,8 @@ fn o1_stale_dependent_with_many_owners_stays() {
     }
 }
 
-/// The dependent's other owner `lost` is gone, but still in the graph. It must be read even if `o` was evicted from the
-/// cache of orphaned owners.
+/// The dependent's other owner `lost` is gone, but still in the graph. The attempt must read `lost` and notice this,
+/// even if `o` was evicted from the cache of orphaned owners.
 #[test]
 fn o1_full_cache_hides_no_lost_owner() {
     let mut objects = "graph cm/lost @ns uid=l
@@ -435,8 +438,9 @@ fn o1_full_cache_hides_no_lost_owner() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// The dependent keeps changing, and its second owner is deleted with Orphan too. It must not be patched without a
-/// precondition: only the reference to the absent third owner would remain, and get it deleted.
+/// Patches of `d` keep conflicting, and then its second owner is deleted with Orphan too. `d` must not be patched
+/// without a resourceVersion. Only the reference to the absent third owner would remain, so `d` would be garbage
+/// collected.
 #[test]
 fn o1_busy_dependent_survives_a_second_orphaning() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -465,8 +469,8 @@ fn f3_long_names_are_orphaned_in_smaller_batches() {
     assert!(matches!(step, OrphanStep::Release(releases) if releases.len() == 64));
 }
 
-/// `p` is read to confirm that the dependent keeps an owner, and is deleted with Orphan during this read. The patch
-/// must keep the reference to `p`, because the only other remaining owner, `lost`, is gone.
+/// The attempt reads `p` to confirm that `d` will still have an owner. During this read, `p` is deleted with Orphan.
+/// The patch must keep the reference to `p`, because otherwise `d` would refer only to `lost`, which is gone.
 #[test]
 fn o1_confirmed_owner_keeps_its_reference() {
     let owners: String =
@@ -483,8 +487,9 @@ fn o1_confirmed_owner_keeps_its_reference() {
     assert!(transcript.contains(r#""uid":"x0""#) && !transcript.contains(r#""uid":"p""#), "{transcript}");
 }
 
-/// The graph cannot store a non-numeric resourceVersion, so a patch from the graph would lack this precondition. The
-/// attempt must read the dependent first, and then finds that it has gained another owner.
+/// The graph cannot store a non-numeric resourceVersion, so a patch built from the graph would have no resourceVersion
+/// precondition. The attempt must therefore read the dependent first. The read shows a new reference to an absent
+/// owner, which must be removed too.
 #[test]
 fn o1_dependent_without_a_numeric_version_is_read() {
     let mut world = World::new(
@@ -496,7 +501,8 @@ fn o1_dependent_without_a_numeric_version_is_read() {
     assert!(world.transcript().contains("2 owner references removed"));
 }
 
-/// `lost` is gone, but still in the graph. Its reference comes after the first 1,000, so it is not looked up there.
+/// Owner `lost` is gone, but still in the graph. Only the first 1,000 references are looked up in the graph, and the
+/// reference to `lost` comes after them. The attempt must assume that `lost` is gone, and must not patch `d`.
 #[test]
 fn o1_lost_owner_behind_many_references_is_noticed() {
     let references = ["cm/o#o"; 1_000].join(" ");
@@ -521,7 +527,8 @@ fn f2_d9_namespaced_dependent_unblocks_no_cluster_scoped_owner() {
     "#]]);
 }
 
-/// `lost` is gone, but still in the graph. If `d` were patched instead of deleted, `o` would disappear before `d`.
+/// Owner `lost` is gone, but still in the graph. If the attempt trusted the graph, it would keep `d` and remove the
+/// blocking reference to `o`. The foreground deletion of `o` would then finish while `d` still exists.
 #[test]
 fn d3_late_watch_unblocks_no_waiting_owner() {
     let mut world = World::new(
@@ -533,8 +540,8 @@ fn d3_late_watch_unblocks_no_waiting_owner() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// Whatever its other references are, an orphaned dependent must not be garbage once the watches have caught up.
-/// `paddings` takes the dependent over the limits of 16 and 1,000 owner references.
+/// Whatever its other references are, an orphaned dependent must not be garbage once the watches have caught up. Each
+/// case also runs with extra references (`paddings`), to exceed the limits of 16 and 1,000 owner references.
 #[test]
 fn o1_no_mix_of_references_gets_an_orphan_deleted() {
     const OWNERS: &str = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -601,8 +608,9 @@ fn o1_read_before_the_orphaning_confirms_no_owner() {
     assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(3)));
 }
 
-/// The read of `o` is three seconds old after the other reads, so `o` may have left foreground deletion unnoticed. The
-/// attempt must only remove the two dangling references (D9).
+/// The attempt finds `o` in foreground deletion, but this result is three seconds old once the other owners have been
+/// read. The policy of `o` may have changed since, so the attempt must keep `d` and only remove the two dangling
+/// references (D9).
 #[test]
 fn d9_old_read_of_a_waiting_owner_deletes_nothing() {
     let mut world = World::new(
@@ -613,8 +621,9 @@ fn d9_old_read_of_a_waiting_owner_deletes_nothing() {
     assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(2)));
 }
 
-/// Only the first 1,000 references are looked up in the graph, and the one with the unserved kind comes after them. So
-/// the `DeleteAttempt` for `d` must remove the reference to `o`, without waiting for that kind.
+/// The last reference of `d` has an unserved kind. The `OrphanAttempt` looks up only the first 1,000 references, so it
+/// leaves `d` to a `DeleteAttempt`. That attempt must remove the reference to `o` without waiting for the unserved
+/// kind.
 #[test]
 fn o1_unserved_kind_blocks_no_orphaning_owner() {
     let absent = ["cm/absent#x"; 1_000].join(" ");
@@ -658,7 +667,8 @@ fn o2_s7_attempt_after_a_restore_removes_the_finalizer() {
     assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
 }
 
-/// All patches conflict, and `s` is deleted after the first one. So no patch may be sent without a resourceVersion.
+/// Ten patches conflict, and the other owner `s` is deleted after the first one. The attempt must not fall back to a
+/// patch without a resourceVersion, because no existing owner would keep `d` alive.
 #[test]
 fn o1_busy_dependent_forgets_an_owner_that_is_gone() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -671,8 +681,9 @@ fn o1_busy_dependent_forgets_an_owner_that_is_gone() {
     assert_eq!(patches(world, &end), 10);
 }
 
-/// The tenth decision confirms `x`. Then `x` is deleted, and `p` is deleted with Orphan. The patch for `o` must keep
-/// the reference to `p`, so that the attempt for `p` finds out that `x` is gone.
+/// Ten patches conflict, and the last read of owner `x` shows that it exists. Then `x` is deleted, and `p` is deleted
+/// with Orphan. The final patch for `o` must keep the reference to `p`, so that the attempt for `p` checks the owners
+/// of `d` again and finds that `x` is gone.
 #[test]
 fn o1_busy_dependent_keeps_a_later_orphaning_owner() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -686,7 +697,8 @@ fn o1_busy_dependent_keeps_a_later_orphaning_owner() {
     assert!(!world.transcript().contains(r#""uid":"p""#), "{}", world.transcript());
 }
 
-/// The last patch must remove the reference to `p` too: if the watch is behind, `p` may be in foreground deletion.
+/// After repeated conflicts, `d` is patched without a resourceVersion. This patch must remove the reference to `p` too.
+/// If the watch is behind, `p` may already be in foreground deletion, and the reference would then get `d` deleted.
 #[test]
 fn o1_busy_dependent_loses_all_orphaning_owners() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -709,8 +721,9 @@ fn o1_one_patch_removes_thousands_of_orphaning_references() {
     assert!(world.transcript().contains("patch ns/d d v1 replace ownerReferences"), "{}", world.transcript());
 }
 
-/// The policy of `o` changes to Background while `d` waits in its batch. `d` must not be patched: the patch would also
-/// remove the unresolvable `cm/..#o`, and leave only references to absent owners.
+/// The policy of `o` changes to Background while `d` waits for its turn to be orphaned. `d` must not be patched: the
+/// patch would remove both references with the UID of `o`, including the one with the invalid name `..`. Only
+/// references to absent owners would remain, so `d` would be garbage collected.
 #[test]
 fn o1_unresolvable_duplicate_is_no_surviving_owner() {
     let references: String = (0..15).map(|n| format!(" cm/x{n}#x{n}")).collect();
@@ -724,7 +737,8 @@ fn o1_unresolvable_duplicate_is_no_surviving_owner() {
     assert!(!world.transcript().contains("patch ns/d"), "{}", world.transcript());
 }
 
-/// `o` is deleted with Orphan while it is read, so the attempt must confirm another owner instead.
+/// The attempt reads `o` to confirm that `d` will still have an owner. During this read, `o` is deleted with Orphan.
+/// The attempt must then read `lost` instead, and notice that it is gone.
 #[test]
 fn d8_orphaning_owner_confirms_nothing() {
     let mut world = World::new(
@@ -738,8 +752,8 @@ fn d8_orphaning_owner_confirms_nothing() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// The graph lacks the reference to `p`, so a patch built from the graph would not remove it. That reference could get
-/// `d` deleted if `p` changes its policy, so the attempt must end with a retry.
+/// Patches of `d` keep conflicting, and the graph lacks its reference to `p`. A patch built from the graph would leave
+/// that reference, which could get `d` deleted if the policy of `p` changes. So the attempt must end with a retry.
 #[test]
 fn o1_busy_dependent_waits_for_its_watch() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
@@ -750,8 +764,8 @@ fn o1_busy_dependent_waits_for_its_watch() {
     assert!(world.orphan("o").to_string().ends_with("another client keeps changing it"));
 }
 
-/// The policy of `o` changes to Background while `d` waits in its batch. `d` must not be patched, because only its
-/// unreadable reference to the UID of `o` keeps it alive.
+/// `d` refers to the UID of `o` with an invalid name or an unserved kind, and only this reference keeps `d` alive. The
+/// policy of `o` changes to Background while `d` waits for its turn to be orphaned. The reference must then stay.
 #[test]
 fn o1_unreadable_reference_stays_after_the_orphaning() {
     for reference in ["cm/..#o", "late/o#o"] {

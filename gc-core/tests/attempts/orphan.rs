@@ -181,8 +181,8 @@ fn o2_retry_after_is_honoured() {
     }
 }
 
-/// A dependent that failed temporarily must be retried without waiting for another dependent's unserved kind, which may
-/// never be served again.
+/// The patch of `2` fails temporarily, and the kind of `1` is not served. The owner must be retried for `2` without
+/// waiting for that kind, which may never be served again.
 #[test]
 fn o2_failed_dependent_does_not_wait_for_unserved_kind() {
     let mut world = World::new(
@@ -322,8 +322,8 @@ fn o2_owner_ignores_kinds_without_remaining_dependents() {
     "#]]);
 }
 
-/// During the attempt, the only dependent of an unserved kind is deleted, and a dependent of a served kind appears. The
-/// owner must be retried instead of waiting for the unserved kind.
+/// The kind of dependent `2` is not served. During the attempt, `2` is deleted, and a new dependent appears whose kind
+/// is served. The owner must be retried, because no remaining dependent has the unserved kind.
 #[test]
 fn o2_owner_waits_for_no_unserved_version_without_dependents() {
     check(expect![[r#"
@@ -424,8 +424,8 @@ fn o1_unresolvable_duplicate_hides_no_lost_owner() {
     "#]]);
 }
 
-/// Each read takes three seconds, so the two reads outlast a proof of absence. The patch must still be sent: it removes
-/// only the reference to the orphaning owner, which needs no proof.
+/// The two reads take six seconds in total, which is longer than a proof of absence is valid. The patch must still be
+/// sent, because it removes only the reference to the orphaning owner, and so relies on no such proof.
 #[test]
 fn o1_slow_reads_do_not_prevent_orphaning() {
     check_from_graph(expect![[r#"
@@ -456,7 +456,8 @@ fn o1_slow_read_of_unwatched_owner_allows_orphaning() {
     "#]]);
 }
 
-/// While `2` waits in its batch, the watch shows that `p` is in foreground deletion. `2` must lose both references.
+/// While dependent `2` waits for its turn to be orphaned, its other owner `p` changes from Orphan to Foreground. The
+/// attempt must notice the change, read `p`, and remove both references from `2`.
 #[test]
 fn o1_other_owners_are_checked_after_waiting() {
     check_from_graph(expect![[r#"
@@ -489,8 +490,8 @@ fn o1_patch_after_415_removes_the_same_owners() {
     "#]]);
 }
 
-/// The watch shows that `o` has changed to Foreground, but on the server it has the policy Orphan again. The attempt
-/// must stop. Otherwise a read would count `o` as an existing owner, and hide that `x` is gone.
+/// A stale watch event says that the policy of `o` is Foreground, but on the server the policy is Orphan. The attempt
+/// must stop. Otherwise it would read `o`, count it as an owner that keeps `d` alive, and not notice that `x` is gone.
 #[test]
 fn o1_release_stops_after_a_change_of_policy() {
     check_from_graph(expect![[r#"

@@ -398,7 +398,8 @@ impl World {
 
     fn unserve(&mut self, kind: &KindInfo) {
         let (source, api_version) = (kind.source(), kind.resource.api_version());
-        // First observe the objects through the kind's own source, so that `unserve` applies to them.
+        // `State::unserve` affects only the objects of one source. So first move this kind's objects from source 0 to
+        // the kind's own source.
         for (at, live) in &self.server {
             if *at == key(&kind.resource.resource, &live.namespace, &live.name) {
                 live.lend(&[], |it| {
@@ -889,7 +890,7 @@ fn show_reply(reply: &Reply) -> String {
     }
 }
 
-/// Trims the reply, as gc-daemon does, unless the attempt needs its owner references.
+/// Calls `Reply::trimmed`, as gc-daemon does, unless the attempt needs the owner references in the reply.
 fn only_needed(reply: Reply, needs_owner_references: bool) -> Reply {
     if needs_owner_references { reply } else { reply.trimmed() }
 }

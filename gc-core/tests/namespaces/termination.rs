@@ -44,9 +44,9 @@ fn n2_other_objects_wait_for_pods() {
     .assert_eq(&world.attempt());
 }
 
-/// Objects with the finalizer `orphan` or `foregroundDeletion` are deleted with the matching policy, because API
-/// servers may refuse Background with 409. The finalizer is then removed directly, because the garbage collector may be
-/// disabled or ignore the resource.
+/// An object with the finalizer `orphan` or `foregroundDeletion` must be deleted with the Orphan or Foreground policy,
+/// because the API server may reject Background with 409. The namespace controller must then remove the finalizer
+/// itself, because the garbage collector may be disabled or may ignore the resource.
 #[test]
 fn n1_d10_finalizers_of_the_garbage_collector_are_removed() {
     let text = "cm/a finalizers=[orphan]\ncm/b finalizers=[x, foregroundDeletion]\ncm/c finalizers=[x]";

@@ -231,8 +231,8 @@ fn t2_old_attempt_does_not_affect_a_recreated_job() {
     assert_eq!(world.engine().jobs().count(), 0);
 }
 
-/// Removing and restoring the TTL during an attempt must not start a second one. The daemon's queue would merge the two
-/// attempts, and the engine would wait for the second outcome for ever.
+/// If a job's TTL is removed and set again during an attempt, the engine must not start a second attempt. The daemon's
+/// queue would merge the two attempts, and the engine would wait forever for the second outcome.
 #[test]
 fn t2_toggled_ttl_starts_no_second_attempt() {
     let (mut world, mut due) = (World::new(profiles(), Limits::default()), Vec::new());
@@ -336,7 +336,7 @@ fn t2_jobs_due_together_come_in_bounded_batches() {
         let mut due = Vec::new();
         world.engine().take_due(noon_ms + 10_000, usize::MAX, &mut due);
         assert!(due.len() == 100, "one batch has {}", due.len());
-        // While these attempts are running, the engine returns no further job, and none is returned twice.
+        // The 100 running attempts reach `in_flight_max`, so the engine returns no more jobs until one ends.
         assert_eq!(world.engine().next_due_ms(), None);
         world.engine().take_due(noon_ms + 10_000, usize::MAX, &mut due);
         assert_eq!(due.len(), 100);

@@ -38,8 +38,9 @@ fn s7_first_reconnect_does_not_resume_collection() {
     "#]]);
 }
 
-/// The connection of `widgets` dies silently while the other watches fail. Its last event is no later than the start of
-/// the pause, so it does not prove that a server responds. Collection must stay paused until the restore is detected.
+/// The connection of `widgets` dies silently while the other watches fail. Its last event arrives just as collection is
+/// paused, which does not prove that the server still responds. Collection must therefore stay paused, long enough for
+/// another watch to detect the restore from a backup.
 #[test]
 fn s7_silent_watch_does_not_resume_collection() {
     check(expect![[r#"
@@ -56,7 +57,8 @@ fn s7_silent_watch_does_not_resume_collection() {
     "#]]);
 }
 
-/// A watch may never reconnect (S3). Collection resumes 30 s after another watch has received a response.
+/// One watch might never reconnect (S3). Collection must still resume, 30 s after another watch has received a
+/// response.
 #[test]
 fn s3_s7_one_lost_watch_pauses_others_for_30_s() {
     check(expect![[r#"
@@ -74,7 +76,7 @@ fn s3_s7_one_lost_watch_pauses_others_for_30_s() {
     "#]]);
 }
 
-/// A 403 proves that the server is reachable, so it starts the 30 s timeout even if no other response arrives.
+/// A 403 proves that the server is reachable. Collection must resume 30 s later, even if no other response arrives.
 #[test]
 fn s3_s7_refused_request_shows_that_a_server_responds() {
     check(expect![[r#"

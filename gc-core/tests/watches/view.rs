@@ -1,6 +1,7 @@
-//! Tests of when the view of the cluster is complete (S4, S8), and of the decisions that wait for it (O3, S7). A script
-//! line has entries separated by `; `: times in seconds, discovery responses and watch events. Only the last entry of a
-//! line may produce output.
+//! Tests of when the graph counts as complete (S4, S8), and of the decisions that must wait until then (O3, S7).
+//!
+//! Each script line has entries separated by `; `. An entry sets the time in seconds, delivers a discovery response or
+//! a watch event, or runs an attempt. Only the last entry of a line may produce output.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -26,7 +27,8 @@ struct World {
     watches: Vec<(String, MonitorId)>,
     now: Duration,
     log: String,
-    /// The resources that a search for dependents can list. `lists` adds a resource, and `fails` removes it.
+    /// The resources that a search for dependents can list. The script command `lists` adds a resource to this set, and
+    /// the command `fails` removes it.
     listed: BTreeSet<String>,
 }
 
@@ -273,8 +275,8 @@ fn s8_collection_waits_for_kinds_that_are_defined() {
     "#]]);
 }
 
-/// Discovery of `apps/v1` has failed since startup, so its kinds are unknown. They may contain dependents, so the owner
-/// must keep its `orphan` finalizer.
+/// Discovery of `apps/v1` has failed since startup, so its kinds are unknown. Objects of these kinds may be dependents,
+/// so the owner must keep its `orphan` finalizer.
 #[test]
 fn s8_a_version_whose_discovery_fails_may_hold_dependents() {
     check(expect![[r#"
@@ -342,8 +344,9 @@ fn s2_version_of_another_server_proves_no_deletion() {
     "#]]);
 }
 
-/// The old version's APIService is left without a server, so the watch eventually moves to the new version. The old
-/// objects may still be stored somewhere, so the owner keeps its `orphan` finalizer.
+/// Discovery keeps failing for `v1beta1`, as if its aggregated API server had been removed, so the watch eventually
+/// moves to `v1`. The `v1beta1` objects may still exist and be dependents, so the owner must keep its `orphan`
+/// finalizer.
 #[test]
 fn s3_version_that_fails_for_long_is_replaced() {
     check(expect![[r#"
@@ -393,8 +396,8 @@ fn s8_unserved_definition_delays_nothing() {
     "#]]);
 }
 
-/// An aggregated API is missing from discovery. Collection starts without it after 30 s, but owners keep their `orphan`
-/// finalizer until the API can be listed, because it may have dependents.
+/// An aggregated API is missing from discovery, and collection starts without it after 30 s. The objects of this API
+/// may be dependents, so an owner must keep its `orphan` finalizer until they can be listed.
 #[test]
 fn s8_unavailable_aggregated_api_may_have_dependents() {
     check(expect![[r#"
@@ -449,8 +452,8 @@ fn s7_restarted_aggregated_api_does_not_pause_others() {
     "#]]);
 }
 
-/// An aggregated API server takes over a former custom resource, and its resourceVersions start again at 1. Only this
-/// API must be relisted, and collection must continue.
+/// An aggregated API server starts to serve a resource that used to be a custom resource, so the resourceVersions start
+/// again at 1. This must cause a relist of that API only, and must not pause collection.
 #[test]
 fn s7_an_api_may_become_aggregated_later() {
     check(expect![[r#"
@@ -504,8 +507,9 @@ fn s11_lists_by_namespace_count_as_progress() {
     "#]]);
 }
 
-/// A broken conversion webhook makes lists fail in every namespace that has objects of its kind. An owner in foreground
-/// deletion in such a namespace must wait for only one more round of lists, not until the timeout.
+/// If a resource's conversion webhook is broken, listing the resource fails in every namespace that has such objects.
+/// An owner in foreground deletion in one of these namespaces must wait only until all namespaces have been tried once
+/// more, not until the timeout.
 #[test]
 fn s11_owner_skips_a_namespace_that_keeps_failing() {
     check(expect![[r#"

@@ -20,8 +20,8 @@ const DEFINITIONS_READ_MAX: usize = 20;
 pub(super) struct KindsCache(Mutex<Option<(Instant, NamespacedKinds)>>);
 
 impl KindsCache {
-    /// Returns the current namespaced kinds. Reuses the cached result only if its discovery began while this call
-    /// waited for the lock, because an older result could lack a new kind.
+    /// Returns the current namespaced kinds. The cached result is used only if another thread started its discovery
+    /// after this call began. An older result could lack a kind that was just added.
     pub(super) fn read(&self, client: &Client) -> Result<NamespacedKinds, Error> {
         let asked_at = Instant::now();
         let mut last = lock(&self.0);

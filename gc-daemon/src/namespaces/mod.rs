@@ -38,8 +38,8 @@ pub struct NamespaceController {
     terminations: Mutex<HashMap<Uid, Termination>>,
     kinds: KindsCache,
     status: Mutex<WatchStatus>,
-    /// The wall-clock time at `start`. `now` adds the elapsed time to this value. The result is monotonic, as decisions
-    /// require, and is also usable as the timestamp of a status condition.
+    /// The wall-clock time at `start`. The method `now` adds the time since `start` to this value. The result never
+    /// goes backwards, as gc-core requires, and can also be used as the timestamp of a status condition.
     start_since_epoch: Duration,
     start: Instant,
 }
@@ -82,7 +82,8 @@ impl NamespaceController {
         })
     }
 
-    /// Whether the watch of namespaces works, as defined by [`WatchStatus::works`].
+    /// Whether namespaces have been listed, and their watch is healthy or has only been failing briefly; see
+    /// [`WatchStatus::works`].
     pub fn is_watched(&self) -> bool {
         lock(&self.status).works()
     }
@@ -99,12 +100,14 @@ impl NamespaceController {
         self.queue.shut_down();
     }
 
-    /// `unlisted` has the terminating namespaces that the current list has not returned yet.
+    /// Handles an event of the namespace watch. During a relist, `unlisted` contains the known terminating namespaces
+    /// that the list has not returned yet.
     fn observe(&self, event: &WatchEvent<MetaRef<'_>>, unlisted: &mut HashSet<Uid>) {
         let was_listed = lock(&self.status).update(event);
         match event {
             WatchEvent::ListStarted => *unlisted = lock(&self.terminations).keys().cloned().collect(),
-            // The watch has missed these deletions. On a standby instance, no worker would remove the entries (F3).
+            // Namespaces that are missing from the list have been deleted, and the watch missed the event. Remove their
+            // entries here, because no worker does so on a standby instance (F3).
             WatchEvent::ListDone(_) => lock(&self.terminations).retain(|uid, _| !unlisted.contains(uid)),
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) if meta.being_deleted => {
                 let uid = Uid::new(meta.uid);

@@ -18,18 +18,20 @@ const PERMISSION_LASTS: Duration = Duration::from_secs(10);
 /// The maximum number of cached permissions. There are usually a few clients, with a few pages each. Even with the
 /// longest possible tokens, the cache takes less than 1 MB.
 const PERMISSIONS_MAX: usize = 100;
-/// The timeout of a review request. A page needs a TokenReview and a SubjectAccessReview, and a scrape by Prometheus
-/// times out after 10 s by default.
+/// The timeout of a review request. A page needs two reviews, a TokenReview and a SubjectAccessReview. Both must finish
+/// within Prometheus' default scrape timeout of 10 s.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(3);
 /// The rate limit for reviews, so that nobody can overload the API server by trying tokens.
 const REVIEWS_PER_SECOND: f32 = 20.0;
 /// The maximum number of access reviews for the objects in one response. Unreviewed objects stay hidden until a later
 /// response.
 const REVIEWS_PER_RESPONSE_MAX: u32 = 20;
-/// How long the result of a [`Viewer`]'s access review is cached, whether access was granted or denied. An open live
-/// page gets 15 updates in this time, which allows it 300 reviews.
+/// How long the result of a [`Viewer`]'s access review is cached, whether access was granted or denied. The live page
+/// gets 15 updates in this time, each with up to 20 reviews. It can therefore show objects that need up to 300
+/// different reviews.
 const DECISION_LASTS: Duration = Duration::from_secs(30);
-/// The capacity of the decision cache: more reviews than the rate limit allows within [`DECISION_LASTS`].
+/// The capacity of the cache `Access::decisions`. It exceeds the number of reviews that the rate limit allows within
+/// [`DECISION_LASTS`].
 const DECISIONS_MAX: usize = 1_000;
 
 /// Asks the API server who may read which page.
@@ -79,8 +81,8 @@ impl Viewer<'_> {
         {
             return *is_allowed;
         }
-        // `take` sets `reviews_left` to zero, and only a successful review sets it again. A response therefore waits
-        // for at most one failed review.
+        // If the review fails, `reviews_left` stays at the zero that `take` leaves behind. The remaining reviews for
+        // this response are then skipped, so the response waits for at most one failed review.
         let Some(left) = reviews_left.take().checked_sub(1) else { return false };
         let Ok(status) = access.client.review(Review::SubjectAccess, &spec) else { return false };
         reviews_left.set(left);

@@ -114,8 +114,9 @@ impl View<'_> {
     }
 
     /// Searches the objects that the client may list. Permissions are checked before the results are truncated;
-    /// otherwise the number of results would reveal whether hidden objects match. To limit access reviews, a restricted
-    /// client searches only cluster-scoped objects and the namespaces in `text`.
+    /// otherwise the number of results would reveal whether hidden objects match. If the client may not list
+    /// everything, only cluster-scoped objects and the namespaces named in `text` are searched, to limit access
+    /// reviews.
     fn search(&self, text: &str) -> Vec<Coordinate> {
         if self.viewer.may_list_all() {
             return search(lock(&self.pages.sources.state).graph(), text, |_| true);
@@ -150,8 +151,8 @@ impl View<'_> {
         let mut records =
             self.pages.sources.journal.find(&[("name".into(), name.into())]).unwrap_or_default();
         records.retain(|record| self.viewer.may_list(&record.resource, &record.namespace));
-        // Hide owners and causes from restricted clients. Access to them cannot be checked, because the journal does
-        // not store the namespaces of owners.
+        // Hide owners and causes unless the client may list everything. A more precise check is not possible, because
+        // the journal does not store the namespaces of owners.
         for record in records.iter_mut().filter(|_| !self.viewer.may_list_all()) {
             (record.owners, record.causes) = Default::default();
         }

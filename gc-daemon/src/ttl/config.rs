@@ -110,9 +110,9 @@ fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, Strin
     Profile::new(&spec)
 }
 
-/// Sets the default minimum age, and rejects TTLs in the file that are shorter than the minimum. A resource with a
-/// built-in profile gets no default minimum, because its users set a TTL on each job, and 0 is valid there. Its TTLs in
-/// the file are still checked against the default.
+/// Sets `spec.min` to `MIN_AGE_S` where the file omits it, and rejects TTLs in the file that are below the minimum. For
+/// a resource with a built-in profile, `spec.min` is left unchanged, because users set a TTL on each job and may choose
+/// zero. The TTLs in the file are checked for such a resource too, with `MIN_AGE_S` as the default minimum.
 fn set_min_age(spec: &mut ProfileSpec, is_built_in: bool) -> Result<(), String> {
     let min = SecondsSpec {
         success: spec.min.success.or(Some(MIN_AGE_S)),

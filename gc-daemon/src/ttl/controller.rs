@@ -131,7 +131,7 @@ impl TtlController {
                 let step = |reply| self.step(&mut attempt, &resource, reply);
                 self.context.run_attempt(step, |request| {
                     let reason = journal::Reason::Expired;
-                    // The attempt discards a read that takes longer than `PROOF_AGE_MAX`, so stop waiting then (F2).
+                    // Time out reads after `PROOF_AGE_MAX`, because the attempt would discard a later reply (F2).
                     let timeout = matches!(request, Request::Read(_)).then_some(PROOF_AGE_MAX);
                     let (reply, _) =
                         requests::send(&self.context, request, reason, Parts::Fields(&self.fields), timeout);

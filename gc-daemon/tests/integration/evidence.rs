@@ -7,8 +7,8 @@ use serde_json::json;
 
 use crate::world::{World, blocking_reference, define_things, delete, for_daemon, patch, path};
 
-/// The owner's kind is not watched, so the daemon reads the owner. A plain 404 for an unserved path must not count as
-/// proof that the owner is absent.
+/// The owner's kind is not watched, so the daemon reads the owner. The server answers with a plain 404, as it does for
+/// a path that it does not serve. This must not count as proof that the owner is absent.
 #[test]
 fn d16_kubernetes_104342_unserved_path_proves_nothing() {
     let child = "cm/child @ns owners=[thing/owner]\ncm/dangling @ns owners=[thing/nobody#u]";
@@ -38,8 +38,8 @@ fn d16_kubernetes_104342_unserved_path_proves_nothing() {
 #[test]
 fn d11_frequently_updated_object_is_deleted() {
     let world = World::new("cm/owner @ns\nsecret/busy @ns owners=[cm/owner]");
-    // The object changes right before each of the first 12 DELETEs. An attempt gives up after ten decisions, so a
-    // second attempt is needed.
+    // The object changes right before each of the first 12 DELETEs, so they fail with a conflict. An attempt gives up
+    // after ten tries, so a second attempt is needed.
     let busy = FaultRule::new(&path("secret/busy @ns"), Effect::ChangeBefore);
     world.fault(busy.for_method(Method::Delete).times(12));
     world.delete("cm/owner @ns", "Background");

@@ -118,8 +118,8 @@ fn f2_owners_with_many_dependents_take_turns() {
     others_are_collected(&world);
 }
 
-/// A tenant uses the UID of another namespace's object in an owner reference, before that object is listed. The object
-/// must not be queued behind the tenant's items, which take half a minute.
+/// A tenant's owner reference contains the UID of an object in another namespace. The daemon sees this reference before
+/// it lists the object. The object must not be queued behind the tenant's items, which take half a minute.
 #[test]
 fn f2_named_uid_does_not_delay_its_object() {
     let objects = "cm/first @tenant\nsecret/garbage @others owners=[cm/nobody#gone]";
@@ -152,8 +152,8 @@ fn f3_large_dependents_are_released_one_by_one() {
     assert_eq!(world.show().matches("secret/large").count(), 3);
 }
 
-/// A tenant refers to 600 cluster-scoped owners whose reads keep failing. Their retries must not delay a real
-/// cluster-scoped object. With a shared rate limit of ten retries per second, that object would wait for a minute.
+/// A tenant refers to 600 cluster-scoped owners whose reads keep failing. Retrying these reads must not delay a real
+/// cluster-scoped object. If it shared their rate limit of ten retries per second, it would wait for a minute.
 #[test]
 fn f2_named_owners_take_no_retries_from_others() {
     const OWNERS: usize = 600;
@@ -182,27 +182,28 @@ fn f2_large_object_leaves_slots_for_long_attempts() {
     twenty_owners_are_read_beside(1_200, Duration::ZERO);
 }
 
-/// With fewer than 1,000 owners, the tenant's object occupies the only slot for long attempts. The object with twenty
-/// owners must get a brief slot instead.
+/// The tenant's object has 999 owners, too few to count as large, so it occupies the only slot for long attempts. The
+/// object with twenty owners must still be collected, using a time-limited slot in `brief_attempts`.
 #[test]
 fn f2_long_attempt_does_not_block_brief_ones() {
     twenty_owners_are_read_beside(999, Duration::ZERO);
 }
 
-/// The other namespace's reads take longer than a second in total, but nobody else needs its slot.
+/// Reading the twenty owners takes longer than the one-second limit of a slot in `brief_attempts`. The attempt must
+/// keep the slot anyway, because no other namespace is waiting for it.
 #[test]
 fn f2_brief_attempt_continues_while_nobody_waits() {
     twenty_owners_are_read_beside(999, Duration::from_millis(350));
 }
 
-/// An object with twenty owners, each of which takes `delay` to read, must be collected while the tenant's object
-/// with `slow_owners` is processed.
+/// Asserts that an object with twenty owners is collected in time, while the daemon is busy with a tenant's object that
+/// has `slow_owners` owners. Reading one of the twenty owners takes `delay`.
 fn twenty_owners_are_read_beside(slow_owners: usize, delay: Duration) {
     let owners = (0..20).map(|n| format!("secret/owner-{n} @others finalizers=[example.com/hold]\n"));
     let objects = owners.collect::<String>() + "cm/first @tenant";
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
-        // `a-unserved` is listed first, so the virtual owners get its unserved kind and cause no reads. Only the
-        // attempt for `large` reads the Pods.
+        // Both objects refer to the same owner UIDs. `a-unserved` is listed first, so the graph first expects owners of
+        // an unserved kind, which cannot be read. The attempt for `large` has to read the Pods itself.
         for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
             let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": n.to_string(), "uid": n.to_string() });
             create_in_tenant(server, name, (0..slow_owners).map(reference));
@@ -230,7 +231,8 @@ fn twenty_owners_are_read_beside(slow_owners: usize, delay: Duration) {
 #[test]
 fn f2_long_attempt_ends_when_its_object_is_gone() {
     let world = World::with("cm/first @tenant", &[], |server| {
-        // With one UID, the graph has one virtual owner, so nearly all reads come from the attempt for `large`.
+        // All references have the same UID, so the graph has only one owner to check. Nearly all reads therefore come
+        // from the attempt for `large`.
         let reference =
             |n: usize| json!({ "apiVersion": "v1", "kind": "Pod", "name": format!("p{n}"), "uid": "u" });
         create_in_tenant(server, "large", (0..1_200).map(reference));
@@ -253,8 +255,8 @@ fn f2_long_attempt_ends_when_its_object_is_gone() {
 #[test]
 fn f2_owners_with_one_name_share_their_reads() {
     let world = World::with("cm/first @tenant", &[], |server| {
-        // `a-unserved` is listed first, so the virtual owners get its unserved kind. The attempt for `garbage`
-        // therefore has to read the Pod itself.
+        // Both objects refer to the same owner UIDs. `a-unserved` is listed first, so the graph first expects owners of
+        // an unserved kind, which cannot be read. The attempt for `garbage` has to read the Pod itself.
         for (name, kind) in [("a-unserved", "Nothing"), ("garbage", "Pod")] {
             let reference =
                 |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": "same", "uid": n.to_string() });
@@ -262,13 +264,14 @@ fn f2_owners_with_one_name_share_their_reads() {
         }
     });
     are_collected(&world, "configmaps", |it| it["metadata"]["name"] == "garbage");
-    // Each of the 200 virtual owners causes a read too. Without sharing, the attempt for `garbage` would add another
-    // 200.
+    // The daemon also checks each of the 200 owner UIDs separately, with one read each. If the attempt for `garbage`
+    // did not share its reply, it would add another 200 reads.
     assert!(world.count(Method::Get, "/api/v1/namespaces/tenant/pods/same") < 2 * 200);
 }
 
-/// Each of the tenant's reads takes 400 ms, too little for the circuit breaker to treat the namespace as slow. With
-/// plain round-robin, each deletion in the other namespace would wait for such a read, for half a minute in all.
+/// Reading one of the tenant's owners takes 400 ms, which is too short to trip the circuit breaker. The other namespace
+/// must still be collected in time. With plain round-robin, each of its deletions would wait for such a read, for half
+/// a minute in all.
 #[test]
 fn f2_slow_attempts_leave_workers_for_others() {
     let dependents = (0..300).map(|n| format!("\ncm/dependent-{n} @others owners=[cm/owner]"));
@@ -308,7 +311,8 @@ fn f3_large_orphaning_owners_are_read_one_by_one() {
 /// fifth owner must get a worker before any dependent has reached the limit of ten patches per attempt.
 #[test]
 fn f2_conflicts_do_not_hold_orphan_workers() {
-    // The circuit breaker allows two concurrent requests per kind here, so four workers need two kinds.
+    // There are four orphan workers, including the two spare ones. The circuit breaker allows two concurrent requests
+    // per kind here, so it takes two kinds to keep all four busy.
     let dependent = |n: usize| format!("{}/dependent-{n} @ns", ["secret", "po"][n % 2]);
     let objects = (0..5).map(|n| format!("cm/owner-{n} @ns\n{} owners=[cm/owner-{n}]\n", dependent(n)));
     let world = World::with(&objects.collect::<String>(), &["--concurrent-gc-syncs=2"], |_| {});

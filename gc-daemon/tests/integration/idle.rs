@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::world::{World, define_things, path_of};
 
-/// Chains of objects whose owners all exist. The daemon never has to read them.
+/// Ownership chains in which every owner exists. The daemon never has to read any of these objects individually.
 fn healthy(count: usize) -> String {
     let chain = |i: usize| {
         format!(

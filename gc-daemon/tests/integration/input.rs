@@ -54,7 +54,8 @@ fn r9_deletions_are_logged_without_any_flag() {
     expect!["deleted secrets ns/child (Background, uid C, "]
         .assert_eq(printed.split("version").next().unwrap());
     world.delete("cm/many @ns", "Background");
-    // With this many objects, `becomes` alone would lock the server for so long that it delays the daemon.
+    // Wait with a cheap check first. `becomes` formats all objects on every poll, and with this many objects it would
+    // lock the server long enough to delay the daemon.
     world.until("they are deleted", |world| world.server(|server| server.objects("secrets").is_empty()));
     world.becomes(&expect![[""]]);
     world.settle();

@@ -25,8 +25,8 @@ fn f4_the_soft_limit_on_files_is_raised() {
     assert_eq!(daemon.page("/readyz"), (200, "ok".into()));
 }
 
-/// Starts the daemon again and again with a growing limit on its address space, until the discovery thread is the first
-/// thing that does not fit. The daemon must then exit with status 1 and an error message.
+/// If the discovery thread cannot start, the daemon must exit with status 1 and an error message. The test starts the
+/// daemon repeatedly with a growing limit on its address space, until starting that thread is the first step to fail.
 #[test]
 fn r8_daemon_exits_if_a_thread_cannot_start() {
     let front = front();

@@ -181,9 +181,9 @@ fn s6_two_daemons_at_once_do_no_harm() {
     assert!(second.wait(Duration::from_secs(5)).success());
 }
 
-/// A regression test for a bug that `cargo xtask chaos --only mixed` found. After a restart, the API server refused to
-/// list one kind while an owner was deleted with the Orphan policy. The daemon removed the finalizer before it knew the
-/// dependent of that kind, and the next daemon deleted the dependent.
+/// While the API server refuses to list a kind, an owner must keep its finalizer `orphan`, because it may have unseen
+/// dependents of that kind. `cargo xtask chaos --only mixed` found this bug: the daemon removed the finalizer too
+/// early, and the next daemon deleted such a dependent.
 #[test]
 fn o3_s6_an_orphaned_owner_waits_for_a_refused_kind() {
     let mut world =

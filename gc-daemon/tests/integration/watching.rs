@@ -116,8 +116,8 @@ fn s2_definition_can_be_deleted_and_created_again() {
     world.delete("crd/things.example.com", "Background");
     world.becomes(&expect![[""]]);
 
-    // Delete and recreate the CRD and the owner so fast that discovery misses the gap. The daemon must delete the old
-    // owner's dependent, and keep the new owner's.
+    // Delete and recreate the CRD and the owner so fast that discovery never sees the CRD missing. The daemon must
+    // delete the old owner's dependent, and keep the new owner's.
     world.server(define_things);
     world.load("thing/owner @ns\ncm/old @ns owners=[thing/owner]");
     world.until("the things are watched", |world| {
@@ -220,8 +220,8 @@ fn check_unavailable_group(aggregated_discovery: bool) {
     world.front.cut_connections();
     // Changing the CRD triggers a discovery.
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "b"}}}));
-    // The daemon must keep the group's watches. Give it time to get this wrong: three discovery runs, and more than the
-    // 3 s after which it stops watching a missing resource.
+    // The group is unavailable, but the daemon must keep watching it. Wait long enough for a bug to show: three
+    // discovery runs, and more than the 3 s after which the daemon stops watching a missing resource.
     let (discovery, start) = (world.count(Method::Get, "/apis"), Instant::now());
     world.until("it has looked", |world| {
         world.count(Method::Get, "/apis") >= discovery + 3 && start.elapsed() > Duration::from_secs(4)
@@ -255,8 +255,8 @@ fn s3_unavailable_group_keeps_watches_with_unaggregated_discovery() {
 #[test]
 fn s3_empty_or_failed_discovery_changes_nothing() {
     let world = World::with("cm/owner @ns\nsecret/child @ns owners=[cm/owner]", &[], define_things);
-    // Enable empty discovery only while no discovery is in progress. Otherwise `/api` could return its kinds and
-    // `/apis` none, and the result would not be empty.
+    // Make the server return empty discovery responses, but switch only between two discovery runs. Otherwise a run
+    // could get the real response from `/api` and an empty one from `/apis`, and its result would not be empty.
     world.until("discovery is empty", |world| {
         world.server(|server| {
             let count = |path| server.requests().filter(|it| path_of(it) == path).count();

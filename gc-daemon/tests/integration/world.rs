@@ -158,7 +158,7 @@ impl World {
         self.requests().iter().filter(fits).count()
     }
 
-    /// The objects that the daemon has written, as `RESOURCE/KEY`.
+    /// The objects that the daemon has written, as `RESOURCE/NAMESPACE/NAME`, or `RESOURCE/NAME` if cluster-scoped.
     pub fn written(&self) -> Vec<String> {
         self.server(|server| {
             let ours = server.writes().filter(|write| write.user_agent.starts_with(DAEMON));

@@ -35,8 +35,8 @@ fn g2_references_fit_up_to_the_limit() {
     assert!(fits(limits, full) && !fits(limits, one_more));
 }
 
-/// Each reference can add two aliases: one for its own coordinates, and one if it changes the coordinates of the
-/// owner's node.
+/// `Store::fits` reserves two aliases per reference: one for the reference itself, and one in case the reference
+/// changes the coordinates of the owner's node.
 #[test]
 fn g2_written_coordinates_fit_up_to_the_limit() {
     let world = "cm/owner @ns\ncm/a @ns owners=[cm/wrong#owner]\n";
@@ -55,7 +55,7 @@ fn g2_texts_fit_up_to_the_limit() {
     assert!(fits(limits, &object("n2345678")), "16 bytes");
     assert!(fits(limits, &object("n2345678901234567890123")), "31 bytes");
     assert!(!fits(limits, &object("n23456789012345678901234")), "32 bytes");
-    // The reference adds a UID and a name.
+    // An owner reference adds two more strings: the owner's UID and name.
     let limits = Limits { text_units: 4 + 2 * 4, ..Limits::MAX };
     let owned = |owner: &str| format!("cm/n2345678 @ns uid=12345678 owners=[cm/{owner}#u2345678]");
     assert!(fits(limits, &owned("o2345678")) && fits(limits, &owned("o23456789012345")));
@@ -103,8 +103,8 @@ fn g12_reported_memory_is_what_is_allocated() {
     assert!(allocated.abs_diff(reported) < allocated / 10, "{allocated} bytes, reported as {reported}");
 }
 
-/// In three graphs, most of the memory holds references, aliases and long names respectively. In each graph, removing
-/// the references must free most of the memory.
+/// The test builds three graphs. Most of the memory goes to references in the first, to aliases in the second, and to
+/// long owner names in the third. In each graph, removing the references must free most of the memory.
 #[test]
 fn g12_every_kind_of_memory_is_freed() {
     let uid = |number: usize| format!("{number:08x}-0000-4000-8000-000000000000");
@@ -143,7 +143,7 @@ fn g12_graph_is_rebuilt_below_half_use() {
     fixture.run(&lines("delete", 0..9_000)).unwrap();
     let nodes = &fixture.graph.store.nodes;
     assert_eq!(nodes.slots.len(), 20_000);
-    // Only the free lists of nodes and namespaces have grown.
+    // No rebuild yet. Memory use has even grown, by two free lists of equal size: for nodes and for namespaces.
     assert_eq!(fixture.graph.memory_bytes() - full, 2 * nodes.free.capacity() * size_of::<u32>());
     fixture.run(&lines("delete", 9_000..13_000)).unwrap();
     assert!(fixture.graph.store.nodes.slots.len() < 11_000);

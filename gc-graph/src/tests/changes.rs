@@ -187,8 +187,8 @@ fn g6_one_blocking_reference_blocks_the_owner() {
     "#]]);
 }
 
-/// Each attempt for an owner in foreground deletion iterates over its dependents. So an owner with 80 dependents is
-/// queued only on every 11th update, when the updates exceed an eighth of the dependents.
+/// Each attempt for an owner in foreground deletion iterates over its dependents. So the owner is queued only when the
+/// number of its updates exceeds an eighth of the number of dependents. With 80 dependents, that is every 11th update.
 #[test]
 fn g7_f2_changes_of_a_large_owner_cause_few_attempts() {
     let mut fixture = Fixture::new();
@@ -309,9 +309,9 @@ fn s7_forgotten_absence_queues_the_owner() {
     "#]]);
 }
 
-/// Found by simulation. A dependent of an owner in foreground deletion was deleted. The server was restored from a
-/// backup before the watch had reported the deletion. The relist returned the dependent unchanged, so no event led to a
-/// check.
+/// Regression test for a bug that the simulation found. A dependent of an owner in foreground deletion was deleted, and
+/// the server was restored from a backup before the watch reported the deletion. The relist returned the dependent
+/// unchanged, so it was never checked again.
 #[test]
 fn s7_restore_queues_dependents_of_waiting_owners() {
     check(expect![[r#"
@@ -326,8 +326,9 @@ fn s7_restore_queues_dependents_of_waiting_owners() {
     "#]]);
 }
 
-/// Found by simulation. A worker removed a reference after reading its owner. The server was restored from a backup
-/// before the watch had reported the change. The relist returned the object unchanged, so no event led to a check.
+/// Regression test for a bug that the simulation found. A worker removed an owner reference from an object, and the
+/// server was restored from a backup before the watch reported the change. The relist returned the object unchanged, so
+/// it was never checked again.
 #[test]
 fn s7_restore_queues_objects_with_questionable_references() {
     check(expect![[r#"

@@ -88,7 +88,8 @@ fn many_references_in_one_object_take_linear_time() {
     fixture.graph.check_invariants().unwrap();
 }
 
-/// The object names each owner twice, by different names. A query for one owner must not scan all references.
+/// The object has two references to each owner: same UID, different names. A query for one owner must not scan all of
+/// the object's references.
 #[test]
 fn f2_repeated_references_are_found_in_constant_time() {
     let count = 10_000;
@@ -136,8 +137,8 @@ fn object_beyond_the_limits_is_refused_completely() {
     let refused = Observation { resource_version: "2", owner_references: &three, ..a };
     graph.observe(&refused, &mut effects);
     graph.end_list(SourceId(0), &mut effects);
-    // The refused observation keeps the node from being deleted at the end of the list. The node keeps its stale
-    // resourceVersion, so a DELETE with that precondition would fail.
+    // The update was refused, but it still marks the node as seen, so `end_list` does not remove the node. The node
+    // keeps its stale resourceVersion, so a DELETE with that precondition would fail.
     let node = graph.get(&"a".into()).unwrap();
     assert_eq!((node.version(), node.owner_references().count(), graph.refused()), (1, 1, 1));
     assert_eq!(effects, [Effect::AttemptToDelete("o".into()), Effect::AttemptToDelete("a".into())]);

@@ -17,10 +17,11 @@ use std::collections::BTreeMap;
 use crate::fixture::{Change, Fixture, Object, print};
 use crate::{Effect, OwnerReference};
 
-/// Runs a script of changes. The expected text contains the script: each change is followed by `=>` and its effects,
-/// which move to an indented line if they are long. The nodes of the graph follow after `---`. Nodes that match their
-/// last observation are listed by UID only. To add a test, write only the changes and let `UPDATE_EXPECT=1 cargo test`
-/// fill in the rest.
+/// Runs the script of changes in `expect`, and compares the results with the same text. To add a test, write only the
+/// changes and let `UPDATE_EXPECT=1 cargo test` fill in the rest.
+///
+/// Each change is followed by `=>` and its effects; long effects go on an indented line. The nodes of the graph follow
+/// after `---`. Nodes that match their last observation are listed by UID only.
 #[expect(clippy::needless_pass_by_value, reason = "expect![] stands in the argument list without a sigil")]
 fn check(expect: Expect) {
     let script = expect.data().split("---").next().unwrap_or_default();

@@ -17,8 +17,8 @@ pub(super) struct Model {
     deferred: BTreeSet<Uid>,
 }
 
-/// The graph may defer queueing an owner only if the references to it before and after a change add up to at least this
-/// number. See `Store::should_queue_owner`.
+/// The graph may defer queueing an owner only if the owner has at least this many references. The model counts the
+/// references before a change plus those after it. See `Store::should_queue_owner`.
 const REFERENCES_MIN: usize = 8;
 
 #[derive(Clone)]
@@ -116,7 +116,7 @@ impl Model {
         effects
     }
 
-    /// The effects of the last change that are optional, because the graph may defer queueing these owners.
+    /// The effects of the last change that the graph may omit, because it may queue these owners later.
     pub(super) fn deferred(&self) -> impl Iterator<Item = Effect> + '_ {
         self.deferred.iter().cloned().map(Effect::AttemptToDelete)
     }
@@ -289,7 +289,8 @@ impl Model {
 
     fn check_dependents(&self, owner: &Coordinate, effects: &mut Effects) {
         for dependent in self.dependents(&owner.uid) {
-            // For an object that owns itself, `dependent` still has the old namespace, so use the owner's.
+            // If the object owns itself, `dependent` is its node before this change and has the old namespace. `owner`
+            // has the new one.
             let is_owner = dependent.coordinate.uid == owner.uid;
             let namespace = if is_owner { &owner.namespace } else { &dependent.coordinate.namespace };
             let Some(observed) = &dependent.observed else {

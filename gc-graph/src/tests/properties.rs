@@ -71,7 +71,7 @@ fn change() -> impl Strategy<Value = Change> {
     ]
 }
 
-/// Redirects some virtual deletions to the coordinate of an existing node, as a worker would report it. Random
+/// Gives some `VirtualDelete` changes the coordinate that their node has in the graph, as a real worker would. Random
 /// coordinates rarely match a node.
 fn with_existing_coordinate(change: &Change, graph: &Graph) -> Change {
     let Change::VirtualDelete(at) = change else { return change.clone() };

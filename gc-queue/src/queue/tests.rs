@@ -173,8 +173,8 @@ fn q1_follower_replaces_the_leaving_timekeeper() {
             scope.spawn(move || {
                 let guard = queue.get().unwrap();
                 sender.send(*guard).unwrap();
-                // Keep the guard, so that no further `get` or `done` wakes the other getter. That getter must become
-                // the timekeeper for the second item anyway.
+                // Keep the guard, because dropping it calls `done`, which could wake the other getter. The `get` above
+                // must be enough to make that getter the timekeeper for the second item.
                 both_handed_out.wait();
             });
         }
@@ -188,7 +188,8 @@ fn q1_follower_replaces_the_leaving_timekeeper() {
     });
 }
 
-/// Uses the system clock. The item must arrive before `LONGEST_SLEEP`, when the timekeeper would wake anyway.
+/// Uses the system clock. `get` must return the new item before `LONGEST_SLEEP` has passed, because after that time the
+/// timekeeper wakes even without a notification.
 #[test]
 fn q1_earlier_deadline_wakes_the_timekeeper() {
     let queue = Queue::default();
@@ -202,7 +203,8 @@ fn q1_earlier_deadline_wakes_the_timekeeper() {
     assert!((Duration::from_millis(1)..LONGEST_SLEEP).contains(&start.elapsed()));
 }
 
-/// The timekeeper wakes by timeout and leaves with its item. A follower must then become the timekeeper.
+/// The timekeeper's sleep times out, and its `get` returns the first item. A follower must then become the timekeeper
+/// for the second item.
 #[test]
 fn q1_follower_replaces_a_timekeeper_that_wakes_itself() {
     let queue = Queue::default();
@@ -381,7 +383,8 @@ fn kubernetes_52657_kube_batch_809_panic_ends_processing_and_retries_the_item() 
     assert_eq!(queue.try_get().as_deref(), Some(&"poison"));
 }
 
-/// For each way to end a guard, checks the numbers of ready items, delayed items and requeues.
+/// Calls each `Guard` method that ends the processing, and checks the resulting numbers of ready items, delayed items
+/// and requeues.
 #[test]
 fn q1_guard_methods_finish_or_retry_the_item() {
     let after = |end: fn(Guard<'_, &'static str>)| {
@@ -453,7 +456,8 @@ fn q1_panic_in_eq_leaves_the_queue_consistent() {
     queue.add_rate_limited(Incomparable);
     queue.advance(HOUR / 2);
     drop(queue.try_get().unwrap());
-    // The item has left the queue. Adding it again looks up its requeue count.
+    // The item has left the queue, but its requeue count is still stored. `add` looks up that count, which calls `eq`
+    // and panics.
     assert!(catch_unwind(AssertUnwindSafe(|| queue.add(Incomparable))).is_err());
     assert_eq!(queue.items_len(), 0);
 }

@@ -115,14 +115,14 @@ fn check_discovery(input: &[u8]) -> Result<String, String> {
     }
 }
 
-/// Whether a path contains only names, and nothing with a special meaning, such as `..` or `?`.
+/// Whether a URL path has only ordinary segments, and nothing with a special meaning, such as `..` or `?`.
 fn is_plain_path(path: &str) -> bool {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-._~%/".contains(c);
     path.chars().all(plain)
         && path.split('/').skip(1).all(|part| !part.is_empty() && part != "." && part != "..")
 }
 
-/// The responses of the simulated API server, in the aggregated form and in the legacy form.
+/// The simulated API server's responses for aggregated discovery and for legacy discovery.
 fn discovery_corpus() -> Vec<Vec<u8>> {
     let mut server = ApiServer::new(1);
     let mut answers = |accept: &str, paths: &[&str]| {

@@ -107,8 +107,8 @@ fn check(input: &[u8]) -> Result<String, String> {
     }
     let plain = super::wire::list(Format::Json, input);
     let metas: Vec<&ObjectMeta> = list.0.iter().map(|(meta, _)| meta).collect();
-    // Selecting fields must not change the metadata. Compare only the objects that both runs decoded, because one run
-    // may stop at an invalid value (such as a bad number) that the other run skips.
+    // The decoded metadata must be the same with and without selected fields. Compare only the objects that were
+    // decoded both times: one pass may stop at an invalid value (such as a bad number) that the other pass skips.
     let shorter = metas.len().min(plain.0.len());
     ensure(plain.0.iter().take(shorter).eq(metas.into_iter().take(shorter)), || {
         format!("without fields {plain:?}, with them {list:?}")

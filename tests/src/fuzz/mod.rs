@@ -33,14 +33,15 @@ pub struct Target {
     /// Byte strings that mean something to the parser, such as JSON keys and brackets. Mutations insert them into
     /// inputs.
     pub words: &'static [&'static [u8]],
-    /// The memory limit of a check.
+    /// The memory limit for one call of `check`.
     pub memory: Memory,
     /// Checks the property for one input. `Ok` describes the outcome in a few words, without details that differ
     /// between similar inputs. If the outcome is new, the fuzzer adds the input to the corpus.
     pub check: fn(&[u8]) -> Result<String, String>,
 }
 
-/// A limit on the peak memory of a check, including the copies that the check itself makes.
+/// A limit on the peak memory of one call of [`Target::check`]. It covers the memory of both the parser and the test
+/// code.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory {
     /// The number of bytes allowed for an input of any size.
@@ -71,7 +72,8 @@ pub const TARGETS: &[Target] = &[
     http::ANSWER,
 ];
 
-/// Removes digits and quoted text from a message, so that the same error has the same outcome for different inputs.
+/// Removes digits and quoted text from an error message. The fuzzer then treats errors that differ only in these
+/// details as the same outcome.
 pub fn outline(message: &str) -> String {
     let mut outline = String::new();
     let mut quote = None;

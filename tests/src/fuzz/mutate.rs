@@ -2,10 +2,10 @@
 
 use crate::simulation::random::Random;
 
-/// The maximum size of an input. Short inputs can still test the decoders' size limits, because a length prefix can
-/// claim any size.
+/// The maximum size of a mutated input. An input of this size can still exceed the decoders' size limits, because a
+/// length prefix in the input can claim any size.
 const INPUT_BYTES_MAX: usize = 48 << 10;
-/// How many times one mutation may repeat a part of the input or an entry of `NESTS`.
+/// The maximum number of copies that one mutation inserts when it repeats a fragment, such as `[`.
 const REPEATED_MAX: u32 = 3_000;
 /// Delimiters, control characters and bytes that are invalid in UTF-8.
 const ODD_BYTES: &[u8] =

@@ -12,7 +12,7 @@ use super::Target;
 use super::mutate::{mutate, shrink};
 use crate::simulation::random::Random;
 
-/// The maximum number of inputs that the fuzzer adds to a target's corpus because their outcome is new.
+/// The fuzzer adds each input with a new outcome to the target's corpus, up to this number of inputs.
 const KEPT_MAX: usize = 2_000;
 /// A case that exceeds this limit fails. A case usually takes milliseconds.
 const CASE_CPU_TIME_MAX: Duration = Duration::from_secs(20);
@@ -38,8 +38,9 @@ impl Default for Plan {
     }
 }
 
-/// Runs a function and returns its peak memory use in bytes, or 0 if memory is not measured. The caller provides the
-/// measurement, because this library must not install a counting allocator.
+/// A callback that runs a function and returns the function's peak memory use in bytes, or 0 if memory is not measured.
+/// Measuring needs a global allocator that counts bytes. This library must not install one, so the caller provides the
+/// callback.
 pub type Measure<'m> = &'m (dyn Fn(&mut dyn FnMut()) -> u64 + Sync);
 
 /// Fuzzes the targets according to `plan`. Each target runs in one thread, first with its corpus and then with mutated

@@ -96,7 +96,8 @@ fn check_kubeconfig(input: &[u8]) -> Result<String, String> {
 }
 
 /// Whether the debug output `shown` contains a secret of the kubeconfig `input`, as text or as a list of bytes. A
-/// mutation may have moved the secret into a name, so for a mutated input only a token counts.
+/// mutation may have moved the secret into a name, which is allowed in the output. So if `input` was mutated, this
+/// function finds the secret only directly after `Bearer` or `token:`.
 fn shows_secret(input: &[u8], shown: &str) -> bool {
     let contains = |text: &str| {
         shown.contains(text) || shown.contains(format!("{:?}", text.as_bytes()).trim_matches(['[', ']']))
@@ -108,7 +109,7 @@ fn shows_secret(input: &[u8], shown: &str) -> bool {
 }
 
 /// Whether an error is about YAML syntax. Only these errors are checked for leaked secrets. Other errors may quote a
-/// name, and a mutation may have moved the secret into that name.
+/// name from the kubeconfig, and a mutation may have moved the secret into that name.
 fn is_about_yaml(error: &str) -> bool {
     error.contains("fix the YAML")
 }

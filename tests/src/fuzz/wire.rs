@@ -12,8 +12,8 @@ use super::{ByteSource, Memory, Target, ensure, outline};
 use crate::conversation::{self, RECORDED};
 use crate::encode::{self, EncodeMeta};
 
-/// The memory limit of the list, watch and object targets. It covers the decoder's buffers and current object, and the
-/// objects that a check collects.
+/// The memory limit of the list, watch and object targets. It covers the decoder's buffers, the object that is being
+/// decoded, and the decoded objects that the test keeps for comparison.
 const MEMORY: Memory = Memory { fixed_bytes: 256 << 10, per_input_byte: 600 };
 
 pub(super) const WORDS: &[&[u8]] = &[
@@ -157,7 +157,8 @@ fn check_list(input: &[u8]) -> Result<String, String> {
     }
 }
 
-/// Truncates `body`, and appends data to it. Checks that each variant either fails to decode or decodes to `whole`.
+/// Decodes truncated copies of `body`, and copies with extra bytes at the end. Each copy must either fail to decode or
+/// give `whole`, the result for the unchanged `body`.
 pub(super) fn never_another_list(format: Format, body: &[u8], whole: &Listed) -> Result<(), String> {
     for at in places(body) {
         let cut = list(format, body.get(..at).unwrap_or_default());
@@ -187,7 +188,7 @@ fn list_corpus() -> Vec<Vec<u8>> {
     corpus
 }
 
-/// Returns the JSON responses in the recorded conversations for which `wanted` is true.
+/// Returns the JSON responses that were recorded from a real API server, filtered by `wanted`.
 pub(super) fn recorded(wanted: impl Fn(&Value) -> bool) -> Vec<String> {
     let answers =
         RECORDED.iter().flat_map(|(_, text)| text.lines()).filter_map(|line| line.strip_prefix("< {"));

@@ -71,8 +71,8 @@ impl Registry {
         self.put(actor, definitions, &key, new);
     }
 
-    /// Deletes all objects of a terminating CustomResourceDefinition. When none is left, removes the `CLEANUP`
-    /// finalizer, or the whole definition if it has no other finalizer.
+    /// Deletes all custom resources of a terminating CRD. When none is left, removes the CRD's `CLEANUP` finalizer. If
+    /// that is its last finalizer, removes the CRD itself.
     fn finish_definition(&mut self, actor: Actor<'_>, definitions: &Resource, definition: &Arc<Value>) {
         let name = object::name(definition);
         let finalizers = object::finalizers(definition);

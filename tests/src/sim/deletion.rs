@@ -205,7 +205,8 @@ fn check_preconditions(
     if is_other(&options.uid, object::uid(old))
         || is_other(&options.resource_version, object::resource_version(old))
     {
-        // Namespaces and CRDs have separate precondition checks, whose errors name the resource instead of the kind.
+        // kube-apiserver checks the preconditions of namespaces and CRDs in separate code. For these, its error message
+        // names the resource instead of the kind.
         let has_own_check = ["namespaces", "customresourcedefinitions"].contains(&resource.plural.as_str());
         let named = if has_own_check && !resource.custom { Named::Resource } else { Named::Kind };
         return Err(ApiError::conflict(resource, named, name, "the precondition does not match the object"));
@@ -257,8 +258,8 @@ fn deletes_in_foreground(resource: &Resource, finalizers: &[String], options: &D
     }
 }
 
-/// Marks an object as terminating, for a deletion that waits only for finalizers. Sets `deletionTimestamp` unless it is
-/// already set, and a grace period of 0.
+/// Marks an object as terminating, for a deletion that waits only for finalizers. Sets the grace period to 0, and sets
+/// `deletionTimestamp` if it is missing.
 fn mark_as_deleting(object: &mut Value, now: Timestamp) {
     if !object::being_deleted(object) {
         bump_generation(object);
@@ -282,8 +283,8 @@ enum Grace {
     Start { deletion: Timestamp, period_s: i64 },
 }
 
-/// Decides the grace period of a DELETE, like `rest.BeforeDelete` with the Pod strategy. Only scheduled Pods that have
-/// not finished get a period above 0.
+/// Decides the grace period of a DELETE, like `rest.BeforeDelete` in kube-apiserver. Only a Pod that is assigned to a
+/// node and has not finished gets a grace period above 0.
 fn graceful(resource: &Resource, old: &Value, options: &DeleteOptions, now: Timestamp) -> Grace {
     if resource.custom || resource.plural != "pods" {
         return Grace::None;

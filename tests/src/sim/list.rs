@@ -20,14 +20,14 @@ use super::store::{State, in_namespace};
 struct ListOptions {
     limit: usize,
     continue_token: Option<Token>,
-    /// The resourceVersion whose state must be listed. `None` means the current state.
+    /// If set, the objects are listed as they were at this resourceVersion. `None` means the current state.
     exactly: Option<u64>,
 }
 
 /// A decoded continue token.
 struct Token {
-    /// The resourceVersion of all pages. If `None`, the next page is read from the current state, and may be
-    /// inconsistent with the earlier pages.
+    /// The resourceVersion at which every page of the list is read. If `None`, the next page is read from the current
+    /// state, and may be inconsistent with the earlier pages.
     resource_version: Option<u64>,
     /// The last key of the previous page.
     after: String,

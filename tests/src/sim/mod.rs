@@ -83,8 +83,9 @@ pub struct Switches {
     pub aggregated_discovery: bool,
     /// Whether discovery returns no resources at all (kubernetes/kubernetes#60037).
     pub empty_discovery: bool,
-    /// Groups, as `group/version`, whose APIService is unavailable. Aggregated discovery marks them as stale, and
-    /// requests for their resources get a 503 response. The groups need not exist.
+    /// API groups whose APIService is unavailable, each written as `group/version`. Aggregated discovery marks them as
+    /// stale, and requests for their resources get a 503 response. An entry may name a group that has no resources on
+    /// this server.
     pub groups_down: BTreeSet<String>,
     /// Resources, such as `things.example.com`, whose conversion webhook fails. Reads and lists return 500, watches
     /// return 429.
@@ -100,12 +101,13 @@ pub struct Switches {
     pub namespace_controller: bool,
     /// How long it takes until a new CustomResourceDefinition is served.
     pub establish_delay: Duration,
-    /// The resourceVersion of a stale watch cache, or `None` if the cache is up to date. Watches deliver no newer
-    /// changes, and reads and lists with `resourceVersion=0` return the cached state (kubernetes/kubernetes#59848).
+    /// Simulates a stale watch cache that is stuck at this resourceVersion (kubernetes/kubernetes#59848). Watches
+    /// deliver no newer changes, and reads and lists with `resourceVersion=0` return the stale objects. `None` means
+    /// that the cache is up to date.
     pub cache_at: Option<u64>,
-    /// Whether the server is still starting. It then serves built-in resources and CustomResourceDefinitions, but
-    /// health checks fail, discovery omits custom resources, and requests for them get a 503. On a real server with 300
-    /// CRDs, this phase lasts about 6 s.
+    /// Whether the server is still starting, which takes about 6 s on a real server with 300 CRDs. A starting server
+    /// serves built-in resources and CRDs, but its health checks fail. Custom resources are missing from discovery, and
+    /// requests for them get a 503.
     pub is_starting: bool,
     /// Whether a watch that times out drops its unsent events. The client gets them from its next watch.
     pub drops_events_at_end: bool,

@@ -114,8 +114,8 @@ pub(crate) fn same_content(a: &Value, b: &Value) -> bool {
     a == b
 }
 
-/// Whether two objects are equal apart from `metadata`, `apiVersion` and `kind`. Set `ignore_status` if `status` is a
-/// subresource.
+/// Whether two objects are equal apart from `metadata`, `apiVersion` and `kind`. Used to decide whether an update
+/// increments `generation`. Set `ignore_status` if the resource has a `status` subresource.
 pub(crate) fn same_desired_state(a: &Value, b: &Value, ignore_status: bool) -> bool {
     let strip = |object: &Value| {
         let mut map = object.as_object().cloned().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! The OpenAPI v3 documents that kubectl reads: for `kubectl explain`, and to find out whether the server validates
-//! objects itself.
+//! Serves OpenAPI v3 documents. kubectl reads them for `kubectl explain`, and to find out whether the server supports
+//! server-side field validation.
 //!
 //! The documents are generated from the served resources. For built-in resources, they describe little more than the
 //! metadata, because the simulator has no schemas. The schema of a custom resource comes from its CRD.

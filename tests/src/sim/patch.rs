@@ -184,9 +184,9 @@ fn merge_set(present: &[Value], patch: &[Value]) -> Vec<Value> {
     in_order(merged, patch, present, |v| Some(v))
 }
 
-/// Orders a merged list like `normalizeElementOrder` in apimachinery. Items that occur in `patch` keep their order from
-/// `patch`. The other items keep their order from `server`. The two sequences are then merged: the next item from
-/// `patch` comes first, unless `server` has the two items in the opposite order.
+/// Sorts `merged` like `normalizeElementOrder` in apimachinery. Items that occur in `patch` are sorted as in `patch`,
+/// and the others as in `server`, the stored list. When these two sequences are interleaved, the item from `patch` goes
+/// first, unless `server` contains both items and has the other one first.
 fn in_order(
     merged: Vec<Value>,
     patch: &[Value],

@@ -47,8 +47,8 @@ pub(crate) struct Registry {
     pub writes: std::collections::VecDeque<Write>,
     /// The delay until a new CRD is established and its resource is served.
     pub establish_delay: jiff::SignedDuration,
-    /// The resourceVersion at which the controllers were last idle, and whether the namespace controller was enabled
-    /// then. `settle` does nothing while both are unchanged. `None` makes `settle` run the controllers.
+    /// Lets `settle` skip the controllers if nothing has changed since they were last idle. Holds the resourceVersion
+    /// at that time, and whether the namespace controller was enabled. If `None`, `settle` runs the controllers.
     pub settled_at: Option<(u64, bool)>,
     random: u64,
 }
@@ -230,7 +230,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Refuses new objects of a kind whose definition is being deleted.
+    /// Refuses to create a custom resource whose CRD is being deleted.
     fn check_definition_is_open(&self, scope: &Scope, object: &Value) -> Result<(), ApiError> {
         if !scope.resource.custom {
             return Ok(());

@@ -63,7 +63,7 @@ pub(crate) fn negotiate(accept: &str, protobuf_allowed: bool) -> Result<Form, Ap
     ))
 }
 
-/// A clause of the header `Accept`.
+/// One of the comma-separated entries in the header `Accept`.
 pub(crate) struct Clause {
     pub media_type: String,
     /// The parameter `as`: the kind to convert the response to, such as `PartialObjectMetadata` or `Table`.
@@ -129,8 +129,8 @@ impl Form {
         Response::json(code, status)
     }
 
-    /// Renders `object` as JSON. A Table includes its column definitions only if `columns` is true. A watch sends them
-    /// only in its first event.
+    /// Renders `object` as JSON. A Table includes its column definitions only if `columns` is true, because a watch
+    /// sends the definitions only in its first event.
     pub fn json_object(
         self,
         resource: &Resource,
@@ -184,14 +184,14 @@ impl Form {
             _ => full(list.resource, list.version, object),
         };
         if self.shape == Shape::Full && !list.resource.custom {
-            // Items of built-in lists have no `kind` and `apiVersion`.
+            // In a list of a built-in resource, the items have no `kind` or `apiVersion`.
             object::set_top(&mut item, "kind", Value::Null);
             object::set_top(&mut item, "apiVersion", Value::Null);
         }
         item
     }
 
-    /// Encodes an event of a watch. `object` is a stored object.
+    /// Encodes a watch event. `object` must be in its storage version.
     pub fn watch_event(
         self,
         kind: &str,
@@ -288,7 +288,8 @@ fn table(objects: &[&Value], metadata: &Value, now: Timestamp, columns: bool) ->
     })
 }
 
-/// Returns the column's header and the object's value in that column.
+/// The extra table column that some kinds have, such as `Data` for ConfigMaps. Returns the column's header and the
+/// object's value.
 fn kind_specific_column(object: &Value) -> Option<(&'static str, String)> {
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
     match (text("/apiVersion"), text("/kind")) {

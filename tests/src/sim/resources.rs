@@ -38,7 +38,7 @@ pub(crate) struct Resource {
     pub traits: Traits,
 }
 
-/// Differences between resources that are visible in responses.
+/// The API behavior that varies from resource to resource.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Traits {
     /// Has `metadata.generation`, which starts at 1 and counts changes of the desired state.
@@ -226,7 +226,8 @@ pub fn compare_versions(a: &str, b: &str) -> Ordering {
     }
 }
 
-/// Parses a version such as `v2beta1` as (stability, major, minor).
+/// Parses a version such as `v2beta1` as (stability, major, minor). Stability is 0 for alpha, 1 for beta and 2 for
+/// stable.
 fn rank(version: &str) -> Option<(u8, u32, u32)> {
     let rest = version.strip_prefix('v')?;
     let end = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());

@@ -30,7 +30,7 @@ pub(crate) struct State {
 pub(crate) struct Store {
     pub objects: BTreeMap<String, Arc<Value>>,
     pub events: VecDeque<Change>,
-    /// `events` no longer contains the changes up to and including this resourceVersion.
+    /// Changes up to and including this resourceVersion have been removed from `events`.
     pub compacted_to: u64,
 }
 

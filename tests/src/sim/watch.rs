@@ -39,8 +39,8 @@ pub struct WatchEvent {
 pub struct WatchPoll {
     /// The new events.
     pub events: Vec<WatchEvent>,
-    /// The new events, encoded according to the client's `Accept` header. If the caller did not ask for encoded events,
-    /// only an `ERROR` event is encoded.
+    /// The new events, encoded according to the client's `Accept` header. A poll that skips encoding
+    /// (`poll_watch_decoded`) leaves this empty, unless it returns an `ERROR` event.
     pub bytes: Vec<u8>,
     /// Whether the watch has ended.
     pub ended: bool,
@@ -164,8 +164,9 @@ impl Watch {
         }
         self.send_changes(state, latest, &mut poll, now);
         if self.bookmarks && now >= self.next_bookmark && now < self.deadline {
-            // A bookmark says that all changes up to `latest` were sent. So skip it if the poll is full, or if the
-            // watch started at a resourceVersion that the server has not reached yet.
+            // A bookmark promises that all changes up to `latest` were sent. So skip the bookmark if this poll has
+            // reached `EVENTS_PER_POLL`, because changes may be left. Also skip it if the watch started at a
+            // resourceVersion that the server has not reached yet.
             if poll.events.len() < EVENTS_PER_POLL && self.seen <= latest {
                 self.seen = latest;
                 self.bookmark(&mut poll, Value::Null, now);

@@ -27,8 +27,9 @@ use super::worker::Worker;
 /// The group and name of a resource.
 pub(super) type Name = (String, String);
 
-/// If a run's seed is a multiple of this number, the run also tests recording: it serializes and restores the
-/// collector's state before it applies a discovery result, unless a list is in progress.
+/// Runs whose seed is a multiple of this number also test recording (R5d). Before each discovery result is applied,
+/// they serialize the collector's state and continue with the deserialized copy. They skip this while a list is in
+/// progress.
 const RECORDED_SEEDS: u64 = 8;
 
 /// The configuration of the collector.
@@ -49,7 +50,7 @@ pub(super) struct Collector {
     pub builder: GraphBuilder,
     pub to_delete: WorkQueue<Uid>,
     pub to_orphan: WorkQueue<Uid>,
-    /// The readers, in the order in which their watches were started.
+    /// One reader (a simulated reflector) per watched resource, in the order in which the watches were started.
     pub readers: Vec<Reader>,
     pub findings: VecDeque<Finding>,
     pub workers: Vec<Worker>,
@@ -146,8 +147,9 @@ impl Collector {
         }
     }
 
-    /// Whether a reader can no longer detect the last restore: it has not listed since the restore, and new writes have
-    /// raised the server's resourceVersion back to the one that the reader last saw.
+    /// Whether new writes have hidden the last restore from one of the readers. A reader detects a restore by a
+    /// decrease in the server's resourceVersion. The decrease is hidden if the server catches up with the reader's last
+    /// resourceVersion before the reader lists again.
     pub(super) fn is_overtaken(&self, link: &Link) -> bool {
         let version = link.server.resource_version();
         self.readers.iter().any(|reader| {
@@ -190,7 +192,8 @@ impl Collector {
         text + &self.carry_out(link)
     }
 
-    /// Applies a worker's next finding to the graph, for example that an owner is absent.
+    /// Applies the next queued finding to the graph. A finding is a fact that a worker has learned, for example that an
+    /// owner is absent.
     pub(super) fn take_finding(&mut self, link: &mut Link) -> String {
         let Some(finding) = self.findings.pop_front() else { return String::new() };
         self.state.set_now(link.now);

@@ -39,7 +39,7 @@ impl Deletion {
     ///
     /// # Errors
     ///
-    /// The first failed check of the simulation.
+    /// Fails as soon as one of the simulation's checks fails.
     pub fn new(seed: u64) -> Result<Option<Deletion>, Violation> {
         let mut world = World::new(seed, &Options { has_faults: false, ..Options::default() }, None);
         world.link.has_malformed = false;
@@ -97,7 +97,7 @@ impl Deletion {
     ///
     /// # Errors
     ///
-    /// The first failed check of the simulation.
+    /// Fails as soon as one of the simulation's checks fails.
     pub fn run(mut self, order: u64) -> Result<Consequences, Violation> {
         let mut before = self.world.link.truth.objects.clone();
         before.retain(|_, object| self.is_candidate(object));

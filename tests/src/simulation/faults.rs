@@ -12,11 +12,11 @@ use super::users;
 use super::worker::fail_requests;
 use super::world::{Backup, World};
 
-/// Upper limits for the time that a restarted server needs before it serves custom resources. Each restart uses a
-/// random one. A real kube-apiserver needs 6 s with 300 CRDs, and longer on a busy machine.
+/// How long a restarted server may take to serve custom resources. Each restart picks one of these limits, and then a
+/// random delay up to that limit. A real kube-apiserver needs 6 s with 300 CRDs, and longer on a busy machine.
 const STARTING_MS_MAX: [u32; 4] = [1_000, 8_000, 8_000, 30_000];
-/// The minimum downtime during a restore. It exceeds gc-core's `PROOF_AGE_MAX`, so every earlier proof that an owner is
-/// absent has expired afterwards.
+/// The minimum downtime during a restore. The collector trusts a proof that an owner is absent for gc-core's
+/// `PROOF_AGE_MAX`. The downtime is longer, so that all such proofs have expired when the server is back.
 const AWAY_MIN: Duration = Duration::from_millis(5_001);
 /// The maximum number of restores in a run. After more restores, the collector would assume that the server's
 /// resourceVersions are unreliable, and would no longer treat a decrease as a restore.
@@ -24,16 +24,17 @@ const RESTORES_MAX: u32 = 3;
 
 /// The share of runs with frequent restores.
 const RESTORE_WORLDS_PERMILLE: u32 = 50;
-/// The fault numbers for which [`cause_fault`] backs up and restores the server.
+/// The numbers that select a backup and a restore in the `match` of [`cause_fault`].
 const BACK_UP_OR_RESTORE: [usize; 2] = [16, 18];
 /// In runs with frequent restores: how long the watch cache of one server stays at the resourceVersion of a backup.
 const BEHIND_AFTER_BACKUP: Duration = Duration::from_secs(60);
 
-/// [`cause_fault`] draws a fault number below this limit. Faults with several numbers are more likely.
+/// [`cause_fault`] selects a fault with a random number below this limit. To make a fault more likely, its `match` arm
+/// covers several numbers.
 const FAULT_NUMBERS: usize = 28;
 
-/// Picks two fault numbers that dominate a run. Half of the runs get none, and mix all faults. Repeating a few faults
-/// finds different bugs than mixing all of them.
+/// Picks the faults that a run injects most often, as numbers for [`cause_fault`]. Half of the runs get two such
+/// faults, and the other runs have no preference. Repeating a few faults finds different bugs than mixing all of them.
 pub(super) fn usual_faults(chance: &mut Random) -> Vec<usize> {
     let count = if chance.permille(500) { 2 } else { 0 };
     (0..count).map(|_| chance.below(FAULT_NUMBERS)).collect()
@@ -154,9 +155,9 @@ fn starts_for(chance: &mut Random) -> Duration {
     chance.millis(0, max)
 }
 
-/// Starts an Orphan deletion whose dependents the collector cannot see. Breaks the conversion webhook of a custom kind
-/// and kills the collector, which cannot list that kind after its restart. Then deletes an owner that has a dependent
-/// of that kind.
+/// Starts an Orphan deletion of an owner with a dependent that the collector cannot see. The dependent is a custom
+/// resource. To hide it, this function first breaks the conversion webhook of its kind and kills the collector, which
+/// cannot list that kind after its restart.
 pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let objects = &world.link.truth.objects;
     let mut hidden = Vec::new();
@@ -294,8 +295,8 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
             readers.any(|reader| reader.is_ahead_of(*version))
         }
     };
-    // Skip the restore if the collector is paused during an attempt, or while one of its watches is not open. The
-    // collector would miss the restore, or trust a response from before the restore (SAFETY.md, "What remains").
+    // While the collector is paused, restore only if no attempt is running and all its watches are open. Otherwise the
+    // collector could trust a response from before the restore, or miss the restore (SAFETY.md, "What remains").
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing = collector.workers.iter().all(|worker| worker.job.is_none());

@@ -18,8 +18,8 @@ use crate::sim::{Request, Write};
 
 /// The share of runs with Jobs.
 const WORLDS_PERMILLE: u32 = 100;
-/// The share of steps that change a Job or the collector's clock. It applies in runs with Jobs, during the first phase
-/// (see "Storm" in `mod.rs`).
+/// In runs with Jobs: the share of simulation steps that change a Job or the collector's clock. These changes happen
+/// only in the first phase of a run ("Storm" in `mod.rs`).
 pub(super) const STEPS_PERMILLE: u32 = 200;
 /// The pool of Job names. It is small, so that names are often reused.
 const NAMES: [&str; 3] = ["j0", "j1", "j2"];
@@ -53,8 +53,8 @@ impl Jobs {
         self.versions.get(uid)?.get(resource_version).map(|job| &**job)
     }
 
-    /// Adds the Job versions that a restore from a backup has undone. They are still needed, because watches may have
-    /// pending events for them.
+    /// Merges `before_restore` into the state that was restored from a backup. This keeps the Job versions that the
+    /// restore has undone, because watches may still have pending events for them.
     pub(super) fn go_back_from(&mut self, before_restore: Jobs) {
         self.expired = before_restore.expired;
         for (uid, versions) in before_restore.versions {

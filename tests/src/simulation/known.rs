@@ -18,13 +18,14 @@ pub struct Known {
     pub name: &'static str,
     /// The source edits that introduce the mistake.
     pub edits: &'static [Edit],
-    /// Set if the mistake is in the simulation's client instead of gc-core. `edits` is then empty.
+    /// Set if the mistake is not in gc-core, but in the simulation's replacement for gc-client and gc-daemon. `edits`
+    /// is then empty.
     pub of_client: Option<Mistake>,
     /// Checks to ignore. They would fail as soon as the wrong request is sent, and end the run before one of `checks`
     /// can detect the damage that the request causes.
     pub ignored: &'static [Check],
-    /// The seeds to try, starting with the one that last found the mistake. After a change to the simulation or
-    /// gc-core, that seed may no longer find it, and a rare mistake can take thousands of seeds to find again.
+    /// The seeds to try. The first one found the mistake last time, but may miss it after a change to the simulation or
+    /// gc-core. For a rare mistake, it can then take thousands of seeds to find it again.
     pub seeds: Range<u64>,
     /// The checks that are expected to detect the damage. One failed check is enough.
     pub checks: &'static [Check],
@@ -178,8 +179,8 @@ pub const KNOWN: &[Known] = &[
             },
         ],
     ),
-    // If an object is observed again with the same finalizer, it is not queued again (kubernetes/kubernetes#77081,
-    // #89503).
+    // An object is queued only when its deletion state changes, not each time it is observed with the same finalizer
+    // (kubernetes/kubernetes#77081, #89503).
     core(
         "EdgeNotLevel",
         31..2_000,
@@ -243,7 +244,7 @@ pub const KNOWN: &[Known] = &[
             new: "",
         }],
     ),
-    // The finalizer `orphan` is removed although the server may have dependents that no watch has delivered (O3).
+    // The finalizer `orphan` is removed without searching the server for dependents that no watch has delivered (O3).
     core(
         "DependentsNotSearched",
         35..5_000,
@@ -313,8 +314,8 @@ pub const KNOWN: &[Known] = &[
         &[Check::FinalizerLeft, Check::OrphanedTooEarly, Check::LiveOwner, Check::ReferenceRemoved],
         &[Edit::Replace { file: STATE, old: "self.graph_holds_in_any_version(coordinate)", new: "false" }],
     ),
-    // A reference is removed with a strategic merge patch although another reference with the same UID must stay. The
-    // patch removes both.
+    // An object has two owner references with the same UID, and only one of them must be removed. The collector uses a
+    // strategic merge patch, which removes both.
     core(
         "StrategicTakesAll",
         211..2_000,

@@ -35,7 +35,7 @@ macro_rules! text {
 }
 pub(super) use text;
 
-/// One of the API servers in front of the store.
+/// One of the simulated API servers. All replicas share one store, as real API servers share etcd.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replica {
     /// The server is unreachable until this time, and requests go to other replicas.
@@ -49,7 +49,7 @@ pub(super) struct Replica {
 /// Sends requests to the simulated servers, injects network faults, and checks each resulting write against the
 /// expected state.
 pub(super) struct Link {
-    /// The simulated server behind all replicas. It responds as the replica last passed to [`Link::answer_as`].
+    /// A single `ApiServer` simulates all replicas. [`Link::answer_as`] selects the replica that it currently acts as.
     pub server: ApiServer,
     pub replicas: Vec<Replica>,
     /// The replica that serves each watch of the collector.
@@ -73,7 +73,7 @@ pub(super) struct Link {
     pub restored_to: u64,
     /// All servers are down until this time.
     pub down_until: Duration,
-    /// Whether reads wait during an outage instead of failing, as behind a load balancer.
+    /// Whether reads hang during an outage instead of failing, as they can behind a load balancer.
     pub keeps_reads: bool,
     /// The UIDs of existing objects for which the collector has received a false 404. Each object gets at most one.
     pub denied: BTreeSet<String>,
@@ -106,7 +106,7 @@ enum Fault {
     Server(Effect),
     /// The client times out. The request arrives later, or never.
     Late,
-    /// A 404 that names the object, although it exists (kubernetes/kubernetes#98471).
+    /// A false 404: the server reports that the object is not found, although it exists (kubernetes/kubernetes#98471).
     Denied,
 }
 
@@ -137,7 +137,7 @@ impl Link {
     }
 
     pub(super) fn timestamp(&self) -> Timestamp {
-        // 1 January 2026. No run is long enough for an overflow.
+        // The virtual clock starts on 1 January 2026. No run is long enough to overflow the timestamp.
         let start = Timestamp::constant(1_767_225_600, 0);
         start.saturating_add(SignedDuration::try_from(self.now).unwrap_or_default()).unwrap_or(start)
     }
@@ -157,7 +157,8 @@ impl Link {
         self.server_ms() + self.clock_ahead_ms
     }
 
-    /// The virtual time at which the collector's clock will read `ms`, unless it jumps.
+    /// Converts a time on the collector's clock (Unix milliseconds) to virtual time, assuming that the clock does not
+    /// jump. Returns the current time if `ms` is in the past.
     pub(super) fn at_clock(&self, ms: i64) -> Duration {
         let wait_ms = u64::try_from(ms.saturating_sub(self.clock_ms())).unwrap_or(0);
         self.now + Duration::from_millis(wait_ms)
@@ -183,7 +184,8 @@ impl Link {
             cache.filter(|(_, until)| self.now < *until).map(|(version, _)| version);
     }
 
-    /// If this watch is served from a stale cache: the cache's resourceVersion, and when it catches up.
+    /// If this watch is served from a stale cache, returns the cache's resourceVersion and the time at which the cache
+    /// catches up.
     fn cache_behind(&self, watch: WatchId) -> Option<(u64, Duration)> {
         let cache = self.replicas.get(*self.watches.get(&watch)?)?.cache?;
         Some(cache).filter(|&(version, until)| self.now < until && version < self.server.resource_version())
@@ -216,7 +218,7 @@ impl Link {
         self.handle(request, None, None)
     }
 
-    /// Sends a request of a worker's delete or orphan attempt, possibly injecting a fault.
+    /// Sends a request on behalf of a delete or orphan attempt, possibly injecting a fault.
     pub(super) fn send(&mut self, request: &Request, cause: &Cause) -> Result<Reply, Violation> {
         self.requests += 1;
         let fault = self.draw(matches!(request, Request::Delete { .. } | Request::Patch { .. }));
@@ -237,7 +239,7 @@ impl Link {
         self.requests += 1;
         let target = request.target();
         let fault = self.draw(matches!(request, Request::Delete { .. }));
-        // TTL requests are rare, so turn more of their faults into spurious 404s.
+        // The TTL controller sends few requests, so make false 404s more likely for them.
         let fault = fault.map(|fault| if self.faults.permille(300) { Fault::Denied } else { fault });
         let effect = match fault {
             Some(Fault::Late) => {
@@ -315,8 +317,9 @@ impl Link {
             self.requests += 2;
             return Ok(Ok(known));
         }
-        // Hide the other replicas, so that a cache miss behaves exactly like a hit. All runs in a thread share the
-        // cache, so any difference would make a run depend on the seeds that ran before it.
+        // Hide the other replicas, so that no random number is drawn to choose one. A miss in the discovery cache must
+        // behave exactly like a hit, because all runs in a thread share that cache. Otherwise a run would depend on the
+        // seeds that ran before it.
         let replicas = std::mem::take(&mut self.replicas);
         self.replicas.extend(replicas.get(replica).cloned());
         let answer = self.ask_discovery(VecDeque::from([None, None]));
@@ -328,7 +331,7 @@ impl Link {
         Ok(answer)
     }
 
-    /// Runs gc-client's discovery. Each request gets the next entry of `faults`.
+    /// Runs gc-client's discovery. `faults` has one entry per request: the fault to inject, if any.
     fn ask_discovery(
         &mut self,
         faults: VecDeque<Option<Fault>>,
@@ -425,8 +428,8 @@ impl Link {
     pub(super) fn poll(&mut self, id: WatchId) -> Result<WatchPoll, Violation> {
         let now = self.timestamp();
         self.answer_as(self.watches.get(&id).copied().unwrap_or_default());
-        // When a watch times out, drop its last events only half of the time. A real client that was paused may still
-        // find these events in its socket buffer.
+        // A watch that times out either drops or delivers its last events, with equal probability. Delivery simulates a
+        // client that was paused and still finds the events in its socket buffer.
         self.server.switches.drops_events_at_end = self.faults.permille(500);
         let poll = self.server.poll_watch_decoded(now, id);
         self.truth.catch_up(&self.server, None)?;

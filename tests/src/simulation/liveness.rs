@@ -26,7 +26,8 @@ pub(super) fn check(collector: &Collector, link: &Link) -> Result<(), Violation>
     check_virtual(collector, &link.truth)
 }
 
-/// Checks that the collector was right to leave `object` in place. All its owner references must be solid, unless:
+/// Checks that the collector was right to leave `object` in place. All its owners must exist and must not be in
+/// foreground or Orphan deletion, unless one of the following applies to `object`:
 ///
 /// - It has a finalizer of another controller, and is being deleted.
 /// - It is malformed (S9), so the collector does not change it.
@@ -79,8 +80,8 @@ fn is_unknown(owner: Owner) -> bool {
     matches!(owner, Owner::NotServed | Owner::AbsentUnserved | Owner::Unresolvable)
 }
 
-/// The UIDs of objects that may legitimately be stuck: another controller's finalizer blocks them, the collector must
-/// not change them, or they are in foreground deletion and wait for such an object.
+/// The UIDs of objects that may legitimately be stuck. Such an object has another controller's finalizer, or must not
+/// be changed by the collector, or is in foreground deletion and waits for another stuck object.
 fn held(truth: &Truth) -> BTreeSet<&str> {
     let is_left_alone = |o: &Object| {
         let mut references = o.meta.owner_references.iter();
@@ -130,7 +131,8 @@ fn check_graph(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     }
 }
 
-/// The graph also has nodes for CustomResourceDefinitions, which [`check_graph`] must skip.
+/// Whether the node with this UID has one of the simulated kinds. The graph also has nodes for
+/// CustomResourceDefinitions, which [`check_graph`] must skip.
 fn is_simulated(collector: &Collector, uid: &str) -> bool {
     let node = collector.state.graph().get(&Uid::new(uid));
     node.is_some_and(|node| all_kinds().any(|kind| kind.kind == node.kind()))
@@ -168,8 +170,8 @@ fn differs(collector: &Collector, object: &Object) -> Option<String> {
 }
 
 /// Checks that the graph has not leaked virtual nodes (placeholders for unobserved owners). A virtual node may remain
-/// only if one of its dependents is malformed or has an owner that cannot be looked up, or if all its dependents are
-/// being deleted.
+/// if all its dependents are being deleted. It may also remain if one of its dependents is malformed or has an owner
+/// that cannot be looked up.
 fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     for node in collector.state.graph().nodes().filter(|node| node.is_virtual()) {
         let uid = node.uid().to_string();

@@ -22,8 +22,8 @@ pub(super) fn has_malformed(seed: u64) -> bool {
     Random::apart(seed, 6).permille(WORLDS_PERMILLE)
 }
 
-/// Whether an object has an owner name with invalid text, or too many finalizers. The threshold is half of
-/// [`FINALIZERS`], because users may have removed a few finalizers since the object was created.
+/// Whether an object has too many finalizers, or an owner name that contains [`INVALID_TEXT`]. Half of [`FINALIZERS`]
+/// already counts as too many, because users may have removed a few since the object was created.
 pub(super) fn is_malformed(object: &Value) -> bool {
     let list = |pointer: &str| object.pointer(pointer).and_then(Value::as_array).map(Vec::as_slice);
     let owners = list("/metadata/ownerReferences").unwrap_or_default();
@@ -61,7 +61,7 @@ pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Vio
     let namespace = if kind.namespaced { chance.pick(&NAMESPACES).copied().unwrap_or_default() } else { "" };
     let mut owner = reference(link, chance, namespace);
     let mut finalizers = Vec::new();
-    // Keep objects with too many finalizers rare, because a list that contains one takes a hundred times as long.
+    // An object with this many finalizers makes listing its resource a hundred times slower, so keep this case rare.
     if chance.permille(10) {
         finalizers.extend((0..FINALIZERS).map(|number| format!("a.b/{number}")));
     } else {

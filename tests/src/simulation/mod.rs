@@ -19,10 +19,9 @@
 //!   cluster scope. It is *waiting* if it is being deleted with `foregroundDeletion` and without `orphan`, and
 //!   *orphaning* if it is being deleted with `orphan`.
 //! - The collector may delete an object if the deleted version had owner references, and each owner was absent or
-//!   waiting. An absent owner must be absent at the time of the write. A waiting owner must have been waiting during
-//!   the attempt or up to 50 ms before it, because dependents may share one read of their owner for that long. The
-//!   resourceVersion in the DELETE guarantees that the references have not changed, but the owner may have changed
-//!   after it was read.
+//!   waiting. "Absent" must hold at the time of the write. "Waiting" only has to hold at some time during the attempt,
+//!   because the resourceVersion in the DELETE protects against changes of the dependent, not of its owner. Up to 50 ms
+//!   before the attempt also counts, because dependents may share one read of their owner for that long.
 //! - The collector must never delete an object if one of its owners is orphaning or cannot be resolved.
 //! - It removes `foregroundDeletion` from an owner only if no dependent observed in a list or watch blocks the owner.
 //!   In the first 30 s after the collector starts, unobserved dependents count too.
@@ -66,9 +65,10 @@
 //! When the server is restored (S7), the expected state is rolled back too. Connections end, and the server is down
 //! until every proof that an owner is absent has expired. Requests that are in flight fail, except that sometimes reads
 //! wait for the restored server. A decision that is based on a read from before the restore is an error. Three cases
-//! are allowed or avoided:
+//! need special treatment:
 //!
-//! - The collector may continue an orphaning that the restore has undone, because this deletes nothing.
+//! - The collector may continue to orphan dependents although the restore has undone the deletion of their owner,
+//!   because this deletes nothing.
 //! - A restore may undo writes that no watch has delivered, for example the collector's own last writes. No collector
 //!   can detect this, so the simulation skips such restores.
 //! - A collector cannot detect a restore if new writes raise the resourceVersion above the last version it has seen. So
@@ -174,7 +174,7 @@ pub enum Mistake {
     ExpireAsObserved,
     /// Only the collector's clock decides whether a TTL has expired, not the server's.
     ExpireByOwnClock,
-    /// A Job is forgotten after a single 404 (kubernetes/kubernetes#98471).
+    /// The TTL controller stops tracking a Job after a single 404 (kubernetes/kubernetes#98471).
     ExpireDeniedOnce,
     /// Reads use the server's watch cache (`resourceVersion=0`), which may be stale (kubernetes/kubernetes#59848).
     ReadsFromCache,
@@ -195,8 +195,8 @@ pub struct Report {
     pub deleted: u64,
     /// The number of Jobs that the TTL controller deleted.
     pub expired: u64,
-    /// Whether the run ended early because a restore became undetectable: the server caught up with the resourceVersion
-    /// that a watch had last seen.
+    /// Whether the run ended early because the collector could no longer detect a restore from a backup. This happens
+    /// if new writes raise the server's resourceVersion back to the one that a watch last saw.
     pub is_overtaken: bool,
 }
 

@@ -37,7 +37,8 @@ pub(super) struct Reader {
     /// Events are held back until this time, to simulate a slow connection.
     pub stalled_until: Duration,
     changes: VecDeque<Received>,
-    /// How many pending events are stale, because they predate a restore or come from the previous reader.
+    /// How many events at the front of `changes` are stale. An event is stale if it predates a restore, or if it was
+    /// received by the reader that this one replaced.
     outdated: usize,
     /// The value of `Link::restores` when this reader last received a page of a list.
     restores_at_last_list: u32,
@@ -59,7 +60,7 @@ impl Reader {
         }
     }
 
-    /// Takes over the pending events of the previous reader, which are delivered first.
+    /// Takes over the pending events of `other`, the reader that this one replaces. These events are delivered first.
     pub(super) fn take_over(&mut self, other: &mut Reader) {
         self.changes = std::mem::take(&mut other.changes);
         self.outdated = self.changes.len();
@@ -74,8 +75,8 @@ impl Reader {
         self.has_changes() && self.stalled_until <= now
     }
 
-    /// Returns the next pending event, and whether the event is current. It is stale if it predates a restore or comes
-    /// from the previous reader.
+    /// Returns the next pending event, and a flag that is false if the event is stale. An event is stale if it predates
+    /// a restore, or if it was received by the reader that this one replaced.
     pub(super) fn next_change(&mut self) -> Option<(Received, bool)> {
         let received = self.changes.pop_front()?;
         let is_valid = self.outdated == 0;
@@ -88,7 +89,8 @@ impl Reader {
         self.outdated = self.changes.len();
     }
 
-    /// Whether the reader has seen a resourceVersion newer than `version`, and would therefore detect a restore to it.
+    /// Whether the reader has seen a resourceVersion newer than `version`. If so, the reader would detect that the
+    /// server was restored to `version`.
     pub(super) fn is_ahead_of(&self, version: u64) -> bool {
         self.list_watch.is_behind(&version.to_string())
     }

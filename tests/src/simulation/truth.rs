@@ -141,17 +141,17 @@ pub(super) enum Owner {
     Orphaning,
     /// The kind is served, but no object has this name and UID.
     Absent,
-    /// The owner does not exist, and the collector may be unable to prove it: the kind is no longer served, or the
-    /// reference names an API version that is not served.
+    /// The owner does not exist, but the collector may be unable to prove it. Either the kind is no longer served, or
+    /// the reference names an API version that is not served.
     AbsentUnserved,
-    /// The kind is not served.
+    /// The kind has never been served, or it is no longer served but the owner still exists.
     NotServed,
     /// The reference can never be resolved: a cluster-scoped dependent references a namespaced kind, or the owner's
     /// name is invalid.
     Unresolvable,
 }
 
-/// Identifies the attempt and the kind of request behind a write by the collector.
+/// Describes the collector's request that caused a write.
 #[derive(Clone, Debug)]
 pub(super) struct Cause {
     /// The step in which the attempt began. See `Truth::waited`.
@@ -471,8 +471,9 @@ impl Truth {
         let is_right = match owner {
             Owner::Absent | Owner::AbsentUnserved | Owner::Waiting | Owner::Orphaning => true,
             Owner::Solid => {
-                // If a user changes the deletion policy while the watch lags, the collector may still orphan the
-                // dependents, as kube-controller-manager would. This is allowed, because it deletes nothing.
+                // The owner may have been in Orphan deletion until a user changed the policy. If the watch lags, the
+                // collector still orphans the dependents, as kube-controller-manager would. This is allowed, because it
+                // deletes nothing.
                 self.waited(&reference.uid, cause) || self.orphaning_until.contains_key(&reference.uid)
             }
             // An Orphan deletion matches references by UID only.
@@ -513,9 +514,9 @@ impl Truth {
                 .is_some_and(|&until| self.began(cause.since) <= self.began(until) + gc_core::WAITING_AGE_MAX)
     }
 
-    /// Describes the owner in `reference` if the collector has completed that owner's Orphan deletion. Returns `None`
-    /// if the reference was written after that deletion began and the collector has restarted since. A new process
-    /// cannot know the deletion policy, because the server keeps no record of it.
+    /// If the collector has completed the Orphan deletion of the owner in `reference`, returns a description of that
+    /// owner. After a restart of the collector, only references that were written before that deletion began count. The
+    /// new process cannot know the deletion policy, because the server keeps no record of it.
     fn orphaned_by(&self, dependent: &Object, reference: &OwnerReference) -> Option<String> {
         let key = (dependent.meta.uid.clone(), reference.uid.clone());
         let is_older = |o: &&Orphaned| self.references.get(&key).is_some_and(|r| r.since.0 < o.since);

@@ -89,11 +89,12 @@ impl TtlController {
         self.engine.stop();
     }
 
-    /// Returns the workers that can do a step now, and the next wake-up time: when a Job is due, or when the clock must
-    /// be reread after a jump.
+    /// Returns the workers that can take a step now, and the next wake-up time. The controller wakes up when a Job is
+    /// due. If its clock has jumped, it also wakes up to reread the clock.
     pub(super) fn moves(&self, link: &Link) -> (Vec<usize>, Duration) {
         let due = self.engine.next_due_ms().map_or(Duration::MAX, |due_ms| link.at_clock(due_ms));
-        // Rereading the clock changes nothing unless it has jumped, so the simulation skips the other ticks.
+        // gc-daemon rereads the clock every `TICK`. This has no effect unless the clock has jumped, so the simulation
+        // schedules a tick only after a jump.
         let has_jumped = self.last_clock_read.1 != link.clock_ahead_ms;
         let tick = if has_jumped { self.last_clock_read.0 + TICK } else { Duration::MAX };
         let wake = due.min(tick.max(link.now));

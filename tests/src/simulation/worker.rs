@@ -32,7 +32,8 @@ pub(super) struct Job {
     pub releases: Vec<Release>,
 }
 
-/// An attempt's role in reading an owner. As in gc-daemon, workers that need the same owner share one read.
+/// Whether an attempt reads an owner itself, or waits for another worker's read. As in gc-daemon, workers that need the
+/// same owner share one read.
 #[derive(Debug)]
 enum OwnerRead {
     None,
@@ -64,9 +65,10 @@ pub(super) enum Traffic {
 }
 
 impl Traffic {
-    /// Sends a request. As in gc-daemon, a write fails while the graph builder allows no attempts (S7). During an
-    /// outage, the request fails at once, unless it is a read and `Link::keeps_reads` is set. With a real server, a
-    /// write may hang too; see "What remains" in SAFETY.md.
+    /// Sends a request. As in gc-daemon, a write fails while `GraphBuilder::is_collecting` is false (S7).
+    ///
+    /// During an outage, the request fails at once, except that reads hang if `Link::keeps_reads` is set. Writes never
+    /// hang here, although they can with a real server; see "What remains" in SAFETY.md.
     fn send(request: Request, collector: &Collector, link: &mut Link) -> Traffic {
         let is_read = matches!(request, Request::Read(_));
         if !is_read && !collector.builder.is_collecting() {
@@ -126,13 +128,13 @@ impl Worker {
     }
 }
 
-/// Fails all in-flight requests, because no server is running. With `but_reads`, reads hang instead.
-pub(super) fn fail_requests(workers: &mut [Worker], but_reads: bool) {
+/// Fails all in-flight requests, because no server is running. If `reads_hang` is set, reads stay in flight.
+pub(super) fn fail_requests(workers: &mut [Worker], reads_hang: bool) {
     let jobs = workers.iter_mut().filter_map(|worker| worker.job.as_mut());
     for traffic in jobs.flat_map(|job| {
         std::iter::once(&mut job.traffic).chain(job.releases.iter_mut().map(|r| &mut r.traffic))
     }) {
-        let stays = but_reads && matches!(traffic, Traffic::Sent(Request::Read(_)));
+        let stays = reads_hang && matches!(traffic, Traffic::Sent(Request::Read(_)));
         if !stays && matches!(traffic, Traffic::Sent(_)) {
             *traffic = Traffic::Back(Reply::Failed("the connection was cut".into()));
         }
@@ -293,7 +295,8 @@ impl Job {
         Ok(())
     }
 
-    /// Advances a random entry of `releases` that can take a step.
+    /// Advances the orphaning of one dependent by one step. The dependent is picked at random from the entries of
+    /// `releases` that are ready.
     fn release(
         &mut self,
         collector: &mut Collector,

@@ -23,8 +23,8 @@ const REST_STEPS_MAX: u64 = 200_000;
 /// The interval at which an idle collector runs discovery. Each discovery sends two requests.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
-/// How many requests an idle collector may send per watch timeout, for all watches together. Each of the 7 watches
-/// needs one request to reopen, and one probe request if it received nothing.
+/// How many requests an idle collector may send in the time that a watch takes to time out. In that time, each of the 7
+/// watches is reopened once, and needs one probe request if it received nothing.
 const IDLE_REQUESTS_PER_TIMEOUT: u64 = 7 * 2;
 /// The page size of lists. It is small, so that lists span several pages.
 const PAGE_SIZE: u32 = 3;
@@ -50,19 +50,20 @@ pub(super) struct World<'t> {
     /// The share of disturbances that are faults.
     pub faults_permille: u32,
     disturbances: u32,
-    /// The most frequent faults of this run, see [`faults::usual_faults`].
+    /// The faults that this run injects most often. See [`faults::usual_faults`].
     pub usual_faults: Vec<usize>,
     pub backup: Option<Backup>,
     start_at: Duration,
-    /// In runs with Jobs: decides which steps change Jobs.
+    /// The random generator that decides which steps change Jobs. `None` in runs without Jobs.
     jobs: Option<Random>,
     /// The collector's process is paused (SIGSTOP) until this time. Its in-flight requests still arrive.
     pub paused_until: Duration,
     /// When the storm phase ended.
     calm_since: Duration,
     step: u64,
-    /// Whether a restore became undetectable, because the collector's writes raised the resourceVersion to a value that
-    /// a watch had already seen. The run then ends early; see "Restores from a backup" in `mod.rs`.
+    /// Whether the collector can no longer detect the last restore. This happens if its own writes raise the server's
+    /// resourceVersion back to the one that a watch last saw. The run then ends early; see "Restores from a backup" in
+    /// `mod.rs`.
     is_overtaken: bool,
     trace: Option<Trace<'t>>,
 }
@@ -279,8 +280,8 @@ impl<'t> World<'t> {
         self.link.truth.begin_step(self.step, self.link.now);
     }
 
-    /// Makes a random move, first advancing the clock if no move is possible yet. Returns false if no move is
-    /// scheduled.
+    /// Makes a random move. If no move is possible yet, first advances the clock to the next wake-up. Returns false if
+    /// there is neither a move nor a wake-up.
     fn any_move(&mut self) -> Result<bool, Violation> {
         self.begin_step();
         let (mut moves, wake) = self.moves();
@@ -502,8 +503,8 @@ impl<'t> World<'t> {
 
     /// Checks that an idle collector starts no delete or orphan attempt, writes nothing, and sends few requests.
     fn idle(&mut self) -> Result<(), Violation> {
-        // First wait for the next discovery, because it requeues objects that wait for their owner's kind to be served.
-        // That work must not count as activity in an idle cluster.
+        // Some objects wait for their owner's kind to be served, and the next discovery requeues them. Let that work
+        // finish first, so that it does not count as activity in an idle cluster.
         let next_discovery = self.link.now + POLL_INTERVAL;
         while self.link.now < next_discovery {
             self.any_move()?;

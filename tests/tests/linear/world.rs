@@ -14,10 +14,10 @@ use gc_queue::{RateLimiter, WorkQueue};
 use gc_tests::experiment::config_maps;
 use serde_json::Value;
 
-/// An object, which is identified by its number. All objects have the same kind and namespace.
+/// An object, which is identified by its index in `World::objects`. All objects have the same kind and namespace.
 #[derive(Clone, Default)]
 pub struct Object {
-    /// The numbers of the owners, and whether each reference is blocking.
+    /// The owner references. Each has the index of the owner and the value of `blockOwnerDeletion`.
     pub owners: Vec<(usize, bool)>,
     pub finalizers: Vec<&'static str>,
     pub being_deleted: bool,

@@ -14,9 +14,10 @@ use crate::poll::{Poll, eventually};
 
 /// The maximum number of tries for a write request that the server answers with 504 (timeout).
 const TRIES_MAX: usize = 3;
-/// Longer than the 3 s that an API server waits for a stale watch cache. `list` also retries for this long.
+/// The timeout of a GET request. It must exceed the 3 s that an API server waits for a stale watch cache to catch up.
+/// It also limits how long `list` retries.
 const GET_TIMEOUT: Duration = Duration::from_secs(10);
-/// Short, so that the caller of `Watch::next` can check its own deadline between events.
+/// How long `Watch::next` waits for an event. The wait is short, so that the caller can check its own deadline often.
 const WATCH_READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 const JSON: &str = "application/json";

@@ -89,7 +89,8 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure>
     let kept = object(&resource, "kept", json!({ "finalizers": [FINALIZER] }));
     let kept = ask::create(&servers.first, &resource.path(NAMESPACE, ""), &kept).expect(&path)?;
 
-    // Deleting a CRD first deletes its objects. `kept` has a finalizer, so it blocks the CRD's deletion.
+    // Before the server removes a CRD, it deletes the CRD's objects. The object `kept` has a finalizer, so it blocks
+    // the CRD's deletion.
     delete(&servers.first, &definition_path, Policy::Background, &Value::Null).expect(&definition_path)?;
     eventually("the object is being deleted", DEADLINE, || {
         let found = get(&servers.second, &path).expect("an object of a deleted definition")?;
@@ -141,7 +142,8 @@ pub fn established_definitions(servers: &Servers) -> Result<String, Failure> {
         until(resource, condition, status)?;
     }
 
-    // `lamps` already uses the kind `Lamp`, so the CRD of `refused` is not established and can have no objects.
+    // The CRDs `lamps` and `refused` both declare the kind `Lamp`. The server must not establish the later one,
+    // `refused`, and must not accept objects for it.
     ensure(has_condition(&refused, "Established", "False"), || "two definitions share a kind".into())?;
     let light = object(&refused, "light", json!({}));
     let created = ask::create(&servers.first, &refused.path(NAMESPACE, ""), &light);

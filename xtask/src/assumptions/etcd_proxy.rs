@@ -19,8 +19,9 @@ use crate::failure::{Doing, Failure};
 /// How often an idle connection checks whether it may forward the watch events that it has held back.
 const TICK: Duration = Duration::from_millis(20);
 
-/// How much the proxy adds to the flow-control window of each connection. The client cannot acknowledge watch events
-/// that are held back, so they would otherwise use up the window, and block all other responses too.
+/// How much the proxy adds to the HTTP/2 flow-control window of each connection. Watch events that are held back use up
+/// the window, because the client cannot acknowledge them. Without the extra space, they could fill the window and
+/// block all other responses too.
 const EXTRA_WINDOW_BYTES: u32 = 1 << 30;
 
 /// A running proxy. After it is dropped, it accepts no more connections.
@@ -35,7 +36,7 @@ struct Shared {
     is_stopping: AtomicBool,
 }
 
-/// The IDs of the HTTP/2 streams that the client has half-closed. All other streams are treated as watches.
+/// The IDs of the HTTP/2 streams on which the client has finished sending. All other streams are treated as watches.
 type SentRequests = Arc<Mutex<HashSet<u32>>>;
 
 impl EtcdProxy {
@@ -104,7 +105,7 @@ fn close_after(_: io::Result<()>, client: &TcpStream, server: &TcpStream) {
     }
 }
 
-/// Forwards the client's frames to etcd, and records in `sent` which streams the client has half-closed.
+/// Forwards the client's frames to etcd. When the client has finished sending on a stream, adds the stream to `sent`.
 fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) -> io::Result<()> {
     to.write_all(PREFACE)?;
     let mut frames = Frames::after(PREFACE.len());
@@ -120,7 +121,8 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
             if matches!(frame.kind, DATA | HEADERS) && frame.flags & END_STREAM != 0 {
                 sent.lock().unwrap_or_else(PoisonError::into_inner).insert(frame.stream);
             }
-            // Forward only after recording the stream's end, so that its response is never mistaken for a watch.
+            // Update `sent` before forwarding the frame. Otherwise `pass_answers` could mistake a fast response for a
+            // watch event.
             to.write_all(&frame.bytes)?;
             // Enlarge the window only now, because the first frame of a connection must be the client's SETTINGS.
             if let Some(frame) = window_update.take() {

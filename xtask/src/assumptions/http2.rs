@@ -12,7 +12,7 @@ pub const HEADERS: u8 = 1;
 pub const SETTINGS: u8 = 4;
 /// The frame type that allows the peer to send more data.
 pub const WINDOW_UPDATE: u8 = 8;
-/// The flag of the last frame that a side sends on a stream.
+/// Marks a frame as the sender's last one on its stream.
 pub const END_STREAM: u8 = 1;
 /// Marks a [`HEADERS`] frame as complete: no `CONTINUATION` frame follows.
 pub const END_HEADERS: u8 = 4;

@@ -36,7 +36,8 @@ const PAGE: &str = include_str!("../../../docs/assumptions.md");
 /// are at least 2 s.
 const ETCD_PAUSES: (usize, Duration) = (3, Duration::from_millis(1500));
 
-/// A check of one assumption: the API server gives a certain guarantee, or is known not to give it.
+/// A check of one assumption about the API server. Some checks confirm a guarantee, and others confirm that a guarantee
+/// is missing.
 struct Check {
     /// The name used in `docs/assumptions.md`.
     name: &'static str,
@@ -142,7 +143,8 @@ fn check_all(rig: &mut Rig, chosen: &[&'static Check]) -> Result<usize, Failure>
 }
 
 /// Waits for the second server, and runs the `Healthy` checks and then the `Stale` checks. Then pauses etcd and stops
-/// the second server, as faults for the `Throughout` checks. Returns how many `Healthy` and `Stale` checks failed.
+/// the second server, to expose the running `Throughout` checks to these faults. Returns how many `Healthy` and `Stale`
+/// checks failed.
 fn go_through_phases(
     rig: &mut Rig,
     replica: &mut Replica,

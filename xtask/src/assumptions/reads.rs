@@ -227,8 +227,9 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
                 ensure(seen == names, || format!("{collection}: {seen:?} on all pages"))?;
                 break;
             }
-            // All pages must show the state at the time of the first page. So the two new objects, which sort before
-            // and after the continue token, must not appear. The deleted object must still appear on a later page.
+            // Between two pages, create one object that sorts before the continue token and one that sorts after it.
+            // Also delete an object that has not been listed yet. The remaining pages must show none of these changes,
+            // because a list is a snapshot from the time of its first page.
             create(&format!("page-{}x", 10 + 5 * round))?;
             create(&format!("page-{}x", 28 - round))?;
             let last = format!("{collection}/page-{}", 29 - round);
@@ -253,8 +254,8 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
 
 pub fn page_on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
     let collection = widgets().path(NAMESPACE, "");
-    // List once to wait until the second server's watch cache is ready. Until then, the server reads all pages from
-    // etcd, so a stale cache would have no effect.
+    // Wait until the second server's watch cache is ready: `list` retries until then. Before that, the server reads all
+    // pages from etcd, so a stale cache would have no effect.
     ask::list(&servers.second, &collection)?;
     servers.while_second_is_stale(|| {
         servers.create(&widgets(), Value::Null)?;

@@ -31,7 +31,8 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
     copied.doing(|| "cannot copy etcd's data".into())?;
 
     create("after")?;
-    // Write enough changes that the server's startup writes cannot catch up with the pre-restore resourceVersion.
+    // Raise the resourceVersion far above that of the snapshot. Otherwise the writes that the server makes when it
+    // restarts could bring the restored resourceVersion back up to `version_before`.
     for number in 0..LOST_CHANGES {
         let change = json!({ "metadata": { "labels": { "changed": number.to_string() } } });
         ask::patch(api, &after, &change).expect(&after)?;
@@ -66,8 +67,8 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
     Ok(format!("version {version_before} until {until}, then {version}"))
 }
 
-/// Waits until lists return the restored state. With kine, the server detects the lower resourceVersion after a few
-/// seconds and relists.
+/// Waits until lists return the restored state. With kine, the API server detects the lower resourceVersion after a few
+/// seconds and rebuilds its watch cache.
 fn wait_for_restored_list(api: &Api, collection: &str, version_before: u64) -> Result<(), Failure> {
     eventually("the server lists the restored state", DEADLINE, || {
         Ok(match get(api, collection) {

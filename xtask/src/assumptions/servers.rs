@@ -18,8 +18,8 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::{Replica, Rig};
 
-/// The number of CRDs, as in a cluster with several large operators. After a start, kube-apiserver needs seconds to
-/// serve them all.
+/// How many `things` CRDs `prepare` creates. A cluster with several large operators has about as many. With this many
+/// CRDs, a kube-apiserver that has just started needs seconds to serve them all.
 pub const DEFINITIONS: usize = 300;
 /// The namespace in which the checks create most of their objects.
 pub const NAMESPACE: &str = "assumptions";
@@ -30,7 +30,8 @@ pub const DEADLINE: Duration = Duration::from_secs(60);
 pub struct Servers {
     /// The server that runs the whole time.
     pub first: Api,
-    /// The server that is disrupted: while the checks run, it starts, its watch cache becomes stale, and it stops.
+    /// The server that the checks disrupt. It is still starting when the first checks begin. Later its watch cache is
+    /// made stale, and finally the server is stopped.
     pub second: Api,
     etcd: SocketAddr,
     /// The storage backend of the servers: etcd or kine.
@@ -148,7 +149,8 @@ pub fn widgets() -> ApiResource {
     kinds::namespaced("assume.example", "v1", "widgets", "Widget")
 }
 
-/// One of the [`DEFINITIONS`] custom resources. Most of them have no objects.
+/// The custom resource `things` in the API group with the given number, which must be less than [`DEFINITIONS`]. Most
+/// of these resources have no objects.
 pub fn thing(number: usize) -> ApiResource {
     kinds::namespaced(&format!("g{number}.assume.example"), "v1", "things", "Thing")
 }
@@ -171,7 +173,7 @@ pub fn prepare(api: &Api) -> Result<(), Failure> {
 /// The `Accept` header for aggregated discovery.
 pub const DISCOVERY: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 
-/// How many of the [`DEFINITIONS`] CRDs are missing from an aggregated discovery response.
+/// How many of the `things` CRDs are missing from an aggregated discovery response.
 pub fn missing_definitions(discovery: &Value) -> usize {
     let groups = discovery["items"].as_array().map_or(&[][..], Vec::as_slice);
     let has_things = |group: &&Value| {

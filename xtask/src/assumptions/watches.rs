@@ -16,7 +16,7 @@ use crate::flags::Storage;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// The pause in `write` after a creation or a change, and in a `Follower` after a list or a watch.
+/// How long `write` sleeps after it creates or changes an object, and how long a `Follower` sleeps between requests.
 const PAUSE: Duration = Duration::from_millis(20);
 /// gc-daemon reopens a watch if no bookmark arrives within this time.
 const BOOKMARK_WITHIN: Duration = Duration::from_secs(75);
@@ -94,8 +94,8 @@ struct Follower<'s> {
     /// The newest resourceVersion from a list or an event.
     last: u64,
     seen: BTreeSet<u64>,
-    /// The ranges of resourceVersions that lists have skipped, each from `last` to the version of the list. No watch
-    /// covers these ranges, so `check` expects no events in them.
+    /// Each list advances `last` without delivering events. This field has the values of `last` before and after each
+    /// list, so that `check` does not require events for the changes in between.
     gaps: Vec<(u64, u64)>,
     existing: BTreeMap<String, u64>,
     watches: usize,
@@ -108,8 +108,8 @@ impl<'s> Follower<'s> {
         Follower { servers, collection, timeout_s, last: 0, seen, gaps, existing, watches: 0, bookmarks: 0 }
     }
 
-    /// Lists and watches until the resourceVersion `last_change` is reached. `last_change` is 0 while objects are still
-    /// being written.
+    /// Lists and watches until this follower has reached `last_change`, the resourceVersion of the final write.
+    /// `last_change` is 0 until that write is done.
     fn follow(mut self, last_change: &AtomicU64) -> Result<Self, Failure> {
         let mut deadline = None;
         let mut is_expired = true;
@@ -246,7 +246,7 @@ fn event_of(api: &Api, collection: &str, from: u64, kind: &str, name: &str) -> R
 }
 
 pub fn old_and_future_versions(servers: &Servers) -> Result<String, Failure> {
-    // No other check uses these resources, so the second server may not have a watch cache for them yet.
+    // No other check uses `thing(10)` and `thing(11)`, so the second server may not have a watch cache for them yet.
     for (number, compacts) in [(10, false), (11, true)] {
         let collection = thing(number).path(NAMESPACE, "");
         let from = version_of(&ask::list(&servers.first, &collection)?);
@@ -359,8 +359,8 @@ pub fn quiet_watch(servers: &Servers) -> Result<String, Failure> {
         match watch.next() {
             Next::Quiet => {}
             Next::Event(kind, _) if kind == "BOOKMARK" && !has_bookmark => {
-                // This check does not apply to kine: it sends progress notifications every few seconds, so the API
-                // server always has a bookmark to send.
+                // With kine, a watch gets bookmarks even if nothing changes, so this check does not apply. The reason
+                // is that kine sends the API server a progress notification every few seconds.
                 if servers.storage == Storage::Kine {
                     return Ok(format!(
                         "not on kine: a bookmark after {} s",

@@ -204,7 +204,8 @@ fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> 
     }
     is_untouched(servers, made, current)?;
     if !is_custom {
-        // The same patch succeeds with the right UID, so the preconditions caused the refusals.
+        // The same patch must succeed with the right UID. This proves that the server rejected the patches above
+        // because of their preconditions.
         let now = remove_owner(&servers.second, json!({ "uid": meta(current, "uid") })).expect(&made.path)?;
         ensure(now["metadata"]["ownerReferences"].is_null(), || {
             format!("{} still has its owner", made.path)
@@ -245,8 +246,8 @@ pub fn uids(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{count} objects"))
 }
 
-/// Checks that no UID is listed twice, and returns the number of UIDs. Events are skipped: two groups serve them, and
-/// the collector watches neither.
+/// Checks that no UID is listed twice, and returns the number of UIDs. Skips Events, because two API groups serve the
+/// same Event objects. The collector does not watch Events.
 fn each_uid_belongs_to_one_resource(api: &Api) -> Result<usize, Failure> {
     let mut found: HashMap<String, String> = HashMap::new();
     for root in ["/api", "/apis"] {
@@ -263,7 +264,8 @@ fn each_uid_belongs_to_one_resource(api: &Api) -> Result<usize, Failure> {
     Ok(found.len())
 }
 
-/// The collection path of each listable resource in its preferred version, except `events` and the many `things`.
+/// The collection path of each listable resource in its preferred version. Skips `events`, and the hundreds of test
+/// resources named `things`.
 fn listable(discovery: &Value) -> Vec<String> {
     let mut paths = Vec::new();
     for group in discovery["items"].as_array().into_iter().flatten() {
@@ -346,7 +348,8 @@ pub fn deletion_policies(servers: &Servers) -> Result<String, Failure> {
             has_finalizers(servers, &made, &[finalizer])?;
             is_gone_without_finalizers(servers, &made)?;
         }
-        // Each further DELETE of a terminating object replaces the finalizer of the previous propagation policy.
+        // If a terminating object is deleted again, the new propagation policy replaces the previous one. The server
+        // updates the finalizers to match.
         let made = servers.create(&resource, json!({ "finalizers": [FINALIZER] }))?;
         for (policy, finalizers) in [
             (Policy::Foreground, &[FINALIZER, "foregroundDeletion"][..]),
@@ -369,8 +372,8 @@ pub fn background_delete_refused(servers: &Servers) -> Result<String, Failure> {
             ensure_refused(&reply, &[409], &format!("delete of {} with {finalizer}", made.path))?;
             let only_uid = json!({ "uid": meta(&made.value, "uid") });
             delete(&servers.first, &made.path, Policy::Background, &only_uid).expect(&made.path)?;
-            // A DELETE with both preconditions succeeds if the policy matches the object's finalizer. This is how
-            // gc-daemon deletes such objects (D10).
+            // With both the UID and the resourceVersion as preconditions, a DELETE succeeds if its propagation policy
+            // matches the object's finalizer. This is how gc-daemon deletes such objects (D10).
             let made = servers.create(&resource, json!({ "finalizers": [finalizer] }))?;
             delete(&servers.first, &made.path, policy, &identity(&made.value)).expect(&made.path)?;
             is_gone_without_finalizers(servers, &made)?;

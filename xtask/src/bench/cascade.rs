@@ -16,7 +16,8 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::kinds;
 
-/// Much shorter than the shortest cascade, but long enough to put little load on the server.
+/// How often to check whether a cascade has finished. The interval is much shorter than any cascade, but long enough
+/// that polling puts little load on the server.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The timeout of a cascade, with a margin for busy machines. kube-controller-manager needs up to 20 s, or a minute
 /// with its default rate limit.
@@ -134,8 +135,9 @@ impl Cascade {
         Ok(())
     }
 
-    /// Deletes the owners, and waits until the namespace has no ConfigMaps left. With the Orphan policy, waits only for
-    /// the owner. Returns the elapsed time, and the collector's peak resident memory during that time.
+    /// Deletes the owners, and waits until the namespace has no ConfigMaps left. An Orphan cascade has a single owner,
+    /// and ends when that owner is gone. Returns the elapsed time, and the collector's peak resident memory during that
+    /// time.
     fn time(
         self,
         testbed: &Testbed<'_>,
@@ -195,7 +197,7 @@ fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Resu
     Ok(())
 }
 
-/// Returns how many direct DELETE requests per second the server handles for the collector's service account. If
+/// Deletes `count` objects directly, with the collector's service account, and returns the requests per second. If
 /// `is_watched` is true, gc-daemon runs and receives the watch events, but has nothing to delete.
 fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f64, Failure> {
     let namespace = testbed.fresh_name();

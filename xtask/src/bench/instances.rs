@@ -51,8 +51,8 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     Ok(())
 }
 
-/// Stops or kills the leader. Returns the time from SIGTERM, or from the Lease's expiry after a crash, until the
-/// follower has deleted an object.
+/// Stops the leader with SIGTERM, or kills it if `is_crash` is true. Returns how long the follower takes to delete its
+/// first object. The time is measured from the SIGTERM or, after a crash, from the expiry of the Lease.
 fn takeover(testbed: &mut Testbed<'_>, is_crash: bool) -> Result<Duration, Failure> {
     let leader = testbed.start_ours(&["--leader-elect"])?;
     let mut follower = testbed.start_ours(&["--leader-elect"])?;

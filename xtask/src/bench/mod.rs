@@ -35,7 +35,7 @@ use crate::failure::{Doing, Failure};
 use crate::flags;
 use crate::rig::{self, Binaries};
 
-/// Whether this program was built with a profile other than `dev`, the only one that has debug assertions.
+/// Whether this program was built with optimization. Only the unoptimized `dev` profile has debug assertions.
 const IS_OPTIMIZED: bool = !cfg!(debug_assertions);
 /// The two programs that most benchmarks compare.
 pub const CONTENDERS: [Contender; 2] = [Contender::Ours, Contender::Reference];
@@ -82,7 +82,8 @@ impl Plan {
         rows.iter().any(|row| self.rows.contains(row))
     }
 
-    /// The order of the measurements. Each round has every program once, and every second round has the reverse order.
+    /// Which program to measure in which round, in the order of execution. Each program runs once per round. In even
+    /// rounds, the programs swap places.
     pub fn turns(&self) -> Vec<(u32, Contender)> {
         let turns = (1..=self.rounds).flat_map(|round| {
             let mut order = CONTENDERS;
@@ -94,7 +95,7 @@ impl Plan {
         turns.collect()
     }
 
-    /// Prints `what` to stderr, after the seconds since the run began.
+    /// Prints `what` to stderr, prefixed with the number of seconds since the run began.
     pub fn print_progress(&self, what: &str) {
         eprintln!("{:>5.0} s  {what}", self.began.elapsed().as_secs_f64());
     }
@@ -150,8 +151,8 @@ fn median(samples: &[f64]) -> Option<f64> {
     Some(f64::midpoint(lower, upper))
 }
 
-/// Runs the measurements and prints the table. With `--quick`, fails if gc-daemon misses a minimum ratio to
-/// kube-controller-manager (`Row::floor`).
+/// Runs the measurements and prints the table. With `--quick`, returns false if gc-daemon's result, relative to that of
+/// kube-controller-manager, is below the required minimum (`Row::floor`) in any row.
 pub fn run(flags: &flags::Bench) -> Result<bool, Failure> {
     if flags.list {
         ROWS.iter().for_each(|row| println!("{:<24} {}", row.name, row.what));

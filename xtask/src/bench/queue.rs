@@ -10,7 +10,8 @@ use crate::failure::Failure;
 use crate::process::output;
 use crate::rig;
 
-/// The name prefix of this module's rows. The rest of the name selects the workload in both programs.
+/// The name prefix of this module's rows. The rest of a row's name is passed to the benchmark programs, and selects
+/// their workload.
 const PREFIX: &str = "queue-";
 
 /// Whether a row is measured by this module.
@@ -18,7 +19,7 @@ pub fn is_queue(row: &str) -> bool {
     row.starts_with(PREFIX)
 }
 
-/// Builds both programs, and runs them for each selected row.
+/// Builds the benchmark programs for gc-queue and client-go, and runs them for each selected row.
 pub fn measure(plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     if !plan.rows.iter().any(|row| is_queue(row)) {
         return Ok(());

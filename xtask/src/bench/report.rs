@@ -111,7 +111,8 @@ fn goal_of(row: &Row) -> String {
     }
 }
 
-/// Returns a message for each row in which gc-daemon misses its minimum ratio (`Row::floor`).
+/// Returns a message for each row in which gc-daemon's result, relative to that of kube-controller-manager, is below
+/// the required minimum (`Row::floor`).
 pub fn below_floor(plan: &Plan, results: &Results) -> Vec<String> {
     let below = |row: &'static Row| {
         let floor = row.floor?;

@@ -26,9 +26,10 @@ pub enum Unit {
 pub enum Goal {
     /// In the same run, gc-daemon must be this many times as good as kube-controller-manager.
     Times(f64),
-    /// An upper bound, in the unit that is measured: for example bytes for [`Unit::Megabytes`].
+    /// An upper bound, in the unit of the measurement and not of the printed table. For example, the bound for
+    /// [`Unit::Megabytes`] is in bytes.
     AtMost(f64),
-    /// A lower bound, in the unit that is measured.
+    /// A lower bound, in the same unit as for `AtMost`.
     AtLeast(f64),
     /// No goal. The row is only for comparison.
     None,
@@ -72,7 +73,8 @@ pub fn find(name: &str) -> Option<&'static Row> {
     ROWS.iter().find(|row| row.name == name)
 }
 
-/// Expands a value of `--rows`: `name` itself if it is a row, or else all names that start with `name` and a hyphen.
+/// Returns the names of the rows that `--rows NAME` selects. If no row has exactly that name, these are all rows whose
+/// names start with `NAME-`.
 pub fn named(name: &str) -> Vec<&'static str> {
     let is_in = |row: &Row| row.name.strip_prefix(name).is_some_and(|rest| rest.starts_with('-'));
     match find(name) {

@@ -16,7 +16,7 @@ const GROUPS: usize = 100;
 /// How long a collector runs after it is ready, so that it watches every kind before it is measured.
 const WATCHING_FOR: Duration = Duration::from_secs(20);
 
-/// Whether a row is measured by [`kinds()`].
+/// Whether [`kinds()`] measures this row of the results table.
 pub fn is_of_kinds(row: &str) -> bool {
     KINDS_ROWS.contains(&row)
 }

@@ -45,7 +45,7 @@ impl fmt::Display for Contender {
     }
 }
 
-/// A new API server, with clients that fill it.
+/// A new API server, and clients that create the objects for a benchmark.
 pub struct Testbed<'b> {
     /// The API server and etcd.
     pub rig: Rig,

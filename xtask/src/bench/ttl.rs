@@ -24,7 +24,8 @@ use crate::ttl_kinds::{End, TtlKind};
 const ROWS: [&str; 6] = ["ttl-late", "ttl-late-p99", "ttl-late-max", "ttl-requests", "ttl-memory", "ttl-cpu"];
 const JOBS: usize = 2_000;
 const QUICK_JOBS: usize = 400;
-/// A fixed margin that is added to the time allowed for marking the Jobs as finished, before the first TTL expires.
+/// The benchmark must mark all Jobs as finished before the first TTL expires. This margin is added to the estimated
+/// time for that step.
 const LEAD: Duration = Duration::from_secs(5);
 /// The expiry times are spread over this many seconds. Like finish times and TTLs, they are whole seconds.
 const WINDOW_S: i64 = 10;
@@ -53,7 +54,7 @@ enum JobKind {
     Raised,
 }
 
-/// Whether a row is measured by this module.
+/// Whether this module measures this row of the results table.
 pub fn is_ttl(row: &str) -> bool {
     ROWS.contains(&row)
 }
@@ -77,8 +78,8 @@ fn turn(
     let namespace = testbed.fresh_name();
     let began = Instant::now();
     create(testbed, &namespace, count)?;
-    // All Jobs must be marked as finished before the first TTL expires. That takes about as many requests as creating
-    // them, so allow twice the creation time.
+    // All Jobs must be marked as finished before the first TTL expires. Marking them takes about as many requests as
+    // creating them, so allow twice the creation time.
     let lead = LEAD + 2 * began.elapsed();
     let mut running = testbed.start_quiet(who)?;
     let (requests, cpu) = (RequestCounts::now(testbed.api())?, running.cpu()?);
@@ -178,8 +179,8 @@ fn lateness(
     Ok(late)
 }
 
-/// Checks that exactly the Jobs that must not expire have survived. Then removes all Jobs, including the terminating
-/// ones.
+/// Checks that all expired Jobs, and no others, were deleted. Then removes the remaining Jobs, including the
+/// terminating ones.
 fn sweep(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<(), Failure> {
     let (mut going, mut staying) = (Vec::new(), BTreeSet::new());
     load::each_page(testbed.api(), &kinds::job(), namespace, |item| {

@@ -49,7 +49,7 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
     ] {
         let with = ["--daemon", running.url()];
         let modes = [("no", &[][..], GOAL_S), ("yes", &with[..], GOAL_WITH_DAEMON_S)];
-        // Only gc-daemon remembers deleted objects, so that case cannot run without it.
+        // The case `cm/gone` runs only with gc-daemon, because nothing else remembers deleted objects.
         for (mode, more, goal) in modes.into_iter().skip(usize::from(object == "cm/gone")) {
             let args = [&["why", object, "-n", NAMESPACE], more].concat();
             let times = (0..ROUNDS).map(|_| time(&cli, &kubeconfig, &args, expected));
@@ -64,8 +64,8 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
     Ok(is_met)
 }
 
-/// Creates `objects` custom objects and the ConfigMaps `gone`, `owner` and `held`, a dependent of `owner`. Then deletes
-/// `owner`, `held` and the namespace, which finalizers keep terminating. Returns the UID of `owner`.
+/// Creates `objects` custom objects and three ConfigMaps: `gone`, `owner`, and its dependent `held`. Then deletes
+/// `owner`, `held` and the namespace, but finalizers keep these three from disappearing. Returns the UID of `owner`.
 fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String, Failure> {
     let api = testbed.api();
     api.create_namespace(NAMESPACE)?;

@@ -17,11 +17,12 @@ const EXAMPLES_MAX: usize = 5;
 pub struct Comparison {
     /// Objects that must be deleted, but still exist.
     pub lingering: Vec<String>,
-    /// Objects that must stay and still exist, but have owner references that should have been removed.
+    /// Surviving objects that still have an owner reference that should have been removed.
     pub unreleased: Vec<String>,
-    /// Objects that must stay, but were deleted or replaced, are being deleted, or lack a required owner reference.
+    /// Objects that should have survived, but are gone, replaced or terminating, or have lost an owner reference that
+    /// they should have kept.
     pub wronged: Vec<String>,
-    /// How many objects must stay, and still exist with exactly the planned owners.
+    /// How many objects have survived as planned, with exactly the planned owners.
     pub alive: usize,
 }
 

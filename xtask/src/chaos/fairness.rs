@@ -113,8 +113,8 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.finish()
 }
 
-/// The API server needs seconds of CPU time to read one object. A ConfigMap has 900 owner references to that object,
-/// each with a different wrong UID, and each of them causes a read.
+/// The attacker creates an object that takes the API server seconds of CPU time to read. A ConfigMap has 900 owner
+/// references to that object. Each reference has a different wrong UID, so each causes a separate read.
 pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const UIDS: usize = 900;
     // Allows one read of the slow object, plus the reads for the cascades and the API server's own reads.
@@ -122,7 +122,7 @@ pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let mut attack = Attack::start(setup, "fair-slow", false)?;
     let gadgets = kinds::namespaced("fair-slow.example", "v1", "gadgets", "Gadget");
     attack.api.define(&gadgets, &kinds::simple_definition(&gadgets))?;
-    // Go parses subnormal numbers very slowly.
+    // The API server is slow to read this object, because Go parses subnormal floats such as 5e-324 very slowly.
     let gadget = json!({
         "apiVersion": gadgets.api_version(),
         "kind": gadgets.kind,
@@ -139,7 +139,8 @@ pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
         attack.measure()?;
         reads_in_flight.push(attack.reads_in_flight()?);
     }
-    // Parallel reads would hardly delay others on this idle server, but they multiply the tenant's load on it.
+    // Check directly that gc-daemon does not read the slow object in parallel. Parallel reads multiply the attacker's
+    // load on the API server, but this server is otherwise idle, so the cascades would hardly slow down.
     if reads_in_flight.iter().filter(|reads| READS_IN_FLIGHT_MAX < **reads).count()
         > reads_in_flight.len() / 2
     {
@@ -168,7 +169,7 @@ pub fn absent_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     attack.wait_until_collected()?;
     let reads = attack.reads()? - before;
     let owners = (OBJECTS * owners) as f64;
-    // Each owner needs two reads: the first finds it absent, and the second confirms that right before the deletion.
+    // gc-daemon reads each owner twice: once to find that it is absent, and again right before deleting the dependent.
     if reads > 2.2 * owners {
         return Err(Failure::new(format!("{reads} reads for {owners} owners")));
     }
@@ -284,8 +285,8 @@ impl<'p> Attack<'p> {
         create(&self.api, self.namespace, name, owners)
     }
 
-    /// Calls `write` with an increasing counter on `threads` threads, and measures cascades in the namespace that is
-    /// not attacked. Stops once the time `lasts` has passed, and returns the number of calls.
+    /// Calls `write` in a loop on `threads` threads for the duration `lasts`, and passes it an increasing counter.
+    /// Meanwhile, measures cascades in the namespace that is not attacked. Returns the number of calls.
     pub(super) fn while_writing(
         &mut self,
         threads: usize,
@@ -340,7 +341,8 @@ impl<'p> Attack<'p> {
         Ok(())
     }
 
-    /// Waits until gc-daemon has sent `objects` finalizer patches. Meanwhile, measures cascades in `OTHERS`.
+    /// Waits until gc-daemon has patched finalizers `objects` times. Meanwhile, measures cascades in the namespace that
+    /// is not attacked.
     pub(super) fn wait_for_finalizers(&mut self, objects: usize) -> Result<(), Failure> {
         let start = Instant::now();
         while self.collector.metric("gc_patches_total", "op=\"finalizers\"")? < objects as f64 {
@@ -369,7 +371,8 @@ impl<'p> Attack<'p> {
         Ok(start.elapsed())
     }
 
-    /// Waits until the attacker's garbage is deleted. Meanwhile, measures cascades in `OTHERS`.
+    /// Waits until the attacker's garbage is deleted. Meanwhile, measures cascades in the namespace that is not
+    /// attacked.
     fn wait_until_collected(&mut self) -> Result<(), Failure> {
         let path = format!("{}?limit=1", kinds::config_map().path(self.namespace, ""));
         let start = Instant::now();

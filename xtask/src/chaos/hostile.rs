@@ -19,8 +19,8 @@ use crate::poll::{Poll, eventually};
 use crate::process::check_log;
 
 const LIST_BYTES: u64 = 300 << 20;
-/// The UID of the first object in `List::OfManyObjects`, which owns all objects, including itself. The owner references
-/// make the test harder, because they need memory in the graph.
+/// The UID of the first object in `List::OfManyObjects`. That object owns every object in the list, including itself.
+/// The owner references make the test harder, because they need memory in the graph.
 const OWNER: &str = "00000000-0000-4000-8000-000000000000";
 /// Makes each object in `List::OfManyObjects` about as large as a real object with its managed fields.
 const FILLER_BYTES: usize = 1_600;

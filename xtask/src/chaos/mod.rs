@@ -51,8 +51,9 @@ pub const PEAK_BYTES_MAX: u64 = 128 << 20;
 pub const QUIET_CPU_MAX: f64 = 0.1;
 /// The maximum CPU usage of gc-daemon when it has nothing to do, as a share of one core.
 pub const IDLE_CPU_MAX: f64 = 0.05;
-/// How many requests gc-daemon may send per planned object, and how many more per second. Without faults, an object
-/// needs only a few requests. While connections are cut, each of about sixty watches may restart every second.
+/// The limit for gc-daemon's requests in a scenario: a number per planned object, plus a number per second. Without
+/// faults, an object needs only a few requests. While connections are cut, each of about sixty watches may restart
+/// every second.
 pub const REQUESTS_MAX: (usize, usize) = (12, 100);
 
 /// An audit policy that records each deletion with its body, and the metadata of all other requests of gc-daemon.

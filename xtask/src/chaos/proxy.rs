@@ -189,7 +189,8 @@ impl Shared {
         let mut piece = [0; PIECE_BYTES];
         while !connection.is_closed() {
             let count = match from.read(&mut piece) {
-                // A silent connection hides the server's EOF from the client.
+                // The server has closed the connection. Keep the client's side open, so that the client does not
+                // notice.
                 Ok(0) if is_from_server && connection.is_silent.load(Ordering::Relaxed) => {
                     thread::sleep(TICK);
                     continue;
@@ -235,7 +236,8 @@ impl Shared {
 impl Connection {
     fn take_budget(&self, mode: Mode, random: &mut Random) {
         let left = match mode {
-            // Choose the order of magnitude at random, so that faults hit both TLS handshakes and long lists.
+            // Choose the order of magnitude of the byte limit at random, so that faults hit both TLS handshakes and
+            // long lists.
             Mode::Truncate | Mode::FallSilent => {
                 let magnitude = 6 + random.below(12);
                 random.below(1 << magnitude)

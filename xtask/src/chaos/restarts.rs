@@ -34,7 +34,7 @@ const WAIT_MS_MAX: u64 = 9_000;
 const CHANGES: usize = 12;
 const CHANGE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// What restarts in a round.
+/// Which processes are restarted in a round.
 #[derive(Clone, Copy, Debug)]
 enum Restart {
     /// Only the API server. gc-daemon keeps running.
@@ -45,7 +45,7 @@ enum Restart {
     Apart,
 }
 
-/// The paths of a ConfigMap and of the custom object that it owns, and the UID of the custom object.
+/// An owner (a ConfigMap) and its dependent (a custom object). Holds the paths of both, and the UID of the dependent.
 struct Family {
     owner: String,
     dependent: String,

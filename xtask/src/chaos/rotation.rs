@@ -16,10 +16,11 @@ use crate::failure::{Doing, Failure};
 use crate::interrupt::sleep;
 use crate::kinds;
 
-/// How long each phase lasts in which gc-daemon cannot use the server. Also the limit for the random wait before a
-/// rotation.
+/// How long a scenario leaves gc-daemon without access to the server before it takes the next step. Also the maximum
+/// random wait before a rotation.
 const IN_BETWEEN: Duration = Duration::from_secs(4);
-/// The API server caches tokens, so it may accept a revoked token for up to 10 s.
+/// How long to wait after revoking a token. The API server caches tokens, so it may accept a revoked token for
+/// up to 10 s.
 const REVOCATION_DELAY: Duration = Duration::from_secs(12);
 /// The delay between replacing a certificate and replacing its key.
 const KEY_DELAY: Duration = Duration::from_millis(500);
@@ -125,7 +126,8 @@ fn new_token(run: &mut ScenarioRun<'_, '_>) -> Result<(String, String), Failure>
     Ok((secrets.path("kube-system", &name), token.to_owned()))
 }
 
-/// Writes gc-daemon's kubeconfig with another user, and with another certificate authority if one is given.
+/// Writes a copy of gc-daemon's kubeconfig with the credentials in `user`. Also replaces the certificate authority if
+/// one is given.
 fn kubeconfig(
     run: &ScenarioRun<'_, '_>,
     user: Value,

@@ -184,7 +184,8 @@ impl ScenarioRun<'_, '_> {
     /// After the recovery, checks that gc-daemon becomes idle and that the objects still match the plan.
     fn rest(&mut self, namespace: &str, plan: &[Family], users: &Users<'_>) -> Result<(), Failure> {
         let api = self.setup.api.clone();
-        // Once gc-daemon deletes a new garbage object of a kind, it has processed the earlier events of that kind.
+        // Wait until gc-daemon has caught up. For each kind, create a garbage object and wait for its deletion, which
+        // shows that gc-daemon has processed the earlier events of that kind.
         for kind in KINDS {
             self.collects(namespace, kind, RECOVERY)?;
         }
@@ -285,7 +286,8 @@ impl ScenarioRun<'_, '_> {
         Ok(())
     }
 
-    /// Waits while a fault lasts, and checks that gc-daemon does not retry in a busy loop.
+    /// Waits for the duration `lasts` during a fault. Fails if gc-daemon's CPU usage shows that it retries in a busy
+    /// loop.
     pub fn quiet(&mut self, lasts: Duration) -> Result<(), Failure> {
         let settling = UNTIL_QUIET.min(lasts / 2);
         sleep(settling)?;

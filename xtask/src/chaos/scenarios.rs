@@ -110,8 +110,8 @@ fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The API server is down for 20 s, so the watches reach a long back-off. gc-daemon must still delete garbage soon
-/// after the server is ready again.
+/// The API server is down for 20 s, so the back-off between watch retries grows long. gc-daemon must still delete
+/// garbage soon after the server is ready again.
 fn apiserver_killed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
     const AWAY: Duration = Duration::from_secs(20);
     const COLLECTS_WITHIN: Duration = Duration::from_secs(12);

@@ -37,8 +37,9 @@ const OBJECTS: (usize, Duration) = (2_000, Duration::from_secs(10));
 const NEW_KINDS: usize = 3;
 /// The allowed growth of resident memory. A leak of ten bytes per object exceeds this limit in half an hour.
 const MEMORY_GROWTH_MAX: f64 = (1 << 20) as f64;
-/// The allowed growth of each count, such as threads or open files. It is not zero, because retries and watches of
-/// removed kinds can last into the next round. A leak of one item every third round exceeds it in half an hour.
+/// The allowed growth of each count, such as threads or open files. The limit is not zero, because retries, and watches
+/// of removed kinds, can last into the next round. A leak of one item every third round exceeds the limit in half an
+/// hour.
 const COUNT_GROWTH_MAX: f64 = 10.0;
 
 /// Runs the soak test for `--minutes`. Returns true if no leak was found.

@@ -19,8 +19,8 @@ use crate::threads::in_parallel;
 const WRITERS: usize = 4;
 const LASTS: Duration = Duration::from_secs(10);
 
-/// Each of 300 objects has all earlier objects as its owners. Finalizers keep all of them in foreground deletion, and
-/// the attacker changes them again and again. After each change, gc-daemon searches these objects for a cycle.
+/// The attacker creates 300 objects, each owned by all earlier ones. Finalizers keep the objects in foreground deletion
+/// while the attacker changes them repeatedly. After each change, gc-daemon searches them for an ownership cycle.
 pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 300;
     let mut attack = Attack::start(setup, "fair-nested", false)?;
@@ -52,7 +52,7 @@ pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     let mut attack = Attack::start(setup, "fair-large", false)?;
     let config_map = kinds::config_map();
     let path = |i: usize| config_map.path("fair-large", &format!("large-{i}"));
-    // Create the objects sequentially, because each creation also takes the API server seconds.
+    // Create the objects one at a time, because the API server needs seconds to create each one.
     for i in 0..OBJECTS {
         let owners = absent_owner_references(&config_map, i * OWNERS, OWNERS);
         let metadata =
@@ -150,8 +150,8 @@ fn orphan_under_attack(
     attack.finish()
 }
 
-/// 750 objects reference the same owner UID under 30,000 invalid names. Another object repeatedly gains and loses a
-/// reference to that UID.
+/// 750 objects have 30,000 owner references in total, all with the same UID but each with a different invalid name. The
+/// attacker repeatedly adds a reference with that UID to another object and removes it again.
 pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     const OBJECTS: usize = 750;
     const NAMES: usize = 40;

@@ -143,7 +143,7 @@ impl<'p> Users<'p> {
         match owner {
             Owner::Member { index, blocks } => {
                 let member = &self.families[family][*index];
-                // If the owner was deleted before its UID could be read, any UID that no object has will do.
+                // If the owner was deleted before its UID could be read, use a UID that no object has.
                 let uid = self.uid(family, *index).filter(|uid| !uid.is_empty());
                 let uid = uid.as_deref().unwrap_or(ABSENT_OWNER_UID);
                 kinds::owner_reference(&member.kind.resource(), &member.name, uid, *blocks)

@@ -28,12 +28,13 @@ use crate::process::{Process, tied};
 use crate::random::Random;
 use crate::rig::{self, Audit, Rig};
 
-/// The controllers that are turned off. gc-daemon runs the first two. The last two would consider the node lost,
-/// because no kubelet renews its Lease, and then evict its Pods.
+/// Enables all controllers except four. gc-daemon replaces the garbage collector and the namespace controller. The
+/// other two would consider the Node lost and evict its Pods, because no kubelet renews its Lease.
 const CONTROLLERS: &str = "--controllers=*,-garbage-collector-controller,-namespace-controller,\
                            -node-lifecycle-controller,-taint-eviction-controller";
 
-/// The Pod capacity of the fake Node. The tests fill half of the capacity, up to 100 Pods, so they create 100 here.
+/// The Pod capacity of the fake Node. The tests create half as many Pods as fit, but at most 100. This capacity is
+/// enough for all 100.
 const ALLOCATABLE_PODS: &str = "250";
 
 /// The startup timeout of kube-controller-manager, which usually needs a few seconds.
@@ -107,8 +108,8 @@ impl Suite {
         if outcome.tally.failed == 0 && !status.success() {
             return Err(Failure::new(format!("the suite ended with {status}\n{}", suite.log_tail())));
         }
-        // Kubernetes' tests do not check DELETE preconditions, so check them here. Skip kube-controller-manager, which
-        // may send only the UID.
+        // Kubernetes' tests do not check DELETE preconditions, so check them here. Skip the check if the collector is
+        // kube-controller-manager, which may send only the UID precondition.
         if flags.collector == CollectorKind::Daemon {
             let audit = Audit::read(&self.rig.audit_log(), 0)?;
             audit.check_preconditions()?;
@@ -163,8 +164,8 @@ fn count_finished_specs(log: &Path) -> usize {
     String::from_utf8_lossy(&log).lines().filter(|line| line.starts_with("• [")).count()
 }
 
-/// Creates a Node without a kubelet. An admission plugin taints new nodes as not ready. The plugin runs only at
-/// creation, so a patch can remove the taint.
+/// Creates a Ready Node that has no kubelet. An admission plugin adds the `not-ready` taint to every new Node, so this
+/// function removes the taint afterwards with a patch.
 fn create_ready_node(api: &Api) -> Result<(), Failure> {
     let node = json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": "conformance" } });
     api.create("/api/v1/nodes", &node)?;

@@ -8,8 +8,8 @@ use crate::suite::Tally;
 /// The results of a run.
 #[derive(Debug, Default)]
 pub struct Outcome {
-    /// One line for each spec that ran and each failed setup or cleanup step, in the order of the report. If selected
-    /// specs never ran, a last line counts them.
+    /// One line for each spec that ran and each failed setup or cleanup step, in the order of the report. If some of
+    /// the selected specs never ran, the last line says how many.
     pub lines: Vec<String>,
     /// The numbers of passed and failed specs. A failed setup or cleanup step also counts as a failure.
     pub tally: Tally,

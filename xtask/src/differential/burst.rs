@@ -45,8 +45,8 @@ enum Done {
     Reparented,
     /// The object was deleted, or may have no live owner left. The collector may be changing related objects.
     Doomed,
-    /// No further step may affect this object, or any object that is connected to it by owner references. Such a step
-    /// would race with the first one.
+    /// A step has changed the object, and another step could race with that change. Later steps of this burst must not
+    /// affect the object, or any object that is connected to it by owner references.
     Alone,
 }
 
@@ -136,8 +136,9 @@ impl Burst {
         }
     }
 
-    /// Whether the namespace `place` can be deleted without a race. In a group of related objects that may get stuck
-    /// during deletion, the order of deletions matters, so at most one object of the group may be in that namespace.
+    /// Whether the namespace `place` can be deleted without a race. If a cascade can stall in a group of related
+    /// objects, the result depends on the order of deletions. The namespace may therefore contain at most one object of
+    /// such a group.
     fn allows_end_of_namespace(&self, place: Place) -> bool {
         let inside = |number: &u32| self.objects.get(number).is_some_and(|o| o.identity.place == place);
         let mut numbers = self.objects.keys().copied().filter(inside);
@@ -168,8 +169,8 @@ impl Burst {
             return false;
         };
         let place = object.identity.place;
-        // If an object has an unresolvable owner reference, only allow removing all its references. After other
-        // changes, the collectors differ on purpose, see the script "undecidable" in `intended`.
+        // If an object has an unresolvable owner reference, the only allowed change is to remove all its references.
+        // The collectors handle other changes differently on purpose, see the script "undecidable" in `intended`.
         if self.cannot_be_decided(place, &object.owners) && !owners.is_empty() {
             return false;
         }
@@ -314,8 +315,8 @@ impl Burst {
     }
 
     /// Whether any owner reference is unresolvable: the name is invalid, the kind is not served, or the owner is
-    /// namespaced and the dependent is cluster-scoped. The collector never deletes such an object, whatever happens to
-    /// its other owners.
+    /// namespaced and the dependent is cluster-scoped. The collector never deletes a dependent with such a reference,
+    /// even if all its other owners are gone.
     fn cannot_be_decided(&self, place: Place, owners: &[Reference]) -> bool {
         owners.iter().any(|reference| match reference.named_kind() {
             _ if reference.name.contains(IMPOSSIBLE_NAME) => true,
@@ -335,8 +336,8 @@ impl Burst {
         self.closure([number], |number| self.dependents(number).map(|(dependent, _)| dependent).collect())
     }
 
-    /// The objects that a deletion of `root` may change: `root`, its dependents, its owners that are in foreground
-    /// deletion, and so on recursively.
+    /// The objects that a deletion of `root` may change, including `root`. From each object, a change can spread to its
+    /// dependents, and to any of its owners that is in foreground deletion.
     fn affected(&self, root: u32) -> BTreeSet<u32> {
         self.closure([root], |number| {
             let waiting = |owner: &u32| self.objects.get(owner).is_some_and(Object::is_waiting);
@@ -347,17 +348,18 @@ impl Burst {
 
     /// Whether deleting `root`, or changing its finalizers or owners, has the same result for every timing.
     ///
-    /// An object *stays* if it, or a direct or indirect dependent, is stuck (see `is_stuck`). With either collector,
-    /// the result depends on timing in these cases:
+    /// A *stalled* object is stuck (see `is_stuck`), or has a direct or indirect dependent that is stuck. With either
+    /// collector, the result depends on timing in these cases:
     ///
-    /// - *An object that stays has two owners that are deleted.* It may lose its reference to the first owner before it
-    ///   is deleted itself. This depends on whether the deletion of the second owner has already begun.
-    /// - *An object in foreground deletion has another controller's finalizer, and non-blocking dependents.* It has the
-    ///   finalizer `foregroundDeletion` only for milliseconds. A dependent that is processed in this time is deleted.
-    ///   One that is processed later stays.
-    /// - *A non-blocking dependent has dependents itself, and stays.* While its owner exists, it is deleted with the
-    ///   policy Foreground, afterwards with Background.
-    /// - *A cycle contains an object that stays.* The order of processing decides whose references become non-blocking.
+    /// - *Two owners of a stalled object are deleted.* The collector may remove the reference to the first owner before
+    ///   it deletes the object. This depends on whether the deletion of the second owner has already begun.
+    /// - *An object in foreground deletion has another controller's finalizer, and non-blocking dependents.* The object
+    ///   has the finalizer `foregroundDeletion` only for milliseconds. A dependent is deleted only if the collector
+    ///   processes it in that time.
+    /// - *A stalled object has dependents, and a non-blocking reference to an owner in foreground deletion.* The
+    ///   collector deletes the object with the policy Foreground if the owner still exists, otherwise with Background.
+    /// - *A cycle contains a stalled object.* To break the cycle, the collector makes references non-blocking. The
+    ///   order of processing decides which ones.
     fn is_confluent(&self, root: u32, foreground: bool) -> bool {
         let affected = self.affected(root);
         let stays = |number: u32| self.may_stall(&self.below(number));
@@ -385,8 +387,8 @@ impl Burst {
         if stays && self.dependents(number).any(|(dependent, _)| self.below(dependent).contains(&number)) {
             return false;
         }
-        // A terminating object must have no affected owner other than `root`. That case is a race, and the collectors
-        // also handle it differently on purpose, see the script "flag" in `intended`.
+        // Reject the deletion if it affects an owner of a terminating object, unless that owner is `root`. This case is
+        // a race. The collectors also handle it differently on purpose, see the script "flag" in `intended`.
         !(object.deleting && owners.iter().any(|edge| edge.1 != root))
     }
 }

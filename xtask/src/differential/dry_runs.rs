@@ -27,7 +27,7 @@ const DEADLINE: Duration = Duration::from_secs(15);
 /// The pause between two comparisons of the dry run's journal with the audit log.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// A dry run beside kube-controller-manager.
+/// A `gc-daemon --dry-run` process that uses the same API server as kube-controller-manager.
 pub struct DryRun {
     daemon: Collector,
     audit_log: PathBuf,

@@ -19,8 +19,8 @@ use crate::failure::Failure;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
-/// About one try in 30 is inconclusive, because kube-controller-manager happens to run discovery between the CRD change
-/// and the creation of the dependent.
+/// The maximum number of tries. About one try in 30 is inconclusive, because kube-controller-manager happens to run
+/// discovery between the CRD change and the creation of the dependent.
 const TRIES: u32 = 3;
 /// The timeout for a CRD change to take effect, which usually takes seconds.
 const SERVED_DEADLINE: Duration = Duration::from_secs(30);

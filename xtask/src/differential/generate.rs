@@ -18,9 +18,10 @@ use crate::random::Random;
 
 /// The range from which the number of random steps in a history is chosen.
 const STEPS: std::ops::RangeInclusive<u64> = 10..=30;
-/// A history generates no more random steps from this burst on, even if it has fewer steps than planned.
+/// Random steps end before the burst with this number, even if the history has fewer steps than planned.
 const BURSTS_MAX: u32 = 14;
-/// A history usually creates no objects while this many exist. In a larger set, most objects would be unrelated.
+/// Once this many objects exist, random steps normally stop creating more. With more objects, most of them would be
+/// unrelated.
 const OBJECTS_MAX: usize = 14;
 /// A burst ends after this number of failed attempts to generate an allowed step.
 const REJECTED_MAX: u32 = 30;
@@ -49,8 +50,9 @@ impl Class {
     }
 }
 
-/// The number of the burst that deletes the CRD. Burst 3 removes other controllers' finalizers, which would block that
-/// deletion. Burst 5 adds owner references to the missing kind, and burst 6 recreates the CRD.
+/// In a `Definitions` history, the number of the burst that deletes the CRD of widgets. The burst before it removes
+/// other controllers' finalizers, which would block that deletion. The two bursts after it first add owner references
+/// to widgets, and then recreate the CRD.
 const UNDEFINED_IN_BURST: u32 = 4;
 
 /// Generates one history.
@@ -81,7 +83,8 @@ enum Ending {
     Held,
     /// One last burst removes all finalizers.
     AtOnce,
-    /// Random steps remove no finalizers. The last bursts remove them one at a time, as far as that causes no race.
+    /// Random steps remove no finalizers. Instead, each of the last bursts removes one finalizer whose removal causes
+    /// no race. A final burst removes any that remain.
     OneByOne,
 }
 
@@ -154,8 +157,8 @@ impl Generator {
         &self.features
     }
 
-    /// Generates the next burst from the existing objects. Returns `None` at the end of the history. An empty burst is
-    /// only a wait.
+    /// Generates the next burst from the existing objects. Returns `None` at the end of the history. The burst may be
+    /// empty, in which case the test only waits for the collectors.
     pub fn burst(&mut self, now: &Snapshot) -> Option<Vec<Step>> {
         if self.is_over {
             return None;
@@ -450,8 +453,9 @@ impl Generator {
         HOLDS.get(which).copied().unwrap_or_default().into()
     }
 
-    /// Generates up to three owner references with distinct UIDs. A reference that is already in `present` is reused,
-    /// with new `controller` and `blockOwnerDeletion` flags.
+    /// Generates up to three owner references with distinct UIDs. `present` contains the dependent's current
+    /// references. If the same owner is chosen again, its reference is reused with new `controller` and
+    /// `blockOwnerDeletion` flags.
     fn references(
         &mut self,
         burst: &Burst,
@@ -478,9 +482,9 @@ impl Generator {
         references
     }
 
-    /// Whether a reference may use the API version that collectors do not watch. A reference to a widget may not if the
-    /// CRD will be deleted later. gc-daemon could then not prove that the widget is absent, because a 404 for a version
-    /// that is no longer served proves nothing (see [`evidence`](super::evidence)).
+    /// Whether a reference may use the API version that collectors do not watch. This is not allowed for a widget whose
+    /// CRD will be deleted later. After that deletion, gc-daemon could not prove that the widget is absent, because a
+    /// 404 for a version that is no longer served proves nothing (see [`evidence`](super::evidence)).
     fn may_name_other_version(&self, reference: &Reference) -> bool {
         let is_before = self.class == Class::Definitions && self.bursts < UNDEFINED_IN_BURST;
         !is_before || reference.named_kind() != Some(Kind::Widget)
@@ -622,7 +626,8 @@ const CUSTOM_RESOURCES: &str = "
     create widget/d#5 @one owners=[cm/d#4!]
     create secret/e#6 @one owners=[widget/d#5, cm/d#4]";
 
-/// Parses a script into bursts, in reverse order for `Generator::opening`. An invalid script yields no bursts.
+/// Parses a script into bursts. Returns them in reverse order, as the field `Generator::opening` requires. An invalid
+/// script yields no bursts.
 fn of_text(text: &str) -> Vec<Vec<Step>> {
     let mut bursts = parse::bursts(text).unwrap_or_default();
     bursts.reverse();
@@ -638,9 +643,9 @@ fn is_deleting_around(object: &Object, now: &Snapshot) -> bool {
     object.deleting || object.owners.iter().any(is_deleting)
 }
 
-/// Generates scripted first bursts, in reverse order, for about half of the histories. They set up a situation that
-/// random steps rarely reach, usually the foreground deletion of a chain of blocking references. The chain often ends
-/// in an object with a finalizer, or forms a cycle.
+/// Generates the scripted bursts that start about half of the histories, and returns them in reverse order. These
+/// bursts set up a situation that random steps rarely reach, usually the foreground deletion of a chain of blocking
+/// references. The chain often ends in an object with a finalizer, or forms a cycle.
 fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     let shape = random.below(16);
     if let 10..12 = shape {

@@ -12,7 +12,7 @@ use crate::differential::parse;
 use crate::failure::Failure;
 
 /// How long the objects must stay unchanged between two bursts of a script. This is longer than in random histories,
-/// because a script defines no expected state between its bursts.
+/// which also wait until both servers have the same objects. In a script, the servers may differ.
 const QUIET_BETWEEN_BURSTS: Duration = Duration::from_secs(2);
 
 /// A script that shows one difference.
@@ -21,7 +21,7 @@ struct Script {
     name: &'static str,
     why: &'static str,
     steps: &'static str,
-    /// The possible results of kube-controller-manager.
+    /// The accepted results for kube-controller-manager. Each result lists the objects that remain after the script.
     reference: &'static [&'static str],
     ours: &'static str,
 }

@@ -83,12 +83,12 @@ impl Pair {
         .map(|_| ())
     }
 
-    /// Executes the bursts one after the other, so that the steps of each burst run back to back. Returns an error
-    /// message for each history in which a server refused a step.
+    /// Executes one burst for each history. Bursts are not interleaved, so the steps of each burst run back to back.
+    /// Returns an error message for each history in which a server refused a step.
     ///
-    /// If any burst contains a [`Step::Kill`], all histories first run up to the kill, and then run their remaining
-    /// steps. The collectors are then restarted on the calling thread, because they die with the thread that started
-    /// them (see [`crate::process`]).
+    /// If any burst contains a [`Step::Kill`], every burst first runs its steps before the kill. The kill and the
+    /// remaining steps follow. The collectors are then restarted on the calling thread, because a child process dies
+    /// with the thread that started it (see [`crate::process`]).
     pub fn execute(&mut self, bursts: &[(String, Vec<Step>)]) -> Result<BTreeMap<String, String>, Failure> {
         let is_kill = |step: &Step| *step == Step::Kill;
         let parts = |(history, steps): &(String, Vec<Step>)| {
@@ -130,9 +130,9 @@ impl Pair {
         self.settle_when(is_equal, times)
     }
 
-    /// Waits until the objects satisfy `is_good` and are unchanged for `quiet`, and both collectors are idle. Gives up
-    /// at the `deadline`, or if the collectors are idle and nothing has changed for `stale`. Returns the objects in
-    /// every case.
+    /// Waits until the objects satisfy `is_good`, nothing has changed for the duration `quiet`, and both collectors are
+    /// idle. Gives up after `deadline`, or if the collectors are idle and nothing has changed for the duration `stale`.
+    /// Returns the objects even if the wait gives up.
     pub fn settle_when(
         &mut self,
         is_good: impl Fn(&Settled) -> bool,

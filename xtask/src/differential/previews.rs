@@ -15,7 +15,7 @@ use crate::random::Random;
 
 const POLICIES: [Policy; 3] = [Policy::Background, Policy::Foreground, Policy::Orphan];
 
-/// The longest retry delay that a collector can have built up for an object by the end of a history.
+/// The longest back-off that an object can have in a collector's queue at the end of a history.
 const BACK_OFF: Duration = Duration::from_secs(60);
 
 /// A deletion that the test performs after a history. `predicted` contains the objects that will be deleted according

@@ -112,7 +112,6 @@ impl Side {
     }
 }
 
-/// Runs histories.
 impl Side {
     /// Creates the namespaces of a history.
     pub fn begin(&mut self, history: &str) -> Result<(), Failure> {
@@ -123,8 +122,8 @@ impl Side {
         Ok(())
     }
 
-    /// Deletes the remaining objects of a history and its namespaces. No namespace controller runs, so the namespaces
-    /// stay `Terminating`.
+    /// Deletes a history's remaining objects and its namespaces. No namespace controller runs, so the namespaces stay
+    /// `Terminating`.
     pub fn end(&mut self, history: &str, left: &Snapshot) -> Result<(), Failure> {
         for object in left.values() {
             let path = object.identity.path(history);
@@ -375,7 +374,8 @@ fn texts(value: &Value) -> Vec<String> {
     items.filter_map(|item| item.as_str().map(str::to_owned)).collect()
 }
 
-/// Finds the history of an object by the name of its namespace, or by its own name if it is cluster-scoped.
+/// The name of the history that created an object. It is the prefix of the object's namespace, or of the object's name
+/// if the object is cluster-scoped.
 fn history_of(kind: Kind, item: &Value) -> Option<String> {
     let field = if kind.is_namespaced() { "namespace" } else { "name" };
     let (history, _) = item["metadata"][field].as_str()?.rsplit_once('-')?;

@@ -118,8 +118,8 @@ pub struct Draft<'w> {
 }
 
 impl<'w> Draft<'w> {
-    /// Creates a builder for an object without owners, finalizers or contents. If the object will need cleanup after
-    /// the scenario, `create` adds its URL path to `leftovers`.
+    /// Creates a builder for an object without owners, finalizers or contents. `leftovers` collects the URL paths to
+    /// clean up after the scenario. `create` adds the object's path if the object is cluster-scoped or has finalizers.
     pub fn new(
         api: &'w Api,
         leftovers: &'w mut Vec<String>,

@@ -222,10 +222,11 @@ impl World<'_> {
     }
 
     /// Waits until the collector has processed all earlier events for ConfigMaps and ClusterRoles. Each watch delivers
-    /// events in order, so it is enough to create garbage of both kinds and to wait for its deletion. A second round
-    /// covers work that was still queued during the first.
+    /// events in order, so it is enough to create one garbage object of each kind and to wait for its deletion. This is
+    /// done twice, because other work may still be queued when the first objects are deleted.
     ///
-    /// For another kind, call [`World::catch_up`] first. For a TTL controller, let a job expire first.
+    /// To wait for events of another kind too, call [`World::catch_up`] first. To wait for a TTL controller, first
+    /// create a finished job and wait until the controller deletes it.
     pub fn settle(&mut self) -> Result<(), Failure> {
         for _ in 0..2 {
             for resource in [kinds::config_map(), kinds::cluster_role()] {
@@ -235,8 +236,9 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits until the garbage collector has seen all earlier events for `resource`: creates garbage with the fields in
-    /// `body`, and waits for its deletion.
+    /// Waits until the garbage collector has seen all earlier events for `resource`. To detect this, creates an object
+    /// whose owner does not exist, and waits until the collector deletes the object. `body` has any other fields that
+    /// the object needs, such as a Pod's spec.
     pub fn catch_up(&mut self, resource: &ApiResource, body: Value) -> Result<(), Failure> {
         let nobody = Object::nonexistent(resource, &self.namespace);
         self.canaries += 1;
@@ -261,7 +263,8 @@ impl World<'_> {
 
 /// Starts and stops the collector.
 impl World<'_> {
-    /// Starts a collector and waits until it is ready. Only for scenarios that do not use the shared collector.
+    /// Starts a collector and waits until it is ready. Fails if one is already running, as in the scenarios that share
+    /// a collector.
     pub fn start_collector(&mut self) -> Result<(), Failure> {
         if self.collector.is_some() {
             return Err(Failure::new("a collector runs already"));
@@ -339,8 +342,9 @@ impl World<'_> {
 }
 
 impl Drop for World<'_> {
-    /// Deletes the scenario's leftovers and namespaces. Ignores errors, because a failed scenario may have left objects
-    /// in any state. Does not wait, because a namespace stays `Terminating` unless a namespace controller runs.
+    /// Deletes the objects in `leftovers` and the scenario's namespaces. Ignores errors, because a failed scenario may
+    /// have left objects in any state. Does not wait, because a namespace stays `Terminating` unless a namespace
+    /// controller runs.
     fn drop(&mut self) {
         for path in &self.leftovers {
             self.api.merge_patch(path, &json!({ "metadata": { "finalizers": null } })).ok();

@@ -17,7 +17,8 @@ use crate::flags::{Servers, Storage};
 use crate::poll::{Poll, eventually};
 use crate::process::{Process, is_installed, output, tied};
 
-/// The patch release that is built for each minor version. `docs/compatibility.md` has their test results.
+/// The patch release that is built for each minor version. `docs/compatibility.md` has the test results for these
+/// releases.
 const RELEASES: [&str; 4] = ["v1.34.4", "v1.35.4", "v1.36.3", "v1.37.2"];
 const DEFAULT_RELEASE: &str = RELEASES[2];
 const KUBERNETES: &str = "k8s.io/kubernetes";
@@ -43,7 +44,8 @@ impl Default for Release {
 impl FromStr for Release {
     type Err = String;
 
-    /// Accepts `1.36`, which means the patch release in [`RELEASES`], and any full version such as `1.36.1`.
+    /// Accepts a full version such as `1.36.1`, or a minor version such as `1.36`. For a minor version, looks up the
+    /// patch release in [`RELEASES`].
     fn from_str(text: &str) -> Result<Release, String> {
         let version = format!("v{}", text.trim_start_matches('v'));
         let numbers: Vec<&str> = version[1..].split('.').collect();
@@ -177,7 +179,8 @@ pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries, Fail
     Ok(binaries)
 }
 
-/// Returns the binaries of the default release with etcd, including kube-controller-manager. Builds them if necessary.
+/// Returns the binaries of the default Kubernetes release: kube-apiserver, etcd and kube-controller-manager. Builds
+/// them if necessary.
 pub fn binaries() -> Result<Binaries, Failure> {
     binaries_of(&Servers::default(), &[Program::KubeControllerManager])
 }
@@ -227,7 +230,7 @@ struct Module<'v> {
 }
 
 impl Module<'_> {
-    /// `target/rig/v1.36.3` for Kubernetes, `target/rig/kine-v0.17.6` for kine.
+    /// The build directory, for example `target/rig/v1.36.3` for Kubernetes or `target/rig/kine-v0.17.6` for kine.
     fn dir(&self) -> PathBuf {
         let name = self.path.rsplit('/').next().filter(|name| *name != "kubernetes");
         rig_dir().join(name.map_or_else(|| self.version.into(), |name| format!("{name}-{}", self.version)))
@@ -253,9 +256,10 @@ impl Module<'_> {
         Ok(source)
     }
 
-    /// Rewrites `go.mod` to use the published staging modules (v0.36.3 for Kubernetes v1.36.3) instead of local
-    /// directories. Both `require` and `replace` get that version, so that the tests of `contrib/gctest` can reuse Go's
-    /// build cache.
+    /// Rewrites `go.mod` to use the published versions of the staging modules, such as client-go, instead of local
+    /// directories. For Kubernetes v1.36.3, their version is v0.36.3. The `require` lines get this version too, not
+    /// only the `replace` lines, so that the tests of `contrib/gctest` can reuse the compiled packages in Go's build
+    /// cache.
     fn go_mod(&self, original: &str) -> String {
         let staging_version = self.version.replacen("v1", "v0", 1);
         let mut go_mod = String::new();
@@ -306,7 +310,7 @@ fn run_go(what: &str, command: Command, source: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Adds a package with one file to the module in `source`.
+/// Adds a Go package with one file to the module in the directory `source`.
 fn write_package(source: &Path, file: &str, text: &str) -> Result<(), Failure> {
     let path = source.join(file);
     if let Some(package) = path.parent() {

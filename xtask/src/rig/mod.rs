@@ -107,8 +107,8 @@ impl Rig {
         Ok(())
     }
 
-    /// Starts a second kube-apiserver with the same users and the same certificate. Does not wait until it is ready.
-    /// `etcd` is [`Rig::etcd_address`], or a proxy in front of it.
+    /// Starts a second kube-apiserver with the same users and the same certificate. Does not wait until it is ready. As
+    /// `etcd`, pass [`Rig::etcd_address`] or the address of a proxy in front of etcd.
     pub fn start_replica(&self, etcd: SocketAddr) -> Result<Replica, Failure> {
         let [port] = free_ports::<1>()?;
         let instance = Instance { name: "replica", audit_log: "replica-audit.log", etcd, port };
@@ -264,8 +264,8 @@ fn start_etcd(binary: &Path, dir: &RunDir, client_port: u16, peer_port: u16) -> 
     Process::start("etcd", etcd, &dir.file("etcd.log"))
 }
 
-/// Starts kine, which stores its SQLite database in its working directory. It runs in the directory that etcd would
-/// use, so that tests can back up and restore either storage in the same way.
+/// Starts kine, which stores its SQLite database in its working directory. kine runs in the data directory that etcd
+/// would use, so that tests can back up and restore kine and etcd in the same way.
 fn start_kine(binary: &Path, dir: &RunDir, client_port: u16) -> Result<Process, Failure> {
     let data = dir.file("etcd");
     fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
@@ -290,7 +290,7 @@ fn start_apiserver(
     apiserver.args(["--endpoint-reconciler-type", "none"]);
     apiserver.args(["--secure-port", &port.to_string(), "--service-cluster-ip-range", "10.96.0.0/16"]);
     apiserver.arg("--audit-policy-file").arg(dir.file("audit-policy.yaml"));
-    // The large maximum size prevents rotation, because tests read only one file.
+    // The large maximum size prevents rotation of the audit log. Tests do not read rotated files.
     apiserver.arg("--audit-log-path").arg(dir.file(audit_log)).args(["--audit-log-maxsize", "10000"]);
     // kube-apiserver creates its certificate here.
     apiserver.arg("--cert-dir").arg(dir.file("certificates"));

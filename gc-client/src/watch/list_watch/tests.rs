@@ -519,7 +519,8 @@ fn s5_damaged_token_leads_to_a_list_without_pages() {
     }
 }
 
-/// Only the first relist has the short timeout, so a list that needs more time can still succeed.
+/// If the server's watch cache keeps refusing the watch, the relist gets a timeout of 10 s. The retry of that relist
+/// has the normal timeout, so a list that needs more time can still succeed.
 #[test]
 fn s11_relist_without_watch_cache_times_out_early() {
     check(&expect![[r#"

@@ -423,7 +423,7 @@ fn f3_s9_huge_names_are_not_kept() {
     assert_eq!((&*object.owner_references[0].name, &*object.owner_references[0].uid), ("", "o"));
 }
 
-/// 30,000 references with valid UIDs fill an object of 1.5 MiB. All of them are read.
+/// About 30,000 owner references with real UIDs fit into etcd's limit of 1.5 MiB. The decoder must keep all of them.
 #[test]
 fn s9_largest_storable_owner_list_is_read() {
     let uids: Vec<String> = (0..30_000).map(uuid).collect();

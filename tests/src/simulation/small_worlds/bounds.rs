@@ -23,8 +23,8 @@ const fn held(bound: Bound) -> Bound {
     Bound { holds: true, ..bound }
 }
 
-/// Changes `bound` to use custom resources, which get JSON patches, and to advance time, so that cached proofs of
-/// absence expire between steps.
+/// Changes `bound` in two ways. The objects are custom resources, so the collector sends JSON patches. Time passes
+/// between steps, so cached proofs that an owner is absent expire.
 const fn custom(bound: Bound) -> Bound {
     Bound { custom: true, time: Time::Passes, ..bound }
 }

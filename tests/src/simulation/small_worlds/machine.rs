@@ -19,8 +19,8 @@ use super::super::worker::{check_preconditions, show_reply, show_request};
 use super::Time;
 use super::server::{Contents, GONE, NAMESPACE, Server, bit_of, name};
 
-/// The duration of a step with `Time::Passes`. It exceeds both the lifetime of a proof that an owner is absent and the
-/// delay before the collector confirms a 404 with a second read.
+/// The duration of a step with `Time::Passes`. One step is long enough for a proof that an owner is absent to expire.
+/// It is also longer than the delay before the collector confirms a 404 with a second read.
 const TICK: Duration = Duration::from_secs(10);
 
 /// The items that a step has added to the queues, one bit per item.
@@ -131,8 +131,8 @@ impl CollectorTable {
         number
     }
 
-    /// A bit set of the owners that a read found in foreground deletion. Other attempts may reuse these reads.
-    /// The set is empty with `Time::Passes`, because the reads have expired by the next step.
+    /// A bit set of the owners that the state with the ID `number` has cached as being in foreground deletion. The set
+    /// is empty with `Time::Passes`, because these cache entries expire before the next step.
     pub(super) fn found_waiting(&self, number: u32) -> Result<u8, Violation> {
         let state = self.state(number)?;
         let found = |(_, uid): &(usize, &String)| {
@@ -249,8 +249,8 @@ impl CollectorTable {
         Ok(worked)
     }
 
-    /// Computes the step in which a worker sends the pending request number `which` of `attempt`, and processes the
-    /// reply.
+    /// Computes the step in which a worker sends a request and processes the reply. `which` is an index into the
+    /// pending requests of `attempt`.
     pub(super) fn work(
         &mut self,
         from: u32,
@@ -326,7 +326,7 @@ impl CollectorTable {
         Ok(Worked { state: self.state_number(state, steps), next, due, contents, text })
     }
 
-    /// The number of requests that an attempt can send next, in any order.
+    /// The number of pending requests of an attempt. The worker may send them in any order.
     pub(super) fn requests(&self, attempt: u32) -> usize {
         self.attempts.get(attempt as usize).map_or(0, Doing::requests)
     }
@@ -477,7 +477,8 @@ fn releasing(
 
 /// Prints the fields of an attempt that can matter later, so that equivalent attempts give the same text.
 fn print(doing: &Doing) -> String {
-    // Omit the time of the request and the facts for the journal, and sort the released dependents.
+    // Omit the time of the request and the facts that are collected for the journal. Sort the set of dependents that
+    // the attempt is orphaning or has orphaned.
     let printed = without(&format!("{doing:?}"), "request_evidence: Evidence", '}');
     in_order(&without(&printed, "facts: [", ']'), "released: {")
 }

@@ -42,8 +42,8 @@
 //!
 //! # How the search is kept small
 //!
-//! - Worlds that differ only in how their objects are numbered are tried once. The number determines only the name and
-//!   UID, which are just compared for equality. Workers are interchangeable too.
+//! - Worlds that differ only in how their objects are numbered are tried once. An object's number determines only its
+//!   name and UID, and the collector only compares these for equality. Workers are interchangeable too.
 //! - States are merged if they agree in everything that can matter later: the objects on the server, the printed graph
 //!   and caches, the events that were not received yet, the queues, each field of the running attempts, and the parts
 //!   of the history that the safety rules need. The order of dependents in the graph is ignored, because it affects
@@ -102,7 +102,7 @@ pub struct Bound {
     pub time: Time,
     /// Whether watches can break and be replaced by a relist.
     pub relists: bool,
-    /// Whether every object is read before it is deleted, instead of deciding from the graph (D15).
+    /// Whether the collector reads each object before deleting it, instead of deciding from the graph (D15).
     pub reads: bool,
 }
 

@@ -25,8 +25,8 @@ struct Node {
     state: u32,
     /// The events of each object that the graph has not received yet.
     events: [Events; OBJECTS_MAX],
-    /// Bit sets of the items in the delete queue, the items in the orphan queue, and the owners that were found absent
-    /// but not yet reported to the graph.
+    /// Three bit sets of objects. `delete` and `orphan` are the two queues. `found` has the owners that a worker found
+    /// absent but has not yet reported to the graph.
     delete: u8,
     orphan: u8,
     found: u8,
@@ -58,8 +58,8 @@ struct Job {
     item: u8,
     is_orphan: bool,
     attempt: u32,
-    /// A bit set of the owners that this attempt may treat as being in foreground deletion. Each was in foreground
-    /// deletion during the attempt, or the collector's cache said so when the attempt began.
+    /// A bit set of the owners that this attempt may treat as being in foreground deletion. Each owner either was in
+    /// foreground deletion during the attempt, or was cached as such when the attempt began.
     waited: u8,
 }
 
@@ -284,7 +284,7 @@ impl<'w> Search<'w> {
         }
         let waiting = self.waiting(contents);
         next.workers.iter_mut().flatten().for_each(|job| job.waited |= waiting);
-        // An owner no longer counts as deleted with the Orphan policy once a user has switched it to Foreground.
+        // If a user has switched an owner from the Orphan policy to Foreground, its dependents may be deleted again.
         next.orphaned &= !waiting;
         next.was_waiting |= waiting;
         let present = self.machine.server.present(contents);
@@ -343,7 +343,8 @@ impl Node {
 }
 
 impl Events {
-    /// Queues the event for a change from `was` to `is`. Returns false if the queue is full.
+    /// Queues the event for a change from the content number `was` to the content number `is`. Returns false if the
+    /// queue is full.
     fn push(&mut self, was: u8, is: u8) -> bool {
         let Some(place) = self.contents.get_mut(usize::from(self.len)) else { return false };
         *place = if is == GONE { was } else { is };
@@ -422,8 +423,9 @@ impl Search<'_> {
         }
     }
 
-    /// Checks a deletion. Every owner must be absent, or have been in foreground deletion during the attempt. The
-    /// collector must not have completed the Orphan deletion of any owner.
+    /// Checks that the collector was allowed to delete `object`. Every owner must be absent, or have been in foreground
+    /// deletion during the attempt. The deletion is also wrong if the collector has removed the `orphan` finalizer from
+    /// one of the owners.
     fn judge_deletion(
         &self,
         node: &Node,
@@ -478,8 +480,8 @@ impl Search<'_> {
     }
 }
 
-/// Checks that a write of the collector neither added nor removed the other controller's finalizer, and that a patch
-/// did not make an object disappear unless the object was already being deleted.
+/// Checks that the collector's write neither added nor removed the other controller's finalizer. Also checks that an
+/// object disappears after a patch only if it was already being deleted.
 fn check_finalizers(
     object: usize,
     before: &Content,

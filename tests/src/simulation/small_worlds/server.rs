@@ -132,8 +132,8 @@ impl Server {
         self.api.object(&self.kind.store(), NAMESPACE, &name(number))
     }
 
-    /// Returns the current contents of all objects. `before` are their previous contents, and `by_user` is the object
-    /// that a user may have changed.
+    /// Reads all objects from the server and returns their content numbers. `before` has the previous numbers. If the
+    /// last step was a user's action, `by_user` is the index of the object that the user acted on.
     fn look(&mut self, before: Contents, by_user: Option<usize>) -> Contents {
         let mut contents = [GONE; OBJECTS_MAX];
         for (object, place) in contents.iter_mut().enumerate() {

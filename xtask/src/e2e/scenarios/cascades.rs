@@ -11,8 +11,8 @@ use crate::failure::{Doing, Failure};
 use crate::kinds;
 use crate::poll::Poll;
 
-/// The Lease timings are short, because the leader sees the annotation that releases a cascade only when it renews its
-/// Lease.
+/// The Lease timings are short, so that a release takes effect quickly. A user releases a cascade by annotating the
+/// Lease, and the leader sees the annotation only at its next renewal.
 const FLAGS: [&str; 5] = [
     "--leader-elect",
     "--leader-elect-lease-duration=6s",
@@ -43,14 +43,14 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&cascade)?;
     let release = release_in_log(world, &second)?;
     annotate_lease(world, &release)?;
-    // `parent` alone has more dependents than the limit allows, but they must not need a second release.
+    // One release must cover the whole cascade, although the dependents of `parent` exceed the limit on their own.
     world.all_gone(&cascade)?;
     keeps_annotation(world, &release)?;
     second.terminate(DEADLINE)
 }
 
-/// R5e: objects restored from a backup still reference their owners' old UIDs. Their deletion is held until an
-/// administrator confirms it.
+/// R5e: objects restored from a backup still reference their owners' old UIDs. gc-daemon must not delete these objects
+/// until an administrator confirms the deletion.
 pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
     let flags = [&FLAGS[..], &["--cascade-limit=restored=3"]].concat();
     let instance = world.start_instance(&flags)?;
@@ -65,14 +65,16 @@ pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
     let restored: Vec<&Object> = restored.iter().collect();
     one_is_held(world, &instance)?;
     let release = release_in_log(world, &instance)?;
-    // Do not use `World::all_stay`: it waits for new garbage to be deleted, and that deletion would be held too.
+    // Do not use `World::all_stay`. It creates an object with an absent owner and waits for its deletion, which
+    // gc-daemon would hold too.
     world.exist(&restored)?;
     annotate_lease(world, &release)?;
     world.all_gone(&restored)?;
     instance.terminate(DEADLINE)
 }
 
-/// R5g: a cascade stays held after a crash, even if a user has detached enough objects to bring it within the limit.
+/// R5g: a held cascade stays held after a crash. This applies even if a user has since removed owner references, so
+/// that the cascade no longer exceeds the limit.
 pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
     let owner = world.config_map("owner").create()?;
     let saved = world.config_map("saved").owner(&owner).create()?;
@@ -99,7 +101,8 @@ pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
     third.terminate(DEADLINE)
 }
 
-/// R5f: deleting a CRD deletes many owners. Each cascade is within the limit, but their total is not, so they are held.
+/// R5f: deleting a CRD deletes many owners, and all their dependents count as one cascade. gc-daemon must hold that
+/// cascade, although no single owner has more dependents than the limit allows.
 pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
     let widgets = kinds::namespaced("gc-e2e-held.example", "v1", "widgets", "Widget");
     world.define(&widgets, &kinds::simple_definition(&widgets))?;

@@ -77,8 +77,9 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
     let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
     in_parallel(16, PAGE_SIZE - 1, create)?;
-    // The first page has room for one more object. In the first round, it ends with `c~`, whose `~` is replaced by an
-    // invalid UTF-8 byte. In the second round, it ends with the long name, which sorts before `c~`.
+    // The first page has room for one more object, which each round creates. The first round uses the name `c~`, with
+    // an invalid UTF-8 byte in place of `~`. The second round uses the long name, which sorts before `c~` and so
+    // becomes the last name on the page.
     for (round, name) in ["c~".to_owned(), "b".repeat(7_000)].iter().enumerate() {
         let meta =
             EncodeMeta { api_version: "policy/v1", kind: &budgets.kind, name, ..EncodeMeta::default() };
@@ -86,8 +87,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
             full_object(&meta, &[]).into_iter().map(|it| if it == b'~' { 0x80 } else { it }).collect();
         api.create_protobuf(&budgets.path(&namespace, ""), &body)?;
         let owner = world.config_map("owner").create()?;
-        // `é` sorts between the invalid byte and its replacement U+FFFD, so a corrupted continue token would skip these
-        // objects.
+        // If the collector replaced the invalid byte in the continue token with U+FFFD, the next page would start too
+        // late. It would skip the next two objects, because `é` sorts between the invalid byte and U+FFFD.
         let kept = world.object(&budgets, &format!("cé-kept-{round}")).owner(&owner).create()?;
         let garbage = world
             .object(&budgets, "cé-garbage")
@@ -106,7 +107,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
 /// collect other objects.
 pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
-    // Do not use `World::define`, which deletes the CRD after the scenario: one of its objects cannot be deleted.
+    // Do not use `World::define`, which deletes the CRD after the scenario. This CRD cannot be deleted, because the API
+    // server cannot delete the undecodable object.
     world.api().define(&gadgets, &kinds::simple_definition(&gadgets))?;
     let hostile = world.second_namespace()?;
     let neighbor = world.object(&gadgets, "neighbor").in_namespace(&hostile).create()?;
@@ -126,8 +128,8 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     let lists = cluster_wide_lists(world, &gadgets)?;
     world.all_gone(&[&grandchild])?;
     world.all_stay(&[&kept])?;
-    // The collector must not repeat the cluster-wide list. A tenant can make it take a minute to fail, during which no
-    // Gadget would be collected.
+    // The cluster-wide list of Gadgets has failed, and the collector must not repeat it. A tenant can make each such
+    // list take a minute, and no Gadget would be collected in that time.
     if lists == 0.0 || lists != cluster_wide_lists(world, &gadgets)? {
         return Err(Failure::new(format!("the whole cluster is listed again after {lists} failures")));
     }
@@ -153,7 +155,7 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// How often the API server was asked to list `resource` in all namespaces.
+/// The number of requests so far that list `resource` in all namespaces.
 fn cluster_wide_lists(
     world: &World<'_>,
     ApiResource { group, resource, .. }: &ApiResource,

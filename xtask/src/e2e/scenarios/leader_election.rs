@@ -17,8 +17,8 @@ const ELECTION: [&str; 4] = [
     "--leader-elect-renew-deadline=4s",
     "--leader-elect-retry-period=1s",
 ];
-/// The takeover deadline after a graceful shutdown. If the leader failed to release its Lease, the takeover would take
-/// at least 5 s.
+/// The takeover deadline after a graceful shutdown. It is short enough to detect a leader that does not release its
+/// Lease, because the takeover would then take at least 5 s.
 const TAKEN_OVER_AFTER_RELEASE: Duration = Duration::from_secs(4);
 /// The takeover deadline after a crash of the leader: the Lease duration plus a margin for a busy machine.
 const TAKEN_OVER_AFTER_CRASH: Duration = Duration::from_secs(10);
@@ -42,7 +42,8 @@ pub fn takes_over(world: &mut World<'_>) -> Result<(), Failure> {
     third.process().signal("STOP")?;
     wait_for_role(world, &fourth, LEADS)?;
     let fifth = start(world, ON_STANDBY)?;
-    // Pause the new leader too. If the garbage is then deleted, an instance has written without being the leader.
+    // Pause the new leader too, so that no instance may write. When the former leader resumes, it must not delete the
+    // garbage.
     fourth.process().signal("STOP")?;
     let garbage = garbage(world, "after-pause")?;
     third.process().signal("CONT")?;

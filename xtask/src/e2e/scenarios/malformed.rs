@@ -57,7 +57,8 @@ pub fn do_not_stop_collection(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Checks that garbage of every kind is deleted, and that each malformed object blocks the deletion of its owner.
+/// Checks that the collector still deletes garbage for each of `resources`. Also checks that each malformed object
+/// survives and blocks the deletion of its owner.
 fn everything_else_is_collected(
     world: &mut World<'_>,
     resources: &[ApiResource],

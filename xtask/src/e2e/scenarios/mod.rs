@@ -55,7 +55,7 @@ pub const ALL: &[Scenario] = &[
     shared("custom_resource", custom::comes_and_goes),
     shared("ttl_batch_job", ttl::batch),
     shared("ttl_cascade", ttl::cascade),
-    // kube-controller-manager deletes only batch/v1 Jobs.
+    // kube-controller-manager's TTL controller supports only batch/v1 Jobs.
     shared("ttl_volcano_job", ttl::volcano).not_for_reference(),
     shared("ttl_custom_kind", ttl::custom_kind).not_for_reference(),
     shared("manifests_are_accepted", manifests::are_accepted),
@@ -64,7 +64,7 @@ pub const ALL: &[Scenario] = &[
     shared("journal_matches_audit_log", journal::matches_the_audit_log).not_for_reference(),
     own("definition_is_deleted", custom::definition_is_deleted),
     own("broken_conversion_webhook", trouble::broken_conversion_webhook),
-    // kube-controller-manager watches only the preferred version.
+    // This scenario breaks the watch of the preferred version, and kube-controller-manager watches no other version.
     own("unconvertible_object", trouble::unconvertible_object).not_for_reference(),
     own("busy_object_during_outage", trouble::busy_object_during_outage).not_for_reference(),
     own("aggregated_api_down", trouble::aggregated_api_down),
@@ -98,8 +98,8 @@ pub const ALL: &[Scenario] = &[
     own("dry_run", dry_run::changes_nothing).not_for_reference(),
     // kube-controller-manager sometimes sends only the UID precondition.
     own("every_delete_is_conditional", safety::every_delete_is_conditional).not_for_reference(),
-    // The next four scenarios must run after `every_delete_is_conditional`. It would fail otherwise, because the audit
-    // log does not record the preconditions of requests to aggregated APIs.
+    // The next four scenarios must run after `every_delete_is_conditional`, which checks the preconditions of deletions
+    // in the audit log. The audit log does not record preconditions for requests to aggregated APIs.
     own("aggregated_object_without_uid", aggregated::object_without_uid).not_for_reference(),
     own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind).not_for_reference(),
     own("aggregated_versions_restart", aggregated::versions_restart).not_for_reference(),
@@ -109,8 +109,8 @@ pub const ALL: &[Scenario] = &[
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)
     },
-    // Runs late, because it leaves 5,000 objects behind. kube-controller-manager uses corrupted continue tokens, so it
-    // fails this scenario.
+    // Runs late, because it leaves 5,000 objects behind. kube-controller-manager fails this scenario, because it
+    // continues the list with a corrupted continue token.
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).not_for_reference(),
     // Runs last, because it leaves an object behind that the API server cannot decode or delete.
     // kube-controller-manager stops collecting that object's kind.

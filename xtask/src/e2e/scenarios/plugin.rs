@@ -12,7 +12,7 @@ use crate::failure::{Doing, Failure};
 use crate::kinds;
 use crate::process::is_installed;
 
-/// kubectl runs the plugin's commands and offers their completions.
+/// Checks that the plugin's commands and its shell completion work through kubectl.
 pub fn of_kubectl(world: &mut World<'_>) -> Result<(), Failure> {
     if !is_installed("kubectl") {
         eprintln!("SKIPPED: kubectl is not installed");

@@ -11,7 +11,7 @@ use crate::kinds;
 const RETRIES: &str = "workqueue_retries_total";
 const ATTEMPT_TO_DELETE: &str = "name=\"garbage_collector_attempt_to_delete\"";
 
-/// A namespaced owner counts only if it is in the dependent's namespace.
+/// A namespaced owner protects a dependent from deletion only if both are in the same namespace.
 pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<(), Failure> {
     let second = world.second_namespace()?;
     let owner = world.config_map("owner").in_namespace(&second).create()?;

@@ -89,8 +89,9 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: e2e-live
 subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
 ";
 
-/// R14b: on the secure port, the live page hides the objects that the tenant may not list. Their names contain
-/// "private". Each request also goes to the plain HTTP port, which hides nothing, to prove that there is data to hide.
+/// R14b: on the secure port, the live page hides the objects that the tenant may not list. In this test, the names of
+/// those objects contain "private". To prove that there is data to hide, each request also goes to the plain HTTP port,
+/// which hides nothing.
 pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     for path in world.api().create_manifests(TENANT)? {
         world.remove_at_the_end(path);
@@ -110,8 +111,8 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     let [port] = free_ports::<1>()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
-    // The tenant's object references the UID of `gone-private` under a made-up name. The journal must not reveal the
-    // real name.
+    // The tenant's object `probe` has an owner reference with the UID of `gone-private` and a made-up name. The journal
+    // must not reveal the owner's real name.
     let guessed = Object { name: "guessed".into(), ..gone[0].clone() };
     let probe = world.config_map("probe").owner(&guessed).create()?;
     world.all_gone(&[&probe])?;

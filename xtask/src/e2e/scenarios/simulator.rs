@@ -5,8 +5,8 @@ use gc_tests::conversation::{Real, differences};
 use crate::e2e::world::World;
 use crate::failure::Failure;
 
-/// Sends all recorded requests to the real API server, and compares its responses with the recorded responses.
-/// `cargo test` checks the simulator against the same recordings.
+/// Replays the requests recorded in `tests/tests/wire/` against the real API server, and compares its responses with
+/// the recorded responses. `cargo test` checks the simulator against the same recordings.
 pub fn answers_as_the_server_does(world: &mut World<'_>) -> Result<(), Failure> {
     let differences = differences(|| Real::new(world.api().client()));
     if differences.is_empty() {

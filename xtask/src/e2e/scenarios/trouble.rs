@@ -49,8 +49,8 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     world.api().undefine(&gadgets)
 }
 
-/// S10: the conversion webhook is down, so the first object of a kind breaks the watch of the preferred version. The
-/// collector must still delete and orphan objects of that kind.
+/// S10: the conversion webhook is down. The watch of the preferred version works while the kind has no objects, and
+/// fails once an object has to be converted. The collector must still delete and orphan objects of that kind.
 pub fn unconvertible_object(world: &mut World<'_>) -> Result<(), Failure> {
     let gadgets = kinds::namespaced("gc-e2e-stored.example", "v1", "gadgets", "Gadget");
     world.define(&gadgets, &simple_definition(&gadgets))?;
@@ -140,7 +140,8 @@ pub fn busy_object_during_outage(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&[&busy])
 }
 
-/// Makes the API server refuse the deletion of a ConfigMap. Returns the path of the binding that enforces this.
+/// Makes the API server refuse the deletion of a ConfigMap, with a ValidatingAdmissionPolicy. Returns the path of the
+/// policy's binding. Delete the binding to allow the deletion again.
 fn refuse_deletion(world: &mut World<'_>, object: &Object) -> Result<String, Failure> {
     const NAME: &str = "gc-e2e-refuse-deletion";
     let path = |resource: &str| format!("/apis/admissionregistration.k8s.io/v1/{resource}");

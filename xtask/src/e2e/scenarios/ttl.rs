@@ -66,7 +66,8 @@ pub fn cascade(world: &mut World<'_>) -> Result<(), Failure> {
     let held = world.object(&kinds::pod(), "held-pod").body(spec.clone()).controller(&job).held().create()?;
     let result = world.config_map("result").owner(&job).create()?;
     let unrelated = world.config_map("unrelated").create()?;
-    // Once a later Job with the same TTL has expired, the TTL controller has processed the unfinished Job.
+    // Create a second Job with the same TTL, but finished. Its deletion shows that the TTL controller has also
+    // processed `job`, which is unfinished and must stay.
     let later = finished(world, &batch, "later", Some(1), End::Success)?;
     world.all_gone(&[&later])?;
     world.catch_up(&kinds::pod(), spec)?;
