@@ -382,18 +382,16 @@ impl State {
         }
     }
 
-    /// Begins a new epoch, because the server was restored from a backup and may hold deleted objects again (S7).
-    /// Earlier evidence becomes invalid, and running attempts end with a retry. The caller must relist the restored
-    /// resources. If kube-apiserver was restored, no attempt may run until these lists are complete.
-    ///
-    /// If only an aggregated API was restored, `group` is its API group. The graph then keeps its proofs of absence for
-    /// owners in other groups: if their kind is no longer served, nothing else could prove that they are gone.
+    /// Invalidates earlier evidence after a restore from a backup, which can bring back deleted objects (S7). `group`
+    /// is the restored aggregated API group, or `None` if kube-apiserver was restored. The caller must relist the
+    /// restored resources and, for `None`, pause all attempts meanwhile.
     pub fn begin_epoch(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
         self.clock.begin_epoch();
         self.owners.begin_epoch(group.is_some());
         if group.is_none() {
             self.watches.begin_epoch();
         }
+        // The proofs for other groups stay, because a proof cannot be renewed if the owner's kind is no longer served.
         self.graph.forget_absent(group, effects);
     }
 }

@@ -9,10 +9,10 @@ use gc_core::recording::{Replay, Subject};
 
 use crate::recording::files_in;
 
-/// Repeat the decisions that `gc-daemon --record DIR` has recorded.
+/// Replay the decisions that `gc-daemon --record DIR` has recorded.
 ///
-/// Each decision is made again from the recorded events and answers, and compared with the recorded decision. No
-/// cluster is needed. To see what happened to an object, name it.
+/// Each decision is made again from the recorded events and responses, and compared with the recorded decision. No
+/// cluster is needed. To see what happened to one object, pass --uid or --name.
 #[derive(Debug, Parser)]
 #[command(name = "gc-daemon replay", bin_name = "gc-daemon replay", no_binary_name = true)]
 pub struct Args {

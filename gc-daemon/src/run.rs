@@ -35,7 +35,8 @@ use crate::threads::{self, lock};
 use crate::workers::{self, Shared};
 use crate::{cascades, discovery, similar};
 
-/// The capacity of the discovery thread's request queue; see `send_question`.
+/// The capacity of the channel from the event loop to the discovery thread. If it is full, a [`Question`] is dropped
+/// and sent again after the next discovery.
 const QUESTIONS_MAX: usize = 16;
 /// The capacity of the channel in which workers send a [`Finding`] to the event loop, for example that an object is
 /// absent.

@@ -105,8 +105,8 @@ impl Graph {
         let Some(index) = self.find_present(UidRef::new(seen.uid)) else {
             return;
         };
-        // Store the coordinate from the event, because the proof of absence applies to it. If the graph has no room,
-        // the node keeps its old coordinate.
+        // The deletion proves only that the object is absent at the event's coordinate, so store that coordinate. If
+        // the graph has no room, the node keeps its old coordinate.
         if self.store.fits(seen) {
             self.update_observed(index, seen, effects);
             self.move_to(index, seen);

@@ -537,7 +537,8 @@ impl Store {
         self.node_mut(index).version = [0; 2];
     }
 
-    /// Records that a dependent may name this virtual or absent node by other coordinates.
+    /// Records that the owner references to this virtual or absent node might not match its apiVersion, kind, namespace
+    /// or name. Callers must then check every reference.
     pub(crate) fn set_ambiguous(&mut self, index: u32) {
         self.node_mut(index).version[0] = 1;
     }

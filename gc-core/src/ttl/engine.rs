@@ -166,7 +166,7 @@ impl Entry {
     /// Counts a failure, and returns the job's next stage and retry time. If the job's due time is later than the end
     /// of the back-off, the failure count is reset and the job waits for its due time.
     fn back_off(&mut self, now_ms: i64, (first_ms, max_ms): (i64, i64)) -> (Stage, i64) {
-        let at_ms = now_ms.saturating_add(doubled(first_ms, self.consecutive_errors, max_ms));
+        let at_ms = now_ms.saturating_add(exponential_back_off_ms(first_ms, self.consecutive_errors, max_ms));
         self.consecutive_errors = self.consecutive_errors.saturating_add(1);
         match self.due_ms.map(NonZero::get) {
             Some(due_ms) if at_ms < due_ms => {
@@ -438,7 +438,7 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
         Outcome::Gone(Gone::NotFound) if NOT_FOUND_MAX <= job.consecutive_404s => None,
         Outcome::NotWaiting(_) if !job.was_observed => None,
         Outcome::Deleted { .. } | Outcome::Gone(Gone::NotFound) => {
-            let wait_ms = doubled(CONFIRM_FIRST_MS, job.unconfirmed, REFUSED_MAX_MS);
+            let wait_ms = exponential_back_off_ms(CONFIRM_FIRST_MS, job.unconfirmed, REFUSED_MAX_MS);
             job.unconfirmed = job.unconfirmed.saturating_add(1);
             job.consecutive_errors = 0;
             Some((Stage::Confirming, now_ms.saturating_add(wait_ms)))
@@ -466,8 +466,7 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
     }
 }
 
-/// Exponential back-off: `first_ms`, doubled `tries` times and capped at `max_ms`.
-fn doubled(first_ms: i64, tries: u8, max_ms: i64) -> i64 {
+fn exponential_back_off_ms(first_ms: i64, tries: u8, max_ms: i64) -> i64 {
     first_ms.saturating_mul(1 << tries.min(16)).min(max_ms)
 }
 

@@ -523,8 +523,9 @@ impl Monitors {
         }
     }
 
-    /// Starts a watch. An existing reader is replaced if the resource has changed, if the watch is marked
-    /// `needs_new_reader`, or if `is_restart` is set.
+    /// Starts a watch for `resource`, unless an up-to-date reader is already running. Set `is_restart` if the server
+    /// may have been restored from a backup (S7). The reader is then always replaced, and its last resourceVersion is
+    /// discarded.
     fn start(&mut self, resource: ApiResource, is_restart: bool, notices: &mut Vec<Notice>) {
         let (mut version, mut restores, mut last_decrease_at) = (0, 0, Duration::ZERO);
         let mut is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);

@@ -118,8 +118,9 @@ fn f2_owners_with_many_dependents_take_turns() {
     others_are_collected(&world);
 }
 
-/// A tenant's owner reference contains the UID of an object in another namespace. The daemon sees this reference before
-/// it lists the object. The object must not be queued behind the tenant's items, which take half a minute.
+/// A tenant's object refers to 1,500 nonexistent owners, and to the UID of a Secret in another namespace. The daemon
+/// sees these references before it lists the Secret. The Secret must not be queued behind the checks of those owners,
+/// which take half a minute.
 #[test]
 fn f2_named_uid_does_not_delay_its_object() {
     let objects = "cm/first @tenant\nsecret/garbage @others owners=[cm/nobody#gone]";

@@ -18,8 +18,8 @@ use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::{Replica, Rig};
 
-/// How many `things` CRDs `prepare` creates. A cluster with several large operators has about as many. With this many
-/// CRDs, a kube-apiserver that has just started needs seconds to serve them all.
+/// The number of CRDs that `prepare` creates for the test resource `things`, one per API group. A cluster with several
+/// large operators has about as many CRDs. A kube-apiserver that has just started needs seconds to serve them all.
 pub const DEFINITIONS: usize = 300;
 /// The namespace in which the checks create most of their objects.
 pub const NAMESPACE: &str = "assumptions";

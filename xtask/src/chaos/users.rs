@@ -20,8 +20,9 @@ const USERS: usize = 4;
 /// How long a user retries a failed request. This is longer than any fault, including the restart of the servers.
 const RETRY_TIME_MAX: Duration = Duration::from_secs(180);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// Users delete a family only after they have created this many other families. By then, the collector has usually seen
-/// the family. The delay also makes the collector work on several families at once.
+/// Users delete a family (a group of objects connected by owner references) only after they have created this many
+/// other families. By then, the collector has usually seen the family. The delay also makes the collector work on
+/// several families at once.
 const DELETE_LAG: usize = 2 * USERS;
 
 /// The UID of an owner that never existed.

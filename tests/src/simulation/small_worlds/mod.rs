@@ -96,7 +96,8 @@ pub struct Bound {
     pub deletions_max: u8,
     /// Whether one object may have a finalizer of another controller.
     pub holds: bool,
-    /// Whether the objects are custom resources, which get JSON patches.
+    /// Whether the objects are custom resources. If so, the collector sends JSON patches instead of strategic merge
+    /// patches.
     pub custom: bool,
     /// How virtual time advances between steps.
     pub time: Time,
