@@ -11,8 +11,9 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Adds to the inventory the pods that use a terminating claim, and the claim that is bound to a terminating volume.
-/// Checks only `targets` and their blockers. Returns whether it found any such pod or claim.
+/// Finds the pods that use a terminating claim and the claim that is bound to a terminating volume, and adds them to
+/// the inventory. Checks only `targets` and the objects that block their deletion. Returns whether it found any such
+/// pod or claim.
 pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     let mut claims: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
     let mut volumes = Vec::new();

@@ -585,8 +585,8 @@ impl DeleteAttempt {
             && !self.is_before_release
             && let Some(indexes) = decision.dangling_after_slow_reads(state.now())
         {
-            // Check for a held cascade first (R5). Once the dangling references are removed, nothing shows that the
-            // item belongs to the cascades of those owners.
+            // Check for a held cascade before removing the references to absent owners (R5). Only these references link
+            // the item to those owners' cascades, so a later attempt would miss the hold.
             if let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
             {
                 return Step::Done(held);

@@ -43,7 +43,7 @@ pub enum Command {
     Assumptions(Assumptions),
     /// Measure gc-daemon and the garbage collector of kube-controller-manager on the same real API server
     Bench(Bench),
-    /// Measure kubectl gc why on a real API server with 200 kinds, with and without gc-daemon
+    /// Measure `kubectl gc why` on a real API server with 200 kinds, with and without gc-daemon
     BenchWhy(BenchWhy),
     /// Send damaged input to every parser of external data
     Fuzz(Fuzz),

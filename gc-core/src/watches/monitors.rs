@@ -523,9 +523,9 @@ impl Monitors {
         }
     }
 
-    /// Starts a watch for `resource`, unless an up-to-date reader is already running. Set `is_restart` if the server
-    /// may have been restored from a backup (S7). The reader is then always replaced, and its last resourceVersion is
-    /// discarded.
+    /// Starts a reader for `resource`. Keeps the current reader if the resource is unchanged and `needs_new_reader` is
+    /// false. Set `is_restart` if the server may have been restored from a backup (S7): this always replaces the reader
+    /// and discards its last resourceVersion.
     fn start(&mut self, resource: ApiResource, is_restart: bool, notices: &mut Vec<Notice>) {
         let (mut version, mut restores, mut last_decrease_at) = (0, 0, Duration::ZERO);
         let mut is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);
@@ -533,8 +533,8 @@ impl Monitors {
             Some(monitor) if monitor.resource == resource && !monitor.needs_new_reader && !is_restart => {
                 return;
             }
-            // The new reader keeps the source ID, even if the preferred version has changed (G5b). So the graph removes
-            // the objects that are missing from the new reader's first list.
+            // Reuse the source ID, even if the preferred version has changed (G5b). The graph tracks objects by source
+            // ID, so the new reader's first list removes the old reader's objects that no longer exist.
             Some(monitor) => {
                 version = if is_restart { 0 } else { monitor.version };
                 (restores, last_decrease_at) = (monitor.restores, monitor.last_decrease_at);

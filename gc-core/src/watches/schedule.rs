@@ -108,7 +108,8 @@ impl Schedule {
         if result == DiscoveryResult::Partial { after_change.min(after_failure) } else { after_change }
     }
 
-    /// Whether the last discovery was complete, and the repeated discoveries after a change are over.
+    /// Whether the last discovery was complete, and no extra discoveries are pending for a recent CRD or APIService
+    /// change.
     pub fn is_quiet(&self) -> bool {
         self.failures == 0 && self.since_change == AFTER_CHANGE.len()
     }

@@ -661,8 +661,9 @@ fn kubernetes_131307_orphaning_seen_during_the_read_counts() {
     "#]]);
 }
 
-/// The dependent must not be deleted if its owner's Orphan deletion is observed after the decision: during the reread
-/// after a conflict, or while the references are made non-blocking.
+/// The attempt has decided to delete the dependent when a watch reports that the owner was deleted with the Orphan
+/// policy. The dependent must stay. The event arrives while the attempt rereads the dependent after a conflict (first
+/// case), or while it sets `blockOwnerDeletion: false` to break a possible cycle (second case).
 #[test]
 fn kubernetes_131307_orphaning_seen_after_the_decision_counts() {
     check(expect![[r#"

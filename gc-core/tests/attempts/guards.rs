@@ -393,9 +393,9 @@ fn s7_proofs_expire_while_waiting_for_responses() {
     .assert_eq(&transcript_at(2_501, "after #2 live cm/g @ns uid=g"));
 }
 
-/// The deletion of the first owner was observed three seconds ago. While the second owner is read, a restore brings the
-/// first one back. If that read takes more than two seconds, the first proof exceeds its limit of five seconds and must
-/// not be used.
+/// A watch reported the deletion of owner `g` three seconds ago, which proves its absence for five seconds. While the
+/// attempt reads owner `h`, a restore brings `g` back. If that read takes more than two seconds, the proof expires and
+/// the attempt must read `g`.
 #[test]
 fn s7_proof_from_the_graph_expires_during_reads() {
     let transcript_at = |read_delay_ms: u64| {
