@@ -45,6 +45,21 @@ fn x2_preview_of_an_orphaning_deletion() {
     "#]]);
 }
 
+/// Orphaning also removes the reference to the absent owner, so nothing makes `child` garbage afterwards.
+#[test]
+fn x2_o1_orphan_with_an_absent_owner_stays() {
+    check(&expect![[r#"
+        cm/owner @shop
+        cm/child @shop owners=[cm/owner, cm/nobody#gone]
+        $ preview delete configmap owner --cascade=orphan
+        > DELETED      COUNT   OBJECTS
+        > configmaps   1       configmap/owner
+        >
+        > These objects stay, and lose an owner reference: configmap/child
+        > exit status 0
+    "#]]);
+}
+
 #[test]
 fn x2_preview_of_a_namespace_with_its_controller() {
     check(&expect![[r#"
@@ -160,9 +175,7 @@ fn x2_preview_with_an_unreadable_owner() {
         > DELETED      COUNT   OBJECTS
         > configmaps   1       configmap/owner
         >
-        > These objects stay, and lose an owner reference: configmap/kept
-        >
-        > These objects may be deleted with their dependents, because an owner cannot be looked up: configmap/child
+        > These objects stay, and lose an owner reference: configmap/child, configmap/kept
         >
         > Not included, because you may not list them: widgets.example.com
         > exit status 0

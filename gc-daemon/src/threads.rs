@@ -22,6 +22,8 @@ const RAISE_THE_LIMIT: &str =
 ///
 /// A one-line message if the thread cannot be started.
 pub fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, String> {
+    // Without the box, the standard library would keep several copies of the closure on the new thread's stack.
+    let body: Box<dyn FnOnce() + Send> = Box::new(body);
     let thread = Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(body);
     thread.map_err(|error| cannot_start(name, &error))
 }

@@ -130,8 +130,22 @@ impl<'a> Cascade<'a> {
     /// The item's owners, except those deleted with the Orphan policy. Orphaning removes a reference by UID, even if
     /// the reference cannot be resolved.
     fn remaining_owners(&self, item: Node<'a>) -> impl Iterator<Item = (OwnerReference, OwnerState<'a>)> {
-        let is_orphaned = |it: &OwnerReference| self.stages.get(&Uid::new(&it.uid)) == Some(&Stage::Orphaned);
-        item.owner_states().filter(move |(reference, _)| !is_orphaned(reference))
+        let is_orphan = item.owners().any(|owner| self.orphans(owner, item));
+        item.owner_states().filter(move |(reference, state)| {
+            let uid = Uid::new(&reference.uid);
+            // The same patch removes the references that were dangling before the deletion (O1).
+            let was_dangling = || {
+                !self.stages.contains_key(&uid)
+                    && self.class(item, reference, *state) == Some(Class::Dangling)
+            };
+            !(is_orphan && (self.node(&uid).is_some_and(|owner| self.orphans(owner, item)) || was_dangling()))
+        })
+    }
+
+    /// Whether `owner` is deleted with the Orphan policy, and `dependent` is in a namespace where that applies.
+    fn orphans(&self, owner: Node<'_>, dependent: Node<'_>) -> bool {
+        self.stages.get(&owner.uid()) == Some(&Stage::Orphaned)
+            && ["", dependent.namespace()].contains(&owner.namespace())
     }
 
     fn delete(&mut self, uid: &Uid, policy: Propagation) {
@@ -157,8 +171,10 @@ impl<'a> Cascade<'a> {
 
     fn remove(&mut self, node: Node<'a>, stage: Stage) {
         self.stages.insert(node.uid(), stage);
-        if stage == Stage::Orphaned {
-            node.dependents().for_each(|dependent| self.release(dependent.uid()));
+        for dependent in node.dependents() {
+            if self.orphans(node, dependent) {
+                self.release(dependent.uid());
+            }
         }
         self.to_do.extend(node.dependents().map(|it| Action::Check(it.uid())));
         // An owner that was already in foreground deletion may be unblocked now. Let `finish_waiting` check it.
