@@ -147,7 +147,10 @@ fn reflect_with(options: ReflectorOptions, script: Vec<Reply>) -> String {
         ControlFlow::Continue(())
     });
     if fields.is_some() {
-        let is_json = |request: &Seen| request.header("accept") == "application/json";
+        // The fallback to lists by namespace needs only the metadata of namespaces, and of `kube-system`.
+        let is_fallback = |line: &str| line.contains("/namespaces?") || line.contains("/kube-system/");
+        let is_json =
+            |request: &Seen| is_fallback(&request.line) || request.header("accept") == "application/json";
         assert!(server.seen().iter().all(is_json), "only full objects have fields");
     }
     format!("{}\n", log.trim_start_matches(['\n', ';', ' ']))
@@ -721,6 +724,26 @@ fn s11_one_slow_failure_suffices_if_the_cache_fails() {
         GET /api/v1/namespaces/victim/pods?limit=5000; listed a; listed {"victim"}; list started
     "#]]
     .assert_eq(&reflect(script));
+}
+
+/// A list of complete objects begins with 200, takes long, and then breaks off. Here, an invalid chunk ends it.
+#[test]
+fn s11_slow_truncated_list_leads_to_lists_by_namespace() {
+    let Reply::Close(begun) = cut("application/json", br#"{"kind":"PodList","items":["#) else {
+        unreachable!()
+    };
+    let mut script = vec![Reply::Late(Duration::from_secs(2), [begun, b"x\r\n".to_vec()].concat())];
+    script.extend(unreadable_object(0, &["victim"]));
+    script.push(json(200, "", r#"{"kind":"PodList","metadata":{"resourceVersion":"1"},"items":[]}"#));
+    let options = ReflectorOptions { fields: Some(phase()), ..quick() };
+    expect![[r#"
+        list started
+        >?limit=2
+        failed: GET /api/v1/pods: protocol: chunk length cannot be read as a number
+        GET /api/v1/namespaces/kube-system/pods?limit=5000
+        GET /api/v1/namespaces?limit=5000; list started
+        GET /api/v1/namespaces/victim/pods?limit=500; listed {"victim"}; list started
+    "#]].assert_eq(&reflect_with(options, script));
 }
 
 #[test]

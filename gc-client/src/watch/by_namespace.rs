@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 
 use super::list_watch::{RETRY_AFTER_MAX, Sink};
+use super::slow_namespaces::SLOW_AFTER;
 use super::{LIST_WITHIN, Reflector};
 use crate::api::ACCEPT_METADATA_LIST;
 use crate::list::{is_cache_behind, is_cache_initializing};
@@ -20,8 +21,7 @@ use crate::{ApiResource, Error, WatchEvent};
 /// namespaces.
 const LIST_INTERVAL: Duration = Duration::from_millis(10);
 /// The minimum pause between two rounds (passes over all namespaces) while some namespace keeps failing. The normal
-/// back-off would be too long, because owners in foreground deletion wait for the next round. This is also the duration
-/// from which a failed cluster-wide list counts as slow.
+/// back-off would be too long, because owners in foreground deletion wait for the next round.
 const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
 /// A cluster-wide list can take a minute to fail, and no namespace is listed meanwhile. So while some namespace keeps
 /// failing, the reflector delays the retry by the duration of the failed list times a factor. The factor begins at 2,
@@ -49,14 +49,8 @@ impl Reflector {
         sink: Sink<'_>,
     ) -> ControlFlow<()> {
         let list_time = std::mem::take(&mut self.list_time);
-        let is_slow = PAUSE_LIMIT_MIN <= list_time;
-        if !self.resource.namespaced || !may_be_unreadable_object(error) {
-            return ControlFlow::Continue(());
-        }
-        // Normally the fallback begins only after several failures. One slow failure is enough if the server's watch
-        // cache cannot list the resource either.
-        let is_confirmed = || self.watch_cache_error().is_some_and(|it| may_be_unreadable_object(&it));
-        if !(self.list_watch.keeps_failing() || is_slow && is_confirmed()) {
+        let is_slow = SLOW_AFTER <= list_time;
+        if !self.needs_fallback(error, is_slow) {
             return ControlFlow::Continue(());
         }
         let mut retry_at = Instant::now();
@@ -83,6 +77,21 @@ impl Reflector {
         ControlFlow::Continue(())
     }
 
+    /// Whether to list by namespace after `error`. `is_slow` says whether the failed list took [`SLOW_AFTER`].
+    fn needs_fallback(&self, error: &Error, is_slow: bool) -> bool {
+        if !self.resource.namespaced {
+            return false;
+        }
+        if let Error::Transport { .. } = error {
+            // A complete object can take the server minutes to encode. The server has sent its 200 by then, so it closes
+            // the connection instead of answering 504.
+            return is_slow && self.options.fields.is_some();
+        }
+        // One slow failure is enough if the server's watch cache cannot list the resource either.
+        let is_confirmed = || self.watch_cache_error().is_some_and(|it| may_be_unreadable_object(&it));
+        may_be_unreadable_object(error) && (self.list_watch.keeps_failing() || is_slow && is_confirmed())
+    }
+
     /// Whether to retry the cluster-wide list after a round that could not list every namespace. If the server's watch
     /// cache has not loaded the resource, the list would fail again. In that case, this passes the cache's error to
     /// `sink` and returns false.
@@ -97,7 +106,7 @@ impl Reflector {
     /// request has `resourceVersion=0` and no `limit`, so the server answers at once instead of reading from etcd.
     fn watch_cache_error(&self) -> Option<Error> {
         let path = format!("{}?resourceVersion=0", self.resource.path(TRUSTED_NAMESPACE, ""));
-        self.client.open(&path, ACCEPT_METADATA_LIST, PAUSE_LIMIT_MIN).err().filter(is_cache_initializing)
+        self.client.open(&path, ACCEPT_METADATA_LIST, SLOW_AFTER).err().filter(is_cache_initializing)
     }
 
     /// Lists each namespace once. Returns `None` if the resource cannot be listed even in `TRUSTED_NAMESPACE`.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 /// A list that takes at least this long counts as slow. This is also the normal timeout of a list.
-const SLOW_AFTER: Duration = Duration::from_secs(2);
+pub(super) const SLOW_AFTER: Duration = Duration::from_secs(2);
 /// The timeout for a namespace that has been slow repeatedly, for example because it has very many objects.
 const LONG_TIMEOUT: Duration = Duration::from_secs(15);
 /// The back-off after the second slow list in a row. It doubles with each further one. The first slow list has no
