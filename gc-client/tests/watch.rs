@@ -743,7 +743,8 @@ fn s11_slow_truncated_list_leads_to_lists_by_namespace() {
         GET /api/v1/namespaces/kube-system/pods?limit=5000
         GET /api/v1/namespaces?limit=5000; list started
         GET /api/v1/namespaces/victim/pods?limit=500; listed {"victim"}; list started
-    "#]].assert_eq(&reflect_with(options, script));
+    "#]]
+    .assert_eq(&reflect_with(options, script));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use expect_test::expect;
 use gc_core::api::MetaRef;
 use gc_core::explain::Inventory;
-use gc_core::{FOREGROUND_FINALIZER, Kinds, Outcome, Propagation, Why};
+use gc_core::{CascadeLimit, FOREGROUND_FINALIZER, Kinds, Options, Outcome, Propagation, Why};
 use gc_graph::{Effect, Node, OwnerReferenceRef, Uid};
 use proptest::prelude::*;
 
@@ -173,6 +173,38 @@ fn r5_a_resource_can_have_a_lower_limit() {
         held
         > Node.v1 owner (o): CascadeSize { objects: 2, by_resource: {"namespaces": 1, "nodes": 1} }; 1 in total
     "#]]);
+}
+
+/// The cascade is allowed with two objects, and then grows. The first count covers only two deletions.
+#[test]
+fn r5_allowed_cascade_is_counted_again_after_its_deletions() {
+    check_with_cascade_limits(expect![[r#"
+        graph cm/owner @ns uid=o
+        both cm/1 @ns uid=1 owners=[cm/owner#o]
+        both cm/2 @ns uid=2 owners=[cm/owner#o]
+        gone cm/owner @ns uid=o
+        attempt 1
+        > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+        both cm/3 @ns uid=3 owners=[cm/owner#o]
+        both cm/4 @ns uid=4 owners=[cm/owner#o]
+        attempt 2
+        > delete ns/2 2 v1 Background -> ok; = deleted (Background)
+        attempt 3
+        > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+    "#]]);
+}
+
+/// The limit is half of all objects. Owners that are only known from references do not count as objects.
+#[test]
+fn r5_limit_can_be_a_share_of_all_objects() {
+    let cascade = "both cm/1 @ns uid=1 owners=[cm/owner#o]\nboth cm/2 @ns uid=2 owners=[cm/owner#o]\nboth cm/a @ns uid=a";
+    let is_deleted = |more: &str| {
+        let cascade_limits = vec![CascadeLimit { resource: None, objects: 1, percent: 50 }];
+        let mut world =
+            World::build(&format!("{cascade}{more}"), Options { cascade_limits, ..Options::default() });
+        matches!(world.attempt("1"), Outcome::Forget(Why::Deleted(_)))
+    };
+    assert_eq!(["", "\nboth cm/b @ns uid=b"].map(is_deleted), [false, true]);
 }
 
 #[test]

@@ -648,6 +648,19 @@ fn d3_owner_is_confirmed_after_all_other_reads() {
     assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
 }
 
+/// The graph has not seen that twelve owners are in foreground deletion. Confirming them one by one would use up
+/// the attempt's ten decisions.
+#[test]
+fn d8_failed_confirmation_distrusts_the_following_owners() {
+    let stale: String = (0..12).map(|i| format!("graph cm/s{i} @ns uid=s{i}\nlive cm/s{i} @ns uid=s{i} finalizers=[foregroundDeletion] deleting\n")).collect();
+    let references: String = (0..12).map(|i| format!("cm/s{i}#s{i} ")).collect();
+    let mut world = World::new(&format!(
+        "{stale}both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
+         both cm/d @ns uid=d owners=[{references}cm/o#o!]"
+    ));
+    assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
+}
+
 /// The limit of 500 references also applies to the patches of a `DeleteAttempt`.
 #[test]
 fn f2_d8_object_with_many_owners_gets_json_patch() {

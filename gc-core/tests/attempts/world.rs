@@ -285,7 +285,7 @@ impl World {
         World::build(text, Options { cascade_limits: limits.into(), ..Options::default() })
     }
 
-    fn build(text: &str, options: Options) -> World {
+    pub fn build(text: &str, options: Options) -> World {
         let mut world = World {
             state: State::new(options),
             now: Duration::from_secs(100),

@@ -54,7 +54,7 @@
 //! `bounds.rs` has the expected counts of worlds, states and steps. These commands fail if a count changes:
 //!
 //! - `cargo test` tries 24,942 states.
-//! - `cargo xtask simulate --small-worlds` tries 1,717,278 more, in less than a minute.
+//! - `cargo xtask simulate --small-worlds` tries 1,716,886 more, in less than a minute.
 //! - `cargo xtask simulate --small-worlds all` tries 73,730,488 more and takes about a quarter of an hour.
 //!
 //! The real graph, the real attempts and the simulated API server compute what each component does in a given state.
