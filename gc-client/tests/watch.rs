@@ -672,7 +672,21 @@ fn s11_slow_failure_is_not_repeated_each_round() {
 
 fn cache_cannot_list() -> Reply {
     let message = "storage is (re)initializing: failed to list";
-    json(429, "", &format!(r#"{{"kind":"Status","apiVersion":"v1","code":429,"message":"{message}"}}"#))
+    let body = format!(r#"{{"kind":"Status","apiVersion":"v1","code":429,"message":"{message}"}}"#);
+    json(429, "Retry-After: 30\r\n", &body)
+}
+
+#[test]
+fn s11_rounds_ignore_the_watch_caches_retry_after() {
+    let failure = || status(500, "InternalError");
+    let mut script = vec![failure(), failure(), cache_cannot_list()];
+    script.extend(unreadable_object(0, &["tenant"]));
+    script.extend([failure(), list(&[], "1", ""), cache_cannot_list()]);
+    script.extend(unreadable_object(0, &["second-round"]));
+    let start = Instant::now();
+    let transcript = reflect(script);
+    assert_eq!(transcript.matches("GET /api/v1/namespaces?").count(), 2, "{transcript}");
+    assert!(start.elapsed() < Duration::from_secs(20));
 }
 
 /// While a namespace keeps failing, the reflector must not retry the cluster-wide list until the server's watch cache

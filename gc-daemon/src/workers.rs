@@ -542,13 +542,11 @@ impl<'s> ReadBudget<'s> {
     /// Takes a slot in `long_attempts`. If other namespaces occupy all of those slots, takes one in `brief_attempts`.
     fn take_slot(&mut self, shared: &'s Shared, flow: u64) -> Result<(), Duration> {
         let now = shared.now();
-        let slots = if shared.brief_attempts.is_running(flow) {
-            &shared.brief_attempts
-        } else {
-            &shared.long_attempts
-        };
-        self.slot = Some(match slots.begin(flow, now) {
-            Err(delay) if !slots.is_running(flow) => {
+        // A namespace that has a brief slot gets no second slot.
+        let is_brief = shared.brief_attempts.is_running(flow);
+        let long = if is_brief { Err(Duration::MAX) } else { shared.long_attempts.begin(flow, now) };
+        self.slot = Some(match long {
+            Err(delay) if is_brief || !shared.long_attempts.is_running(flow) => {
                 self.deadline = Some(now + BRIEF_TIME_MAX);
                 shared.brief_attempts.begin(flow, now).map_err(|brief| brief.min(delay))?
             }

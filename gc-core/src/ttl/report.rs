@@ -21,7 +21,7 @@ pub struct Report {
     pub message: String,
 }
 
-/// Why a [`Report`] is sent. All reasons result in Kubernetes Events of type Warning.
+/// Why a [`Report`] is sent. Each report is logged, and most also become Kubernetes Events of type Warning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
     /// The TTL is negative or not a whole number of seconds, or a field cannot be read. The object is not deleted.

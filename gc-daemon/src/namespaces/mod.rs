@@ -103,7 +103,7 @@ impl NamespaceController {
     /// Handles an event of the namespace watch. During a relist, `unlisted` contains the known terminating namespaces
     /// that the list has not returned yet.
     fn observe(&self, event: &WatchEvent<MetaRef<'_>>, unlisted: &mut HashSet<Uid>) {
-        let was_listed = lock(&self.status).update(event);
+        lock(&self.status).update(event);
         match event {
             WatchEvent::ListStarted => *unlisted = lock(&self.terminations).keys().cloned().collect(),
             // Namespaces that are missing from the list have been deleted, and the watch missed the event. Remove their
@@ -123,7 +123,7 @@ impl NamespaceController {
                 }
             }
             WatchEvent::Deleted(meta) => _ = lock(&self.terminations).remove(&Uid::new(meta.uid)),
-            WatchEvent::Failed(error) if !was_listed => {
+            WatchEvent::Failed(error) if !self.is_watched() => {
                 warn!("namespaces cannot be listed; will retry: {error}");
             }
             WatchEvent::Failed(error) => {

@@ -205,7 +205,7 @@ impl TtlController {
                 }
             }
             WatchEvent::NamespacesListed(namespaces) => state.engine.end_list_by_namespace(namespaces),
-            WatchEvent::Failed(error) if !was_listed => {
+            WatchEvent::Failed(error) if !state.status.works() => {
                 warn!("{}: {name} cannot be listed; will retry: {error}", self.name);
             }
             WatchEvent::Failed(error) => {

@@ -67,13 +67,13 @@ pub const MORE_BOUNDS: [(Bound, Counts); 16] = [
 
 /// The additional bounds that `cargo xtask simulate --small-worlds all` searches.
 pub const LARGE_BOUNDS: [(Bound, Counts); 9] = [
-    (held(bound(2, 2, 2)), counts(113, 20_608_133, 68_445_469, 10_050)),
-    (reading(held(bound(2, 2, 2))), counts(113, 20_100_900, 67_108_232, 8_538)),
+    (held(bound(2, 2, 2)), counts(113, 20_606_041, 68_439_897, 10_050)),
+    (reading(held(bound(2, 2, 2))), counts(113, 20_098_808, 67_102_660, 8_538)),
     (reading(held(bound(3, 2, 1))), counts(212, 1_432_689, 4_449_055, 3_920)),
     (reading(custom(held(bound(3, 2, 1)))), counts(212, 10_537_466, 33_281_771, 4_183)),
-    (reading(bound(3, 2, 2)), counts(58, 10_500_127, 36_210_177, 5_404)),
+    (reading(bound(3, 2, 2)), counts(58, 10_497_315, 36_201_589, 5_404)),
     (reading(bound(3, 3, 1)), counts(374, 6_872_295, 22_081_950, 6_341)),
     (reading(relisted(held(bound(2, 2, 1)))), counts(113, 406_766, 1_368_073, 2_951)),
-    (reading(relisted(bound(2, 2, 2))), counts(40, 2_991_864, 10_686_398, 5_454)),
+    (reading(relisted(bound(2, 2, 2))), counts(40, 2_991_344, 10_684_766, 5_454)),
     (reading(relisted(bound(3, 2, 1))), counts(58, 280_248, 1_068_207, 1_546)),
 ];

@@ -55,7 +55,7 @@
 //!
 //! - `cargo test` tries 24,942 states.
 //! - `cargo xtask simulate --small-worlds` tries 1,716,886 more, in less than a minute.
-//! - `cargo xtask simulate --small-worlds all` tries 73,730,488 more and takes about a quarter of an hour.
+//! - `cargo xtask simulate --small-worlds all` tries 73,722,972 more and takes about a quarter of an hour.
 //!
 //! The real graph, the real attempts and the simulated API server compute what each component does in a given state.
 //! Each result is computed once and cached, and the search combines the results.
