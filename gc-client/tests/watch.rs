@@ -628,7 +628,7 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
         GET /api/v1/namespaces/kube-system/pods?limit=5000
         GET /api/v1/namespaces/victim/pods?limit=5000; listed b; listed {"deleted", "victim"}
         GET /api/v1/namespaces/kube-system/pods?resourceVersion=0; list started
-        >?limit=2
+        >?limit=2&timeout=10s
         failed: the server answered 500: cannot decode rpc error: x
         GET /api/v1/namespaces/kube-system/pods?limit=5000
         GET /api/v1/namespaces?limit=5000; list started
@@ -717,7 +717,7 @@ fn s11_broken_watch_cache_prevents_cluster_wide_lists() {
         GET /api/v1/namespaces/tenant/pods?limit=5000
         GET /api/v1/namespaces/kube-system/pods?limit=5000; listed {}
         GET /api/v1/namespaces/kube-system/pods?resourceVersion=0; list started
-        >?limit=2; listed a; list done at 2
+        >?limit=2&timeout=10s; listed a; list done at 2
     "#]]
     .assert_eq(&reflect(script));
 }

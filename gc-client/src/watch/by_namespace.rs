@@ -65,6 +65,9 @@ impl Reflector {
         while let Some(Round { pause, is_complete }) = self.list_round(stop, sink)? {
             let pause = pause.max(pause_min.min(RETRY_AFTER_MAX));
             if is_complete || retry_at <= Instant::now() + pause && self.may_list_cluster(sink)? {
+                if !is_complete {
+                    self.list_watch.shorten_timeout();
+                }
                 if retry_after.is_none() {
                     self.list_watch.shorten_wait(pause);
                 }

@@ -53,10 +53,9 @@ const UNOPENED_WATCHES_MAX: u32 = 3;
 /// resourceVersion would hit that event again.
 const SHORT_WATCHES_MAX: u32 = 3;
 
-/// The server-side timeout for each page of a relist, if the server has just refused the watch because its watch cache
-/// is not loaded. The cause can be a tenant's objects that are slow to read. With the default timeout, the relist would
-/// then delay the fallback to per-namespace lists by a minute (S11).
-const UNCACHED_PAGE_TIMEOUT: &str = "&timeout=10s";
+/// The server-side timeout for each page of a list that a tenant's slow objects may delay. With the default timeout,
+/// such a list would hold up the per-namespace lists for a minute (S11).
+const SHORT_TIMEOUT: &str = "&timeout=10s";
 
 /// Receives the events. `Break` ends the reflector.
 pub type Sink<'s> = &'s mut dyn FnMut(WatchEvent<MetaRef<'_>>) -> ControlFlow<()>;
@@ -166,9 +165,9 @@ pub struct ListWatch {
     wait: Option<Duration>,
     /// Whether the last request got no answer at all.
     is_unanswered: bool,
-    /// Whether the most recent error said that the server's watch cache has not loaded the resource. Opening a watch
-    /// resets this flag.
-    is_cache_initializing: bool,
+    /// Whether lists have [`SHORT_TIMEOUT`]. It is set if the server's watch cache has not loaded the resource, or by
+    /// [`ListWatch::shorten_timeout`]. Any other failure, or an open watch, resets it.
+    has_short_timeout: bool,
 }
 
 impl ListWatch {
@@ -192,7 +191,7 @@ impl ListWatch {
             short_watches: 0,
             wait: None,
             is_unanswered: false,
-            is_cache_initializing: false,
+            has_short_timeout: false,
         }
     }
 
@@ -214,7 +213,7 @@ impl ListWatch {
                     sink(WatchEvent::ListStarted)?;
                 }
                 let limit = if list.is_unpaged { 0 } else { self.options.page_size };
-                let timeout = if self.is_cache_initializing { UNCACHED_PAGE_TIMEOUT } else { "" };
+                let timeout = if self.has_short_timeout { SHORT_TIMEOUT } else { "" };
                 page_path(&self.root, limit, &list.continue_token) + timeout
             }
             Phase::ProbeList(_) => page_path(&self.root, 1, ""),
@@ -317,7 +316,7 @@ impl ListWatch {
     pub fn opened(&mut self, sink: Sink<'_>) -> ControlFlow<()> {
         self.watch = Some(OpenWatch::default());
         self.unopened_watches = 0;
-        self.is_cache_initializing = false;
+        self.has_short_timeout = false;
         sink(WatchEvent::Watching)
     }
 
@@ -411,7 +410,7 @@ impl ListWatch {
         if self.phase == Phase::Watch && self.watch.is_none() && !is_overloaded {
             self.unopened_watches = self.unopened_watches.saturating_add(1);
         }
-        self.is_cache_initializing = is_cache_initializing(error);
+        self.has_short_timeout = is_cache_initializing(error);
         let is_unanswered = matches!(error, Error::Transport { .. });
         if std::mem::replace(&mut self.is_unanswered, is_unanswered) && !is_unanswered {
             // The server is reachable again. Reset the back-off, because a starting server rejects requests only for a
@@ -491,6 +490,11 @@ impl ListWatch {
     /// Limits the back-off before the next request.
     pub(super) fn shorten_wait(&mut self, max: Duration) {
         self.wait = self.wait.map(|wait| wait.min(max));
+    }
+
+    /// Makes the next list fail early if it is slow.
+    pub(super) fn shorten_timeout(&mut self) {
+        self.has_short_timeout = true;
     }
 
     pub(super) fn start_list(&mut self) {
