@@ -95,6 +95,9 @@ impl Model {
             Change::EndList(source) => self.end_list(*source, &mut effects),
             Change::Unserve(source) => self.unserve(*source, &mut effects),
             Change::ForgetAbsent => {
+                for observed in self.nodes.values_mut().filter_map(|node| node.observed.as_mut()) {
+                    observed.object.resource_version = "0".into();
+                }
                 for (uid, coordinate) in std::mem::take(&mut self.absent) {
                     self.nodes.insert(uid, ModelNode { coordinate, observed: None });
                 }
