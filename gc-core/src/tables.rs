@@ -4,7 +4,7 @@ use std::hash::Hash;
 
 use hashbrown::HashMap;
 
-/// Shrinks a table, but leaves room for 25% more entries, so that rehashing is rare. Call this after each change,
+/// Shrinks a table, but keeps 25% spare capacity, so that rehashing is rare. Call this after each change,
 /// because removed entries leave tombstones. If a table is more than half full, the tombstones would make it double in
 /// size, even with a constant number of entries.
 pub(crate) fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {

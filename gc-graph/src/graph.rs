@@ -106,7 +106,7 @@ impl Graph {
             return;
         };
         // The deletion proves only that the object is absent at the event's coordinate, so store that coordinate. If
-        // the graph has no room, the node keeps its old coordinate.
+        // the graph is full, the node keeps its old coordinate.
         if self.store.fits(seen) {
             self.update_observed(index, seen, effects);
             self.move_to(index, seen);

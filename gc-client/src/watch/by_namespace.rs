@@ -22,7 +22,7 @@ use crate::{ApiResource, Error, WatchEvent};
 const LIST_INTERVAL: Duration = Duration::from_millis(10);
 /// The minimum pause between two rounds (passes over all namespaces) while some namespace keeps failing. The normal
 /// back-off would be too long, because owners in foreground deletion wait for the next round.
-const PAUSE_LIMIT_MIN: Duration = Duration::from_secs(2);
+const ROUND_PAUSE_MIN: Duration = Duration::from_secs(2);
 /// A cluster-wide list can take a minute to fail, and no namespace is listed meanwhile. So while some namespace keeps
 /// failing, the reflector delays the retry by the duration of the failed list times a factor. The factor begins at 2,
 /// and doubles with each slow failure up to this limit.
@@ -34,7 +34,7 @@ const TRUSTED_NAMESPACE: &str = "kube-system";
 /// The result of listing each namespace once.
 struct Round {
     /// The pause before the next round: the duration of this round without its slow lists, but at least
-    /// `PAUSE_LIMIT_MIN`. If `is_complete`, it caps the back-off before the cluster-wide list instead.
+    /// `ROUND_PAUSE_MIN`. If `is_complete`, it caps the back-off before the cluster-wide list instead.
     pause: Duration,
     /// Whether all namespaces were listed, so that a list of the whole cluster may succeed.
     is_complete: bool,
@@ -61,9 +61,9 @@ impl Reflector {
         }
         let retry_after = if let Error::Status(status) = error { status.retry_after } else { None };
         // Ignore a `Retry-After` that came from the watch cache: the server reads the per-namespace lists from etcd.
-        let pause_min = retry_after.filter(|_| !is_cache_initializing(error)).unwrap_or_default();
+        let requested_pause = retry_after.filter(|_| !is_cache_initializing(error)).unwrap_or_default();
         while let Some(Round { pause, is_complete }) = self.list_round(stop, sink)? {
-            let pause = pause.max(pause_min.min(RETRY_AFTER_MAX));
+            let pause = pause.max(requested_pause.min(RETRY_AFTER_MAX));
             if is_complete || retry_at <= Instant::now() + pause && self.may_list_cluster(sink)? {
                 if !is_complete {
                     self.list_watch.shorten_timeout();
@@ -80,14 +80,14 @@ impl Reflector {
         ControlFlow::Continue(())
     }
 
-    /// Whether to list by namespace after `error`. `is_slow` says whether the failed list took [`SLOW_AFTER`].
+    /// Whether to list by namespace after `error`. `is_slow` says whether the list took at least [`SLOW_AFTER`].
     fn needs_fallback(&self, error: &Error, is_slow: bool) -> bool {
         if !self.resource.namespaced {
             return false;
         }
         if let Error::Transport { .. } = error {
-            // A complete object can take the server minutes to encode. The server has sent its 200 by then, so it closes
-            // the connection instead of answering 504.
+            // Lists with `fields` return full objects, and one object can take minutes to encode. When the request
+            // times out, the server has already sent the status 200, so it closes the connection instead.
             return is_slow && self.options.fields.is_some();
         }
         // One slow failure is enough if the server's watch cache cannot list the resource either.
@@ -141,7 +141,7 @@ impl Reflector {
                 return ControlFlow::Break(());
             }
         }
-        let pause = began.elapsed().saturating_sub(slow_time).max(PAUSE_LIMIT_MIN);
+        let pause = began.elapsed().saturating_sub(slow_time).max(ROUND_PAUSE_MIN);
         let round = Round { pause, is_complete: namespaces.is_subset(&listed) };
         self.previous_namespaces = namespaces;
         sink(WatchEvent::NamespacesListed(listed)).map_continue(|()| Some(round))

@@ -110,7 +110,7 @@ impl<'a> Cascade<'a> {
     fn is_unknown(&self, uid: &Uid) -> bool {
         let Some(item) = self.node(uid).filter(|item| !item.is_malformed()) else { return false };
         // Orphaning keeps the object, whatever its other owners are (O1).
-        if self.remaining_owners(item).count() < item.named_owners().count() {
+        if item.owners().any(|owner| self.orphans(owner, item)) {
             return false;
         }
         let mut is_unknown = false;
@@ -127,13 +127,13 @@ impl<'a> Cascade<'a> {
         is_unknown
     }
 
-    /// The item's owners, except those deleted with the Orphan policy. Orphaning removes a reference by UID, even if
-    /// the reference cannot be resolved.
+    /// The item's owner references that remain after orphaning. Orphaning removes a reference by UID, even if the
+    /// reference cannot be resolved.
     fn remaining_owners(&self, item: Node<'a>) -> impl Iterator<Item = (OwnerReference, OwnerState<'a>)> {
         let is_orphan = item.owners().any(|owner| self.orphans(owner, item));
         item.owner_states().filter(move |(reference, state)| {
             let uid = Uid::new(&reference.uid);
-            // The same patch removes the references that were dangling before the deletion (O1).
+            // The patch that orphans the item also removes references that were dangling before the deletion (O1).
             let was_dangling = || {
                 !self.stages.contains_key(&uid)
                     && self.class(item, reference, *state) == Some(Class::Dangling)
