@@ -4,29 +4,16 @@
 
 use std::process::ExitCode;
 
-use gc_tests::simulation::small_worlds::{Bound, Time, explore};
+use gc_tests::simulation::small_worlds::{Bound, bound, explore, reading};
 use gc_tests::simulation::{Check, KNOWN};
 
 /// Injected bugs that the exhaustive search of small worlds (clusters of at most three objects) must find. Each entry
 /// has the name of the bug, the limits of the search, and the check that must fail.
 const IN_SMALL_WORLDS: [(&str, Bound, Check); 3] = [
-    ("OrphanedForgotten", bound(1, false), Check::OrphanDeleted),
-    ("DependentsNotAskedAgain", bound(1, false), Check::ForegroundTooEarly),
-    ("ConflictRepeatsDelete", bound(2, true), Check::LiveOwner),
+    ("OrphanedForgotten", bound(2, 1, 1), Check::OrphanDeleted),
+    ("DependentsNotAskedAgain", bound(2, 1, 1), Check::ForegroundTooEarly),
+    ("ConflictRepeatsDelete", reading(bound(2, 1, 2)), Check::LiveOwner),
 ];
-
-const fn bound(deletions_max: u8, reads: bool) -> Bound {
-    Bound {
-        objects: 2,
-        references_max: 1,
-        deletions_max,
-        holds: false,
-        custom: false,
-        time: Time::StandsStill,
-        relists: false,
-        reads,
-    }
-}
 
 fn main() -> ExitCode {
     let name = std::env::args().nth(1).unwrap_or_default();

@@ -18,11 +18,12 @@
 //! ```
 
 use std::fmt::Write as _;
+use std::io::Read;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
 use gc_client::wire::{self, Format, WatchReader, WireEvent};
-use gc_client::{Client, MetaRef, ObjectMeta, OwnerReference, Writer};
+use gc_client::{Client, Fields, MetaRef, ObjectMeta, OwnerReference, Response, Writer};
 use serde_json::{Value, json};
 
 use crate::sim::{ApiServer, Body, Method, Request, Timestamp};
@@ -59,7 +60,7 @@ pub trait Server {
     /// # Errors
     ///
     /// If there is no response.
-    fn ask(&mut self, request: &Request) -> Result<Answer, String>;
+    fn ask(&mut self, request: &Request) -> Result<Response, String>;
 
     /// Waits before a request is repeated.
     fn wait(&mut self);
@@ -69,17 +70,6 @@ pub trait Server {
     /// watches a custom resource from a resourceVersion that is older than its CRD, and a real server rejects
     /// such a watch.
     fn forget_history(&mut self) {}
-}
-
-/// An HTTP response from a [`Server`].
-#[derive(Clone, Debug)]
-pub struct Answer {
-    /// The HTTP status code.
-    pub code: u16,
-    /// The header `Content-Type`.
-    pub content_type: String,
-    /// The whole body.
-    pub body: Vec<u8>,
 }
 
 /// A simulated API server whose clock advances by one second per request.
@@ -100,7 +90,7 @@ impl Simulator {
 }
 
 impl Server for Simulator {
-    fn ask(&mut self, request: &Request) -> Result<Answer, String> {
+    fn ask(&mut self, request: &Request) -> Result<Response, String> {
         self.now += Duration::from_secs(1);
         let response = self.server.handle(self.now, request);
         let body = match response.body {
@@ -112,7 +102,7 @@ impl Server for Simulator {
             }
             Body::Cut => return Err("the connection was cut, though no fault was asked for".into()),
         };
-        Ok(Answer { code: response.code, content_type: response.content_type, body })
+        Ok(Response { code: response.code, content_type: response.content_type, body, ..Response::default() })
     }
 
     fn wait(&mut self) {}
@@ -136,18 +126,11 @@ impl Real {
 }
 
 impl Server for Real {
-    fn ask(&mut self, request: &Request) -> Result<Answer, String> {
-        let method = match request.method {
-            Method::Get => gc_client::Method::GET,
-            Method::Post => gc_client::Method::POST,
-            Method::Put => gc_client::Method::PUT,
-            Method::Patch => gc_client::Method::PATCH,
-            Method::Delete => gc_client::Method::DELETE,
-        };
+    fn ask(&mut self, request: &Request) -> Result<Response, String> {
+        let method = request.method.name().parse().map_err(|_| "invalid method")?;
         let Request { target, accept, content_type, body, .. } = request;
         let request = gc_client::Request { method, path: target, accept, content_type, body, audit_id: "" };
-        let answer = self.writer.send(&request).map_err(|error| error.to_string())?;
-        Ok(Answer { code: answer.code, content_type: answer.content_type, body: answer.body })
+        self.writer.send(&request).map_err(|error| error.to_string())
     }
 
     fn wait(&mut self) {
@@ -247,26 +230,17 @@ fn decoded(request: &Request, body: &[u8]) -> String {
     let mut lines = Vec::new();
     let meta = |meta: MetaRef<'_>| object_meta(&meta.to_owned());
     if request.query_flag("watch") {
-        let mut watch = WatchReader::new(Format::Protobuf, body, None);
-        loop {
-            let event = watch.next(|event| match event {
-                WireEvent::Added(object) => json!({"type": "ADDED", "object": meta(object)}),
-                WireEvent::Modified(object) => json!({"type": "MODIFIED", "object": meta(object)}),
-                WireEvent::Deleted(object) => json!({"type": "DELETED", "object": meta(object)}),
-                WireEvent::Bookmark(_) => json!({"type": "BOOKMARK", "object": {"metadata": {}}}),
-                WireEvent::Error(status) => {
-                    json!({"type": "ERROR", "reason": status.reason, "code": status.code})
-                }
-            });
-            match event {
-                Ok(Some(event)) => lines.push(event),
-                Ok(None) => break,
-                Err(error) => {
-                    lines.push(error.to_string().into());
-                    break;
-                }
+        let (events, end) = read_watch(Format::Protobuf, body, None, |event| match event {
+            WireEvent::Added(object) => json!({"type": "ADDED", "object": meta(object)}),
+            WireEvent::Modified(object) => json!({"type": "MODIFIED", "object": meta(object)}),
+            WireEvent::Deleted(object) => json!({"type": "DELETED", "object": meta(object)}),
+            WireEvent::Bookmark(_) => json!({"type": "BOOKMARK", "object": {"metadata": {}}}),
+            WireEvent::Error(status) => {
+                json!({"type": "ERROR", "reason": status.reason, "code": status.code})
             }
-        }
+        });
+        lines = events;
+        lines.extend(end.err().map(Value::from));
     } else if let Ok(object) = wire::read_object(Format::Protobuf, body).map(|object| object_meta(&object))
         && object["metadata"]["name"] != ""
     {
@@ -284,6 +258,23 @@ fn decoded(request: &Request, body: &[u8]) -> String {
         });
     }
     lines.iter().map(|line| format!("{line}\n")).collect()
+}
+
+/// Reads a whole watch response. Returns the converted events, and how the response ended.
+pub(crate) fn read_watch<T>(
+    format: Format,
+    body: impl Read,
+    fields: Option<Fields>,
+    convert: impl Fn(WireEvent<'_>) -> T,
+) -> (Vec<T>, Result<(), String>) {
+    let (mut watch, mut events) = (WatchReader::new(format, body, fields), Vec::new());
+    loop {
+        match watch.next(&convert) {
+            Ok(Some(event)) => events.push(event),
+            Ok(None) => return (events, Ok(())),
+            Err(error) => return (events, Err(error.to_string())),
+        }
+    }
 }
 
 fn object_meta(meta: &ObjectMeta) -> Value {
@@ -331,7 +322,7 @@ impl Step {
         Ok(step)
     }
 
-    fn ask(&self, server: &mut dyn Server) -> Result<Answer, String> {
+    fn ask(&self, server: &mut dyn Server) -> Result<Response, String> {
         for _ in 0..ATTEMPTS_MAX {
             let answer = server.ask(&self.request)?;
             if self.until.is_none_or(|code| code == answer.code) {
@@ -412,8 +403,7 @@ impl Placeholders {
 
     fn collect(&mut self, value: &Value) {
         if let Value::String(text) = value {
-            let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-');
-            for word in words.filter(|w| is_uid(w)) {
+            for word in text.split(is_separator).filter(|w| is_uid(w)) {
                 if !self.uids.iter().any(|known| known == word) {
                     self.uids.push(word.into());
                 }
@@ -456,18 +446,15 @@ impl Placeholders {
     /// Replaces known UIDs and resourceVersions with their placeholders. Matches only whole words, because the digits
     /// of a resourceVersion can also occur inside another number.
     fn replace_text(&self, text: &str) -> String {
-        let mut out = String::new();
-        for word in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric() && c != '-') {
-            let core = word.trim_end_matches(|c: char| !c.is_ascii_alphanumeric() && c != '-');
-            let name = self.uids.iter().position(|u| u == core).map(|i| format!("uid-{}", i + 1));
-            let name = name
-                .or_else(|| self.versions.iter().position(|v| v == core).map(|i| format!("rv-{}", i + 1)));
-            match name {
-                Some(name) => out.push_str(&word.replacen(core, &name, 1)),
-                None => out.push_str(word),
-            }
-        }
-        out
+        let replace = |word: &str| {
+            let core = word.trim_end_matches(is_separator);
+            let name = |prefix: &str, known: &[String]| {
+                known.iter().position(|it| it == core).map(|i| format!("{prefix}-{}", i + 1))
+            };
+            let name = name("uid", &self.uids).or_else(|| name("rv", &self.versions));
+            word.replacen(core, name.as_deref().unwrap_or(core), 1)
+        };
+        text.split_inclusive(is_separator).map(replace).collect()
     }
 }
 
@@ -494,4 +481,8 @@ fn is_list(value: &Value) -> bool {
 fn is_uid(text: &str) -> bool {
     let lengths: Vec<usize> = text.split('-').map(str::len).collect();
     lengths == [8, 4, 4, 4, 12] && text.chars().all(|c| c == '-' || c.is_ascii_hexdigit())
+}
+
+fn is_separator(c: char) -> bool {
+    !c.is_ascii_alphanumeric() && c != '-'
 }

@@ -17,8 +17,7 @@
 //! Finally, the scenario removes the children's finalizers. It checks that the foreground and background children are
 //! deleted, and that the orphaned child stays.
 
-use std::fmt;
-use std::io::{self, Write};
+use std::io::Write;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -37,22 +36,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const STABLE_READS: u32 = 10;
 
 /// Why the scenario failed: a request and its error, or the expected and the actual state of an object.
-#[derive(Debug)]
-pub struct ExperimentError(String);
-
-impl fmt::Display for ExperimentError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for ExperimentError {}
-
-impl From<io::Error> for ExperimentError {
-    fn from(error: io::Error) -> ExperimentError {
-        ExperimentError(format!("cannot print: {error}"))
-    }
-}
+pub type ExperimentError = Box<dyn std::error::Error>;
 
 /// Runs the whole scenario within `timeout`. Creates the namespace if necessary. The six ConfigMaps must not exist yet,
 /// and are deleted at the end.
@@ -197,14 +181,8 @@ impl World<'_> {
 
     fn release(&self, name: &str) -> Result<(), ExperimentError> {
         let body = br#"[{"op":"remove","path":"/metadata/finalizers"}]"#;
-        let patched = self.writer.patch(
-            &self.config_maps,
-            self.namespace,
-            name,
-            PatchType::Json,
-            body,
-            Parts::Metadata,
-        );
+        let World { writer, config_maps, namespace, .. } = self;
+        let patched = writer.patch(config_maps, namespace, name, PatchType::Json, body, Parts::Metadata);
         patched.map(|_| ()).map_err(|error| failed(&format!("release {name}"), &error))
     }
 
@@ -255,7 +233,7 @@ impl World<'_> {
 }
 
 fn failed(doing: &str, error: &Error) -> ExperimentError {
-    ExperimentError(format!("{doing}: {error}"))
+    format!("{doing}: {error}").into()
 }
 
 fn unexpected(when: &str, name: &str, expected: &str, found: Option<&ObjectMeta>) -> ExperimentError {
@@ -265,7 +243,7 @@ fn unexpected(when: &str, name: &str, expected: &str, found: Option<&ObjectMeta>
         let state = if object.being_deleted { "terminating" } else { "alive" };
         format!("{state}, finalizers {:?}, owners {owners:?}", object.finalizers)
     });
-    ExperimentError(format!("{when}: {name}: {expected}; found: {found}"))
+    format!("{when}: {name}: {expected}; found: {found}").into()
 }
 
 /// The ConfigMap resource, as discovery returns it.

@@ -199,11 +199,9 @@ struct Connection<'a> {
 
 /// The parts of the request line and headers that the simulator needs.
 struct Head {
-    method: Option<Method>,
-    target: String,
-    accept: String,
-    content_type: String,
-    user_agent: String,
+    /// The request without its body. `None` if API servers do not support the method.
+    request: Option<Request>,
+    /// The length of the body.
     length: usize,
     keep_alive: bool,
 }
@@ -216,18 +214,10 @@ impl Connection<'_> {
                 return self.refuse(413, "Request entity too large: limit is 3145728");
             }
             let body = self.read_exactly(head.length)?;
-            let Some(method) = head.method else {
+            let Some(request) = head.request else {
                 return self.refuse(405, "the server does not allow this method on the requested resource");
             };
-            let request = Request {
-                method,
-                target: head.target,
-                accept: head.accept,
-                content_type: head.content_type,
-                user_agent: head.user_agent,
-                body,
-            };
-            let response = self.handle(&request);
+            let response = self.handle(&Request { body, ..request });
             if !self.answer(&response, head.keep_alive)? || !head.keep_alive {
                 break;
             }
@@ -290,7 +280,11 @@ impl Connection<'_> {
         self.hold_back(response.delay);
         match &response.body {
             Body::Cut => Ok(false),
-            Body::Watch(id) => self.stream_watch(*id, response),
+            Body::Watch(id) => {
+                let streamed = self.stream_watch(*id, response);
+                self.shared.lock().server.close_watch(*id);
+                streamed
+            }
             Body::Bytes(bytes) => {
                 let head = head(response, Some(bytes.len()), keep_alive);
                 let cut = response.truncate_after_bytes.filter(|n| *n < bytes.len());
@@ -303,31 +297,12 @@ impl Connection<'_> {
 
     /// Delays a response by `delay`, without blocking other connections. Returns early if the server is stopping.
     fn hold_back(&self, delay: Duration) {
-        let until = Instant::now() + delay;
-        let mut inner = self.shared.lock();
-        while !inner.stopping {
-            let left = until.saturating_duration_since(Instant::now());
-            if left.is_zero() {
-                return;
-            }
-            inner = match self.shared.changed.wait_timeout(inner, left) {
-                Ok((inner, _)) => inner,
-                Err(poisoned) => poisoned.into_inner().0,
-            };
-        }
+        drop(self.shared.changed.wait_timeout_while(self.shared.lock(), delay, |inner| !inner.stopping));
     }
 
     fn stream_watch(&mut self, id: WatchId, response: &Response) -> io::Result<bool> {
-        let head = head(response, None, true);
-        let streamed = self
-            .stream
-            .write_all(head.as_bytes())
-            .and_then(|()| self.pump(id, response.truncate_after_bytes));
-        self.shared.lock().server.close_watch(id);
-        streamed
-    }
-
-    fn pump(&mut self, id: WatchId, mut left: Option<usize>) -> io::Result<bool> {
+        self.stream.write_all(head(response, None, true).as_bytes())?;
+        let mut left = response.truncate_after_bytes;
         loop {
             let Some((bytes, ended)) = self.next_chunk(id) else { return Ok(false) };
             if !bytes.is_empty() {
@@ -365,10 +340,7 @@ impl Connection<'_> {
             if !poll.bytes.is_empty() || poll.ended || left.is_zero() {
                 return Some((poll.bytes, poll.ended));
             }
-            inner = match self.shared.changed.wait_timeout(inner, left) {
-                Ok((inner, _)) => inner,
-                Err(poisoned) => poisoned.into_inner().0,
-            };
+            inner = self.shared.changed.wait_timeout(inner, left).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
 
@@ -390,35 +362,24 @@ fn parse_head(bytes: &[u8]) -> io::Result<Option<(Head, usize)>> {
     let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
     let mut parsed = httparse::Request::new(&mut headers);
     let status = parsed.parse(bytes).map_err(|e| io::Error::new(ErrorKind::InvalidData, e))?;
-    let httparse::Status::Complete(length) = status else { return Ok(None) };
-    let mut head = Head {
-        method: parsed.method.and_then(Method::parse),
-        target: parsed.path.unwrap_or_default().into(),
-        accept: String::new(),
-        content_type: String::new(),
-        user_agent: String::new(),
-        length: 0,
-        keep_alive: parsed.version == Some(1),
+    let httparse::Status::Complete(head_length) = status else { return Ok(None) };
+    let header = |name: &str| {
+        let found = parsed.headers.iter().rfind(|header| header.name.eq_ignore_ascii_case(name));
+        found.map(|header| String::from_utf8_lossy(header.value).into_owned())
     };
-    for header in parsed.headers.iter() {
-        let value = String::from_utf8_lossy(header.value).into_owned();
-        match header.name.to_ascii_lowercase().as_str() {
-            "accept" => head.accept = value,
-            "content-type" => head.content_type = value,
-            "user-agent" => head.user_agent = value,
-            "content-length" => {
-                head.length = value
-                    .parse()
-                    .map_err(|_| io::Error::new(ErrorKind::InvalidData, "a strange Content-Length"))?;
-            }
-            "transfer-encoding" => {
-                return Err(io::Error::new(ErrorKind::InvalidData, "a body without a Content-Length"));
-            }
-            "connection" if value.eq_ignore_ascii_case("close") => head.keep_alive = false,
-            _ => {}
-        }
+    if header("transfer-encoding").is_some() {
+        return Err(io::Error::new(ErrorKind::InvalidData, "a body without a Content-Length"));
     }
-    Ok(Some((head, length)))
+    let request = parsed.method.and_then(Method::parse).map(|method| Request {
+        accept: header("accept").unwrap_or_default(),
+        content_type: header("content-type").unwrap_or_default(),
+        user_agent: header("user-agent").unwrap_or_default(),
+        ..Request::new(method, parsed.path.unwrap_or_default())
+    });
+    let length = header("content-length").map_or(Ok(0), |length| length.parse());
+    let length = length.map_err(|_| io::Error::new(ErrorKind::InvalidData, "a strange Content-Length"))?;
+    let closes = header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
+    Ok(Some((Head { request, length, keep_alive: parsed.version == Some(1) && !closes }, head_length)))
 }
 
 /// Formats the status line and headers. Without a length, the body is chunked.

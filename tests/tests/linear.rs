@@ -42,15 +42,18 @@ fn deleted(mut world: World, policy: Propagation) -> (World, Work) {
     (world, work)
 }
 
+/// Deletes the owner, and asserts that all objects are deleted as a result.
+fn all_deleted(world: World, policy: Propagation) -> Work {
+    let (world, work) = deleted(world, policy);
+    assert!(world.objects.iter().all(|object| object.is_gone));
+    work
+}
+
 /// The dependents terminate slowly, like Pods: all are marked for deletion first, and then disappear one by one.
 #[test]
 fn d3_foreground_with_slow_dependents_is_linear() {
     let dependent = Object { owners: vec![(0, true)], terminates: true, ..Object::default() };
-    let run = |n: usize| {
-        let (world, work) = deleted(owner_and(n, &dependent), Propagation::Foreground);
-        assert!(world.objects.iter().all(|object| object.is_gone));
-        work
-    };
+    let run = |n: usize| all_deleted(owner_and(n, &dependent), Propagation::Foreground);
     is_linear(run, 60, 200, 1.1);
 }
 
@@ -80,9 +83,7 @@ fn d3_foreground_with_one_blocking_dependent_is_linear() {
         let mut objects: Vec<Object> = vec![dependent.clone(); n + 1];
         objects[0] = Object::default();
         objects[n].owners = vec![(0, true)];
-        let (world, work) = deleted(World::new(objects), Propagation::Foreground);
-        assert!(world.objects.iter().all(|object| object.is_gone));
-        work
+        all_deleted(World::new(objects), Propagation::Foreground)
     };
     is_linear(run, 60, 200, 1.1);
 }
@@ -137,11 +138,7 @@ fn o1_orphaning_is_linear() {
 #[test]
 fn g8_background_deletion_is_linear() {
     let dependent = Object { owners: vec![(0, true)], ..Object::default() };
-    let run = |n: usize| {
-        let (world, work) = deleted(owner_and(n, &dependent), Propagation::Background);
-        assert!(world.objects.iter().all(|object| object.is_gone));
-        work
-    };
+    let run = |n: usize| all_deleted(owner_and(n, &dependent), Propagation::Background);
     is_linear(run, 60, 200, 1.1);
 }
 

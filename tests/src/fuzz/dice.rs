@@ -13,13 +13,7 @@ impl<'b> ByteSource<'b> {
 
     /// The next byte.
     pub fn byte(&mut self) -> u8 {
-        match self.0.split_first() {
-            Some((first, rest)) => {
-                self.0 = rest;
-                *first
-            }
-            None => 0,
-        }
+        self.0.split_off_first().copied().unwrap_or(0)
     }
 
     /// A number below the limit; 0 if the limit is 0.
@@ -54,11 +48,6 @@ impl<'b> ByteSource<'b> {
                 high => char::from_u32(u32::from(high) << 9 | u32::from(self.byte())).unwrap_or('\u{fffd}'),
             })
             .collect()
-    }
-
-    /// The remaining bytes.
-    pub fn rest(&mut self) -> &'b [u8] {
-        std::mem::take(&mut self.0)
     }
 
     /// Whether all bytes were read.

@@ -65,15 +65,14 @@ const CONTENT_TYPES: &[&str] = &[
 ];
 
 fn answers(input: &[u8], path: &str) -> Response {
-    let lines = input.split(|b| *b == b'\n');
-    for line in lines {
+    for line in input.split(|b| *b == b'\n') {
         let mut words = line.splitn(4, |b| *b == b' ');
         let mut word = || String::from_utf8_lossy(words.next().unwrap_or_default()).into_owned();
         if word() == path {
             let content_type = word().parse::<usize>().unwrap_or_default() % CONTENT_TYPES.len();
             return Response {
                 code: word().parse().unwrap_or(200),
-                content_type: CONTENT_TYPES.get(content_type).copied().unwrap_or_default().into(),
+                content_type: CONTENT_TYPES[content_type].into(),
                 body: words.next().unwrap_or_default().to_vec(),
                 ..Response::default()
             };

@@ -3,12 +3,13 @@
 use std::io::Read;
 use std::ops::ControlFlow;
 
-use gc_client::wire::{self, Format, WatchReader, WireError, WireEvent};
+use gc_client::wire::{self, Format, WireError, WireEvent};
 use gc_client::{Field, Fields, ObjectMeta};
 use serde_json::Value;
 
-use super::wire::{WORDS, places, recorded, ways};
+use super::wire::{WORDS, places, recorded, same_in_pieces};
 use super::{Memory, Target, ensure, outline};
+use crate::conversation::read_watch;
 
 const PATHS: &[&[&str]] = &[
     &["status", "conditions"],
@@ -35,15 +36,11 @@ pub(super) const FIELDS: Target = Target {
     promise: "the requested fields have the values of the document, however its bytes are split, and change nothing else",
     corpus: || {
         let answers = recorded(|value| value.get("items").is_some() || value.get("metadata").is_some());
-        answers
-            .into_iter()
-            .map(String::into_bytes)
-            .chain(JOBS.iter().map(|job| job.as_bytes().to_vec()))
-            .collect()
+        answers.iter().map(String::as_str).chain(JOBS.iter().copied()).map(Vec::from).collect()
     },
     words: WORDS,
     memory: Memory { fixed_bytes: 512 << 10, per_input_byte: 2_000 },
-    check: |input| check(input).map_err(|error| error.to_string()),
+    check,
 };
 
 /// The result of decoding one response. The error is converted to text, so that results can be compared.
@@ -69,33 +66,22 @@ fn list(fields: &Fields, reader: impl Read) -> Sequence {
 }
 
 fn watch(fields: &Fields, reader: impl Read) -> Sequence {
-    let mut watch = WatchReader::new(Format::Json, reader, Some(fields.clone()));
-    let mut objects = Vec::new();
-    loop {
-        let event = watch.next(|event| match event {
-            WireEvent::Added(meta) | WireEvent::Modified(meta) | WireEvent::Deleted(meta) => {
-                objects.push((meta.to_owned(), meta.fields.to_vec()));
-            }
-            WireEvent::Bookmark(_) | WireEvent::Error(_) => {}
-        });
-        match event {
-            Ok(Some(())) => {}
-            Ok(None) => return (objects, Ok(())),
-            Err(error) => return (objects, Err(error.to_string())),
+    let (objects, end) = read_watch(Format::Json, reader, Some(fields.clone()), |event| match event {
+        WireEvent::Added(meta) | WireEvent::Modified(meta) | WireEvent::Deleted(meta) => {
+            Some((meta.to_owned(), meta.fields.to_vec()))
         }
-    }
+        WireEvent::Bookmark(_) | WireEvent::Error(_) => None,
+    });
+    (objects.into_iter().flatten().collect(), end)
 }
 
 fn check(input: &[u8]) -> Result<String, String> {
     let fields = Fields::new(PATHS.iter().map(|path| path.iter().copied()))?;
-    let whole = (object(&fields, input), list(&fields, input), watch(&fields, input));
-    for ((a, b), c) in ways(input).into_iter().zip(ways(input)).zip(ways(input)) {
-        let in_pieces = (object(&fields, a), list(&fields, b), watch(&fields, c));
-        ensure(in_pieces == whole, || format!("in pieces {in_pieces:?}, as a whole {whole:?}"))?;
-    }
-    let (object, list, watch) = &whole;
+    let object = &same_in_pieces(input, |reader| object(&fields, reader))?;
+    let list = same_in_pieces(input, |reader| list(&fields, reader))?;
+    let watch = same_in_pieces(input, |reader| watch(&fields, reader))?;
     for at in places(input) {
-        let cut = self::list(&fields, input.get(..at).unwrap_or_default());
+        let cut = self::list(&fields, &input[..at]);
         // A truncated list must fail to decode, or yield the same objects (if the cut is after the list's end).
         let is_expected = cut.1.is_err() || cut.0 == list.0;
         ensure(is_expected, || format!("cut after {at} bytes: {cut:?} and not {list:?}"))?;

@@ -4,8 +4,9 @@ use std::fmt::Write as _;
 
 use gc_client::wire::Format;
 
-use super::wire::{list, ways};
+use super::wire::{list, same_in_pieces};
 use super::{ByteSource, Memory, Target, ensure};
+use crate::encode::nested;
 
 /// Fuzzes the metadata of the second object in a list of three.
 pub(super) const MALFORMED: Target = Target {
@@ -29,7 +30,7 @@ fn check(input: &[u8]) -> Result<String, String> {
     );
     let mut outcome = String::new();
     for (format, body) in [(Format::Protobuf, &protobuf[..]), (Format::Json, json.as_bytes())] {
-        let (objects, end) = list(format, body);
+        let (objects, end) = same_in_pieces(body, |reader| list(format, reader))?;
         let version = end.map(|end| end.resource_version);
         ensure(version.as_deref() == Ok("9"), || format!("{format:?}: the list ends with {version:?}"))?;
         let [first, middle, last] = &objects[..] else {
@@ -38,11 +39,6 @@ fn check(input: &[u8]) -> Result<String, String> {
         let uids = [first, middle, last].map(|object| object.uid.as_str());
         ensure(uids == ["first", "u", "last"], || format!("{format:?}: the objects are {uids:?}"))?;
         ensure(first.malformed.or(last.malformed).is_none(), || format!("{format:?}: another is malformed"))?;
-        for pieces in ways(body) {
-            ensure(list(format, pieces).0 == objects, || {
-                format!("{format:?}: in pieces it is another list")
-            })?;
-        }
         let _ =
             write!(outcome, "{format:?} {:?} {} ", middle.malformed, middle.owner_references.len().min(3));
     }
@@ -52,19 +48,12 @@ fn check(input: &[u8]) -> Result<String, String> {
 /// Encodes a `PartialObjectMetadataList` with three objects: a valid one, one with the given `metadata`, and another
 /// valid one.
 fn protobuf_list(metadata: &[u8]) -> Vec<u8> {
-    let item = |metadata: &[u8]| field(2, &field(1, metadata));
-    let list_metadata = field(1, &field(2, b"9"));
-    let list = [list_metadata, item(&field(5, b"first")), item(metadata), item(&field(5, b"last"))].concat();
-    let kind = [field(1, b"meta.k8s.io/v1"), field(2, b"PartialObjectMetadataList")].concat();
-    [&b"k8s\0"[..], &field(1, &kind), &field(2, &list)].concat()
-}
-
-/// Encodes a length-delimited protobuf field: a string or a message.
-fn field(number: u8, content: &[u8]) -> Vec<u8> {
-    let mut bytes = varint(u64::from(number) << 3 | 2);
-    bytes.extend(varint(content.len() as u64));
-    bytes.extend(content);
-    bytes
+    let item = |metadata: &[u8]| nested(&[2, 1], metadata);
+    let list_metadata = nested(&[1, 2], b"9");
+    let list =
+        [list_metadata, item(&nested(&[5], b"first")), item(metadata), item(&nested(&[5], b"last"))].concat();
+    let kind = [nested(&[1], b"meta.k8s.io/v1"), nested(&[2], b"PartialObjectMetadataList")].concat();
+    [&b"k8s\0"[..], &nested(&[1], &kind), &nested(&[2], &list)].concat()
 }
 
 fn varint(mut value: u64) -> Vec<u8> {
@@ -78,7 +67,7 @@ fn varint(mut value: u64) -> Vec<u8> {
 }
 
 fn metadata_in_protobuf(dice: &mut ByteSource<'_>) -> Vec<u8> {
-    let mut metadata = field(5, b"u");
+    let mut metadata = nested(&[5], b"u");
     while !dice.is_empty() {
         let number = 1 + dice.byte() % 20;
         if number != 5 {
@@ -102,11 +91,11 @@ fn any_field(dice: &mut ByteSource<'_>, number: u8, depth: u8) -> Vec<u8> {
                 any_field(dice, number, depth - 1)
             });
             let fields: Vec<u8> = fields.collect::<Vec<_>>().concat();
-            field(number, &fields)
+            nested(&[number], &fields)
         }
         _ => {
             let text: Vec<u8> = (0..dice.below(9)).map(|_| dice.byte()).collect();
-            field(number, &text)
+            nested(&[number], &text)
         }
     }
 }

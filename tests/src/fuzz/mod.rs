@@ -18,7 +18,7 @@ mod run;
 mod secrets;
 mod wire;
 
-pub use dice::ByteSource;
+use dice::ByteSource;
 pub use run::{Measure, Plan, check};
 
 /// A parser, and the property that is tested.

@@ -1,6 +1,6 @@
 //! Mutates fuzz inputs, and shrinks those that fail.
 
-use crate::simulation::random::Random;
+use crate::random::Random;
 
 /// The maximum size of a mutated input. An input of this size can still exceed the decoders' size limits, because a
 /// length prefix in the input can claim any size.
@@ -8,7 +8,7 @@ const INPUT_BYTES_MAX: usize = 48 << 10;
 /// The maximum number of copies that one mutation inserts when it repeats a fragment, such as `[`.
 const REPEATED_MAX: u32 = 3_000;
 /// Delimiters, control characters and bytes that are invalid in UTF-8.
-const ODD_BYTES: &[u8] =
+const ODD_BYTES: &[u8; 20] =
     &[0, 1, 9, 10, 13, 32, 34, 39, 44, 58, 91, 92, 93, 123, 125, 0x7f, 0x80, 0xc0, 0xed, 0xff];
 const NESTS: &[&[u8]] = &[b"[", b"{\"a\":", b"{a: ", b"- ", b"\x0a\x7f", b"&a [*a, ", b"("];
 const NUMBERS: &[&[u8]] = &[
@@ -38,29 +38,21 @@ fn damage(random: &mut Random, bytes: &mut Vec<u8>, corpus: &[Vec<u8>], words: &
     match random.below(14) {
         0 | 1 => {
             let bit = random.below(8);
-            if let Some(byte) = bytes.get_mut(at) {
-                *byte ^= 1 << bit;
-            }
+            change(bytes, at, |byte| byte ^ 1 << bit);
         }
         2 => {
-            let odd = random.pick(ODD_BYTES).copied().unwrap_or_default();
-            if let Some(byte) = bytes.get_mut(at) {
-                *byte = odd;
-            }
+            let odd = random.choose(ODD_BYTES);
+            change(bytes, at, |_| odd);
         }
         3 => {
             let new = random.next().to_le_bytes()[0];
-            if let Some(byte) = bytes.get_mut(at) {
-                *byte = new;
-            }
+            change(bytes, at, |_| new);
         }
         4 => drop(bytes.drain(piece(random, bytes.len()))),
         5 => bytes.truncate(at),
         6 => {
             let repeated = bytes.get(piece(random, bytes.len())).unwrap_or_default().to_vec();
-            let most = if random.permille(100) { REPEATED_MAX } else { 3 };
-            let times = random.within(1, most).min(room(bytes, repeated.len()));
-            insert(bytes, at, &repeated.repeat(times as usize));
+            insert_repeated(random, bytes, at, &repeated, 3);
         }
         7 | 8 => insert(bytes, at, random.pick(words).copied().unwrap_or(b"\0")),
         9 => {
@@ -82,17 +74,16 @@ fn damage(random: &mut Random, bytes: &mut Vec<u8>, corpus: &[Vec<u8>], words: &
         }
         _ => {
             let nest = random.pick(NESTS).copied().unwrap_or(b"[");
-            let most = if random.permille(100) { REPEATED_MAX } else { 8 };
-            let times = random.within(1, most).min(room(bytes, nest.len()));
-            insert(bytes, at, &nest.repeat(times as usize));
+            insert_repeated(random, bytes, at, nest, 8);
         }
     }
 }
 
-/// How many copies of a `piece`-byte fragment can be added to `bytes` without exceeding `INPUT_BYTES_MAX`.
-fn room(bytes: &[u8], piece: usize) -> u32 {
-    let left = INPUT_BYTES_MAX.saturating_sub(bytes.len());
-    u32::try_from(left.checked_div(piece).unwrap_or_default()).unwrap_or_default()
+/// Inserts copies of `fragment`: usually at most `usual_max`, and never so many that `INPUT_BYTES_MAX` is exceeded.
+fn insert_repeated(random: &mut Random, bytes: &mut Vec<u8>, at: usize, fragment: &[u8], usual_max: u32) {
+    let most = if random.permille(100) { REPEATED_MAX } else { usual_max };
+    let room = INPUT_BYTES_MAX.saturating_sub(bytes.len()).checked_div(fragment.len()).unwrap_or_default();
+    insert(bytes, at, &fragment.repeat(room.min(random.within(1, most) as usize)));
 }
 
 /// A random range within `0..length`, usually a short one.
@@ -101,6 +92,13 @@ fn piece(random: &mut Random, length: usize) -> std::ops::Range<usize> {
     let most = if random.permille(700) { 16 } else { length };
     let end = (start + random.below(most + 1)).min(length);
     start..end
+}
+
+/// Replaces the byte at `at`, unless `at` is the end of the input.
+fn change(bytes: &mut [u8], at: usize, new: impl FnOnce(u8) -> u8) {
+    if let Some(byte) = bytes.get_mut(at) {
+        *byte = new(*byte);
+    }
 }
 
 fn insert(bytes: &mut Vec<u8>, at: usize, new: &[u8]) {
@@ -147,14 +145,11 @@ pub(super) fn shrink(input: &[u8], mut fails: impl FnMut(&[u8]) -> bool) -> Vec<
     }
     for at in 0..best.len() {
         for plain in [0, b'0', b'a'] {
-            let Some(byte) = best.get(at).filter(|byte| **byte != plain).copied() else { continue };
-            if tries >= TRIES_MAX || [0, b'0'].contains(&byte) {
+            if tries >= TRIES_MAX || [0, b'0', plain].contains(&best[at]) {
                 break;
             }
             let mut candidate = best.clone();
-            if let Some(byte) = candidate.get_mut(at) {
-                *byte = plain;
-            }
+            candidate[at] = plain;
             tries += 1;
             if fails(&candidate) {
                 best = candidate;

@@ -10,7 +10,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use super::Target;
 use super::mutate::{mutate, shrink};
-use crate::simulation::random::Random;
+use crate::random::Random;
 
 /// The fuzzer adds each input with a new outcome to the target's corpus, up to this number of inputs.
 const KEPT_MAX: usize = 2_000;

@@ -1,15 +1,16 @@
 //! Fuzz targets for lists, watches and objects, in JSON and protobuf.
 
+use std::fmt::Debug;
 use std::io::{self, Read};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use gc_client::wire::{self, Format, ListEnd, WatchReader, WireError, WireEvent};
+use gc_client::wire::{self, Format, ListEnd, WireError, WireEvent};
 use gc_client::{ObjectMeta, OwnerReference, OwnerReferenceRef, Status, parse_status};
 use serde_json::{Value, json};
 
 use super::{ByteSource, Memory, Target, ensure, outline};
-use crate::conversation::{self, RECORDED};
+use crate::conversation::{self, RECORDED, read_watch};
 use crate::encode::{self, EncodeMeta};
 
 /// The memory limit of the list, watch and object targets. It covers the decoder's buffers, the object that is being
@@ -56,7 +57,7 @@ pub(super) const WORDS: &[&[u8]] = &[
 ];
 
 /// Splits a fuzz input into a wire format and a response body. An odd first byte selects protobuf, an even one JSON.
-pub(super) fn split(input: &[u8]) -> (Format, &[u8]) {
+fn split(input: &[u8]) -> (Format, &[u8]) {
     match input.split_first() {
         Some((first, body)) if first & 1 == 1 => (Format::Protobuf, body),
         Some((_, body)) => (Format::Json, body),
@@ -70,41 +71,34 @@ fn joined(format: Format, body: &[u8]) -> Vec<u8> {
 }
 
 /// A reader that returns the bytes in small pieces, like a slow connection.
-pub(super) struct Pieces<'b> {
+struct Pieces<'b> {
     bytes: &'b [u8],
+    /// The size of the next piece, and of all later ones.
     first: usize,
     then: usize,
-}
-
-impl<'b> Pieces<'b> {
-    fn of(bytes: &'b [u8], size: usize) -> Pieces<'b> {
-        Pieces { bytes, first: size, then: size }
-    }
-
-    /// Creates a reader that returns `bytes` in two chunks, split at offset `at`.
-    fn cut_at(bytes: &'b [u8], at: usize) -> Pieces<'b> {
-        Pieces { bytes, first: at, then: usize::MAX }
-    }
 }
 
 impl Read for Pieces<'_> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let size = std::mem::replace(&mut self.first, self.then).max(1);
-        let (now, later) = self.bytes.split_at(size.min(into.len()).min(self.bytes.len()));
-        if let Some(room) = into.get_mut(..now.len()) {
-            room.copy_from_slice(now);
-        }
-        self.bytes = later;
-        Ok(now.len())
+        let size = size.min(into.len());
+        self.bytes.read(&mut into[..size])
     }
 }
 
-/// Returns readers that each deliver `bytes` in different chunks. Most chunk boundaries depend on the content, so
-/// different inputs are split at different offsets.
-pub(super) fn ways(bytes: &[u8]) -> Vec<Pieces<'_>> {
-    let mut ways = vec![Pieces::of(bytes, 1), Pieces::of(bytes, 7)];
-    ways.extend(places(bytes).into_iter().take(6).map(|at| Pieces::cut_at(bytes, at)));
-    ways
+/// Decodes `bytes` at once and in various pieces, and checks that the results are equal. Returns the result. Most
+/// boundaries depend on the content, so different inputs are split at different offsets.
+pub(super) fn same_in_pieces<T: PartialEq + Debug>(
+    bytes: &[u8],
+    decode: impl Fn(&mut dyn Read) -> T,
+) -> Result<T, String> {
+    let whole = decode(&mut &*bytes);
+    let halves = places(bytes).into_iter().take(6).map(|at| (at, usize::MAX));
+    for (first, then) in [(1, 1), (7, 7)].into_iter().chain(halves) {
+        let in_pieces = decode(&mut Pieces { bytes, first, then });
+        ensure(in_pieces == whole, || format!("in pieces {in_pieces:?}, as a whole {whole:?}"))?;
+    }
+    Ok(whole)
 }
 
 /// Offsets at which to split or truncate `bytes`: twelve pseudo-random offsets, then the last ten offsets.
@@ -140,11 +134,7 @@ pub(super) const LIST: Target = Target {
 
 fn check_list(input: &[u8]) -> Result<String, String> {
     let (format, body) = split(input);
-    let whole = list(format, body);
-    for pieces in ways(body) {
-        let in_pieces = list(format, pieces);
-        ensure(in_pieces == whole, || format!("in pieces {in_pieces:?}, as a whole {whole:?}"))?;
-    }
+    let whole = same_in_pieces(body, |reader| list(format, reader))?;
     let (objects, end) = &whole;
     ensure(objects.len() <= body.len(), || "more objects than bytes".into())?;
     match end {
@@ -159,9 +149,9 @@ fn check_list(input: &[u8]) -> Result<String, String> {
 
 /// Decodes truncated copies of `body`, and copies with extra bytes at the end. Each copy must either fail to decode or
 /// give `whole`, the result for the unchanged `body`.
-pub(super) fn never_another_list(format: Format, body: &[u8], whole: &Listed) -> Result<(), String> {
+fn never_another_list(format: Format, body: &[u8], whole: &Listed) -> Result<(), String> {
     for at in places(body) {
-        let cut = list(format, body.get(..at).unwrap_or_default());
+        let cut = list(format, &body[..at]);
         ensure(cut.1.is_err() || cut == *whole, || {
             format!("cut after {at} bytes: {cut:?} and not {whole:?}")
         })?;
@@ -176,10 +166,7 @@ pub(super) fn never_another_list(format: Format, body: &[u8], whole: &Listed) ->
 }
 
 fn list_corpus() -> Vec<Vec<u8>> {
-    let mut corpus: Vec<Vec<u8>> = recorded(|value| value.get("items").is_some())
-        .into_iter()
-        .map(|body| joined(Format::Json, body.as_bytes()))
-        .collect();
+    let mut corpus = recorded_inputs(|value| value.get("items").is_some(), "");
     for seed in 0..6_u8 {
         let made = Made::from(&mut ByteSource::new(&[seed; 200].map(|b| b.wrapping_mul(37) ^ 0x5b)));
         corpus.push(joined(Format::Protobuf, &made.protobuf_list()));
@@ -198,25 +185,21 @@ pub(super) fn recorded(wanted: impl Fn(&Value) -> bool) -> Vec<String> {
         .collect()
 }
 
+/// Like [`recorded`], but returns inputs for [`split`]. `ending` is appended to each response.
+fn recorded_inputs(wanted: impl Fn(&Value) -> bool, ending: &str) -> Vec<Vec<u8>> {
+    recorded(wanted).into_iter().map(|body| joined(Format::Json, (body + ending).as_bytes())).collect()
+}
+
 /// The events of a watch, and how the watch ended.
 type Watched = (Vec<String>, Result<(), String>);
 
 fn watch(format: Format, reader: impl Read) -> Watched {
-    let mut watch = WatchReader::new(format, reader, None);
-    let mut events = Vec::new();
-    loop {
-        let event = watch.next(|event| match event {
-            WireEvent::Added(meta) => format!("added {:?}", meta.to_owned()),
-            WireEvent::Modified(meta) => format!("modified {:?}", meta.to_owned()),
-            WireEvent::Deleted(meta) => format!("deleted {:?}", meta.to_owned()),
-            other @ (WireEvent::Bookmark(_) | WireEvent::Error(_)) => format!("{other:?}"),
-        });
-        match event {
-            Ok(Some(event)) => events.push(event),
-            Ok(None) => return (events, Ok(())),
-            Err(error) => return (events, Err(error.to_string())),
-        }
-    }
+    read_watch(format, reader, None, |event| match event {
+        WireEvent::Added(meta) => format!("added {:?}", meta.to_owned()),
+        WireEvent::Modified(meta) => format!("modified {:?}", meta.to_owned()),
+        WireEvent::Deleted(meta) => format!("deleted {:?}", meta.to_owned()),
+        other @ (WireEvent::Bookmark(_) | WireEvent::Error(_)) => format!("{other:?}"),
+    })
 }
 
 /// Fuzzes the decoding of a watch stream.
@@ -231,13 +214,9 @@ pub(super) const WATCH: Target = Target {
 
 fn check_watch(input: &[u8]) -> Result<String, String> {
     let (format, body) = split(input);
-    let whole = watch(format, body);
-    for pieces in ways(body) {
-        let in_pieces = watch(format, pieces);
-        ensure(in_pieces == whole, || format!("in pieces {in_pieces:?}, as a whole {whole:?}"))?;
-    }
+    let whole = same_in_pieces(body, |reader| watch(format, reader))?;
     for at in places(body) {
-        let cut = watch(format, body.get(..at).unwrap_or_default());
+        let cut = watch(format, &body[..at]);
         ensure(whole.0.starts_with(&cut.0), || format!("cut after {at} bytes: {cut:?} and not {whole:?}"))?;
     }
     let (events, end) = &whole;
@@ -251,11 +230,8 @@ fn check_watch(input: &[u8]) -> Result<String, String> {
 }
 
 fn watch_corpus() -> Vec<Vec<u8>> {
-    let mut corpus: Vec<Vec<u8>> =
-        recorded(|value| value.get("type").is_some() && value.get("object").is_some())
-            .into_iter()
-            .map(|body| joined(Format::Json, (body + "\n").as_bytes()))
-            .collect();
+    let mut corpus =
+        recorded_inputs(|value| value.get("type").is_some() && value.get("object").is_some(), "\n");
     for seed in 0..6_u8 {
         let made = Made::from(&mut ByteSource::new(&[seed; 200].map(|b| b.wrapping_mul(53) ^ 0xa7)));
         corpus.push(joined(Format::Protobuf, &made.protobuf_watch()));
@@ -283,14 +259,10 @@ fn object(format: Format, reader: impl Read) -> Result<ObjectMeta, String> {
 
 fn check_object(input: &[u8]) -> Result<String, String> {
     let (format, body) = split(input);
-    let whole = object(format, body);
-    for pieces in ways(body) {
-        let in_pieces = object(format, pieces);
-        ensure(in_pieces == whole, || format!("in pieces {in_pieces:?}, as a whole {whole:?}"))?;
-    }
+    let whole = same_in_pieces(body, |reader| object(format, reader))?;
     if whole.is_ok() {
         for at in places(body) {
-            let cut = object(format, body.get(..at).unwrap_or_default());
+            let cut = object(format, &body[..at]);
             ensure(cut.is_err() || cut == whole, || {
                 format!("cut after {at} bytes: {cut:?} and not {whole:?}")
             })?;
@@ -301,17 +273,10 @@ fn check_object(input: &[u8]) -> Result<String, String> {
 }
 
 fn object_corpus() -> Vec<Vec<u8>> {
-    let mut corpus: Vec<Vec<u8>> = recorded(|value| value.get("metadata").is_some())
-        .into_iter()
-        .map(|body| joined(Format::Json, body.as_bytes()))
-        .collect();
+    let mut corpus = recorded_inputs(|value| value.get("metadata").is_some(), "");
     for seed in 0..6_u8 {
         let made = Made::from(&mut ByteSource::new(&[seed; 200].map(|b| b.wrapping_mul(91) ^ 0x33)));
-        corpus.extend(
-            made.objects
-                .iter()
-                .map(|o| joined(Format::Protobuf, &with_encodable(o, encode::partial_object_metadata))),
-        );
+        corpus.extend(made.objects.iter().map(|o| joined(Format::Protobuf, &protobuf_object(o))));
         corpus.push(joined(Format::Protobuf, &encode::status(&made.status)));
     }
     corpus
@@ -331,12 +296,12 @@ pub(super) const SAME_IN_BOTH: Target = Target {
 
 fn check_same_in_both(input: &[u8]) -> Result<String, String> {
     let made = Made::from(&mut ByteSource::new(input));
-    let same = |what: &str, written: &dyn std::fmt::Debug, read: &dyn std::fmt::Debug| {
+    let same = |what: &str, written: &dyn Debug, read: &dyn Debug| {
         let (written, read) = (format!("{written:?}"), format!("{read:?}"));
         ensure(written == read, || format!("{what}: written {written}, read {read}"))
     };
     for written in &made.objects {
-        let body = with_encodable(written, encode::partial_object_metadata);
+        let body = protobuf_object(written);
         same("an object in protobuf", &Ok::<_, String>(written), &object(Format::Protobuf, &body[..]))?;
         let body = json_object(written).to_string();
         same("an object in JSON", &Ok::<_, String>(written), &object(Format::Json, body.as_bytes()))?;
@@ -345,23 +310,13 @@ fn check_same_in_both(input: &[u8]) -> Result<String, String> {
     let written = (&made.objects, Ok::<_, String>(end));
     same("a list in protobuf", &written, &list(Format::Protobuf, &made.protobuf_list()[..]))?;
     same("a list in JSON", &written, &list(Format::Json, made.json_list().to_string().as_bytes()))?;
-    same(
-        "a watch",
-        &watch(Format::Json, made.json_watch().as_bytes()),
-        &watch(Format::Protobuf, &made.protobuf_watch()[..]),
-    )?;
+    let from_json = watch(Format::Json, made.json_watch().as_bytes());
+    same("a watch", &from_json, &watch(Format::Protobuf, &made.protobuf_watch()[..]))?;
     let body = made.json_status().to_string();
-    same(
-        "a Status",
-        &object(Format::Json, body.as_bytes()),
-        &object(Format::Protobuf, &encode::status(&made.status)[..]),
-    )?;
+    let from_json = object(Format::Json, body.as_bytes());
+    same("a Status", &from_json, &object(Format::Protobuf, &encode::status(&made.status)[..]))?;
     let answered = parse_status(0, None, body.as_bytes());
-    same(
-        "a Status as an answer",
-        &object(Format::Json, body.as_bytes()),
-        &Err::<(), _>(format!("{answered:?}")),
-    )?;
+    same("a Status as an answer", &from_json, &Err::<(), _>(format!("{answered:?}")))?;
     Ok(format!("{} objects", made.objects.len()))
 }
 
@@ -410,7 +365,7 @@ impl Made {
     fn protobuf_watch(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         for (object, kind) in self.objects.iter().zip(["ADDED", "MODIFIED", "DELETED", "BOOKMARK"]) {
-            bytes.extend(encode::watch_frame(kind, &with_encodable(object, encode::partial_object_metadata)));
+            bytes.extend(encode::watch_frame(kind, &protobuf_object(object)));
         }
         bytes.extend(encode::watch_frame("ERROR", &encode::status(&self.status)));
         bytes
@@ -481,11 +436,10 @@ fn encodable<'a>(
     }
 }
 
-fn with_encodable(object: &ObjectMeta, write: impl FnOnce(&EncodeMeta<'_>) -> Vec<u8>) -> Vec<u8> {
-    let finalizers: Vec<&str> = object.finalizers.iter().map(String::as_str).collect();
-    let owners: Vec<OwnerReferenceRef<'_>> =
-        object.owner_references.iter().map(OwnerReference::as_ref).collect();
-    write(&encodable(object, &owners, &finalizers))
+fn protobuf_object(object: &ObjectMeta) -> Vec<u8> {
+    object.lend(&[], |meta| {
+        encode::partial_object_metadata(&encodable(object, meta.owner_references, meta.finalizers))
+    })
 }
 
 fn json_object(object: &ObjectMeta) -> Value {

@@ -29,7 +29,7 @@ impl Registry {
                 self.settle_namespaces(Actor { now, user_agent: "namespace-controller" });
             }
             if self.state.resource_version == before {
-                self.settled_at = self.establish_delay.is_zero().then_some((before, namespaces_too));
+                self.settled_at = Some((before, namespaces_too));
                 return;
             }
         }
@@ -40,63 +40,43 @@ impl Registry {
         for definition in self.state.list(&definitions, "") {
             if object::being_deleted(&definition) {
                 self.finish_definition(actor, &definitions, &definition);
-            } else if !is_established(&definition) && self.is_due(&definition, actor.now) {
+            } else if !is_established(&definition) {
                 self.establish(actor, &definitions, &definition);
             }
         }
-    }
-
-    fn is_due(&self, definition: &Value, now: Timestamp) -> bool {
-        let created: Option<Timestamp> = object::meta_text(definition, "creationTimestamp").parse().ok();
-        created.is_none_or(|created| now.duration_since(created) >= self.establish_delay)
     }
 
     fn establish(&mut self, actor: Actor<'_>, definitions: &Resource, definition: &Value) {
         let mut new = definition.clone();
         let Some(resource) = from_definition(definition) else { return };
         set_condition(&mut new, "NamesAccepted", "NoConflicts", "no conflicts found", actor.now);
-        set_condition(
-            &mut new,
-            "Established",
-            "InitialNamesAccepted",
-            "the initial names have been accepted",
-            actor.now,
-        );
-        let names = new.pointer("/spec/names").cloned().unwrap_or_default();
-        if let Some(status) = new.get_mut("status") {
-            status["acceptedNames"] = names;
-            status["storedVersions"] = json!([resource.storage_version]);
-        }
-        let key = object::name(definition).to_string();
-        self.put(actor, definitions, &key, new);
+        let message = "the initial names have been accepted";
+        set_condition(&mut new, "Established", "InitialNamesAccepted", message, actor.now);
+        new["status"]["acceptedNames"] = definition["spec"]["names"].clone();
+        new["status"]["storedVersions"] = json!([resource.storage_version]);
+        self.put(actor, definitions, new);
     }
 
     /// Deletes all custom resources of a terminating CRD. When none is left, removes the CRD's `CLEANUP` finalizer. If
     /// that is its last finalizer, removes the CRD itself.
     fn finish_definition(&mut self, actor: Actor<'_>, definitions: &Resource, definition: &Arc<Value>) {
-        let name = object::name(definition);
         let finalizers = object::finalizers(definition);
         if !finalizers.iter().any(|f| f == CLEANUP) {
             return;
         }
-        if let Some(resource) = self.state.find_qualified(name).cloned() {
-            for instance in self.state.list(&resource, "") {
-                if !object::being_deleted(&instance) {
-                    self.delete_any(actor, &resource, &instance);
-                }
-            }
-            if !self.state.list(&resource, "").is_empty() {
-                return;
-            }
+        if let Some(resource) = self.state.find_qualified(object::name(definition)).cloned()
+            && !self.delete_all(actor, &resource, "")
+        {
+            return;
         }
         let rest: Vec<String> = finalizers.into_iter().filter(|f| f != CLEANUP).collect();
         if rest.is_empty() {
-            self.remove(actor, definitions, name);
+            self.remove(actor, definitions, definition);
             return;
         }
         let mut new = Value::clone(definition);
         object::set_meta(&mut new, "finalizers", rest.into());
-        self.put(actor, definitions, name, new);
+        self.put(actor, definitions, new);
     }
 
     fn settle_namespaces(&mut self, actor: Actor<'_>) {
@@ -111,37 +91,31 @@ impl Registry {
     fn empty_namespace(&mut self, actor: Actor<'_>, namespaces: &Arc<Resource>, namespace: &str) {
         let mut left = false;
         for resource in self.state.resources.clone() {
-            if !resource.namespaced || resource.versions.is_empty() {
-                continue;
+            if resource.namespaced && !resource.versions.is_empty() {
+                left |= !self.delete_all(actor, &resource, namespace);
             }
-            for object in self.state.list(&resource, namespace) {
-                if !object::being_deleted(&object) {
-                    self.delete_any(actor, &resource, &object);
-                }
-            }
-            left |= !self.state.list(&resource, namespace).is_empty();
         }
         if left {
             return;
         }
-        let scope = Scope { resource: namespaces.clone(), version: "v1".into(), namespace: String::new() };
+        let scope = Scope::stored(namespaces.clone(), "");
         // Ignore errors: the update fails only if the namespace is already gone.
         let _ = self.update(actor, &scope, namespace, Part::Finalize, "", &|old| {
             let mut new = old.clone();
-            object::set_top(&mut new, "spec", json!({}));
+            new["spec"] = json!({});
             Ok(new)
         });
     }
 
-    /// Deletes an object with the default `DeleteOptions`.
-    fn delete_any(&mut self, actor: Actor<'_>, resource: &Arc<Resource>, object: &Value) {
-        let scope = Scope {
-            resource: resource.clone(),
-            version: resource.storage_version.clone(),
-            namespace: object::meta_text(object, "namespace").into(),
-        };
-        // Without preconditions, the only possible error is that the object is already gone.
-        let _ = self.delete(actor, &scope, object::name(object), &DeleteOptions::default());
+    /// Deletes the objects of a resource in `namespace`, or in all namespaces if it is empty. Returns whether all of
+    /// them are gone.
+    fn delete_all(&mut self, actor: Actor<'_>, resource: &Arc<Resource>, namespace: &str) -> bool {
+        for object in self.state.list(resource, namespace).iter().filter(|o| !object::being_deleted(o)) {
+            let scope = Scope::stored(resource.clone(), object::meta_text(object, "namespace"));
+            // Without preconditions, the only possible error is that the object is already gone.
+            let _ = self.delete(actor, &scope, object::name(object), &DeleteOptions::default());
+        }
+        self.state.list(resource, namespace).is_empty()
     }
 
     fn definitions(&self) -> Option<Arc<Resource>> {
@@ -156,7 +130,7 @@ impl Registry {
     /// If `resource` is `customresourcedefinitions`, rebuilds the list of custom resources from the established
     /// definitions. Must be called after each write.
     pub fn definitions_changed(&mut self, resource: &Resource) {
-        if resource.custom || resource.plural != "customresourcedefinitions" {
+        if !resource.is_built_in("customresourcedefinitions") {
             return;
         }
         let established = self.state.list(resource, "").into_iter().filter(|d| is_established(d));
@@ -178,10 +152,8 @@ pub(crate) fn set_condition(object: &mut Value, kind: &str, reason: &str, messag
         "type": kind, "status": "True", "reason": reason, "message": message,
         "lastTransitionTime": object::rfc3339(now),
     });
-    let mut status = object.get("status").filter(|s| s.is_object()).cloned().unwrap_or_else(|| json!({}));
-    let mut conditions = status.get("conditions").and_then(Value::as_array).cloned().unwrap_or_default();
+    let mut conditions = object["status"]["conditions"].as_array().cloned().unwrap_or_default();
     conditions.retain(|c| c["type"] != kind);
     conditions.push(condition);
-    status["conditions"] = conditions.into();
-    object::set_top(object, "status", status);
+    object["status"]["conditions"] = conditions.into();
 }

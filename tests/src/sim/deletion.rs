@@ -4,8 +4,9 @@
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use super::controllers::set_condition;
 use super::object::{self, FOREGROUND, ORPHAN};
 use super::protobuf;
 use super::registry::{Actor, Registry, Scope};
@@ -96,102 +97,57 @@ impl Registry {
         options: &DeleteOptions,
     ) -> Result<Deleted, ApiError> {
         let resource = &*scope.resource;
-        let key = scope.key(name);
-        let Some(old) = self.state.get(resource, &key).cloned() else {
-            return Err(ApiError::not_found(resource, name));
-        };
+        let old = self.get(scope, name)?;
         check_preconditions(resource, name, &old, options)?;
-        match (resource.custom, resource.plural.as_str()) {
-            (false, "namespaces") if !object::being_deleted(&old) => {
-                return Ok(Deleted::Waiting(
-                    self.start_namespace_deletion(actor, resource, &key, &old, options),
-                ));
-            }
-            (false, "namespaces") if old.pointer("/spec/finalizers/0").is_some() => {
-                return Ok(Deleted::Waiting(old));
-            }
-            (false, "customresourcedefinitions") if !object::being_deleted(&old) => {
-                return Ok(Deleted::Waiting(self.start_definition_deletion(actor, resource, &key, &old)));
-            }
-            _ => {}
-        }
-        let grace = graceful(resource, &old, options, actor.now);
-        if matches!(grace, Grace::Pending) {
-            return Ok(Deleted::Waiting(old));
+        let mut new = Value::clone(&old);
+        if resource.is_built_in("customresourcedefinitions") && !object::being_deleted(&old) {
+            start_definition_deletion(&mut new, actor.now);
+            return Ok(Deleted::Waiting(self.put(actor, resource, new)));
         }
         let finalizers = finalizers_for_deletion(resource, &old, options);
-        let mut new = Value::clone(&old);
-        object::set_meta(&mut new, "finalizers", finalizers.clone().into());
-        if let Grace::Start { deletion, period_s } = grace {
-            begin_graceful(&mut new, &old, deletion, period_s);
-            if period_s > 0 || !finalizers.is_empty() {
-                return Ok(Deleted::Waiting(self.put_if_changed(actor, resource, &key, &old, new)));
-            }
-            self.put_if_changed(actor, resource, &key, &old, new);
-        } else if !finalizers.is_empty() {
-            mark_as_deleting(&mut new, actor.now);
-            return Ok(Deleted::Waiting(self.put_if_changed(actor, resource, &key, &old, new)));
-        }
-        match self.remove(actor, resource, &key) {
-            Some(last) => Ok(Deleted::Gone(last)),
-            None => Err(ApiError::not_found(resource, name)),
-        }
-    }
-
-    fn put_if_changed(
-        &mut self,
-        actor: Actor<'_>,
-        resource: &Resource,
-        key: &str,
-        old: &Arc<Value>,
-        new: Value,
-    ) -> Arc<Value> {
-        if object::same_content(&new, old) { old.clone() } else { self.put(actor, resource, key, new) }
-    }
-
-    /// The first DELETE of a namespace only marks it as terminating, because its contents must be deleted first.
-    fn start_namespace_deletion(
-        &mut self,
-        actor: Actor<'_>,
-        resource: &Resource,
-        key: &str,
-        old: &Value,
-        options: &DeleteOptions,
-    ) -> Arc<Value> {
-        let mut new = old.clone();
-        object::set_meta(&mut new, "deletionTimestamp", object::rfc3339(actor.now).into());
-        let mut status = new.get("status").cloned().unwrap_or_else(|| json!({}));
-        status["phase"] = "Terminating".into();
-        object::set_top(&mut new, "status", status);
-        object::set_meta(&mut new, "finalizers", finalizers_for_deletion(resource, old, options).into());
-        self.put(actor, resource, key, new)
-    }
-
-    /// The first DELETE of a CRD marks it as terminating and adds the `CLEANUP` finalizer.
-    fn start_definition_deletion(
-        &mut self,
-        actor: Actor<'_>,
-        resource: &Resource,
-        key: &str,
-        old: &Value,
-    ) -> Arc<Value> {
-        let mut new = old.clone();
-        object::set_meta(&mut new, "deletionTimestamp", object::rfc3339(actor.now).into());
-        let mut finalizers = object::finalizers(&new);
-        if !finalizers.iter().any(|f| f == CLEANUP) {
-            finalizers.push(CLEANUP.into());
-        }
+        let has_finalizers = !finalizers.is_empty();
         object::set_meta(&mut new, "finalizers", finalizers.into());
-        let message = "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon";
-        super::controllers::set_condition(
-            &mut new,
-            "Terminating",
-            "InstanceDeletionPending",
-            message,
-            actor.now,
-        );
-        self.put(actor, resource, key, new)
+        if resource.is_built_in("namespaces") {
+            // The first DELETE only marks a namespace as terminating, because its contents must be deleted first.
+            if !object::being_deleted(&old) {
+                object::set_meta(&mut new, "deletionTimestamp", object::rfc3339(actor.now).into());
+                new["status"]["phase"] = "Terminating".into();
+                return Ok(Deleted::Waiting(self.put(actor, resource, new)));
+            }
+            if old.pointer("/spec/finalizers/0").is_some() {
+                return Ok(Deleted::Waiting(old));
+            }
+        }
+        let last = match graceful(resource, &old, options) {
+            Grace::Pending => return Ok(Deleted::Waiting(old)),
+            Grace::Start { period_s } => {
+                begin_graceful(&mut new, actor.now, period_s);
+                let stored = self.put_if_changed(actor, resource, &old, new);
+                if period_s > 0 || has_finalizers {
+                    return Ok(Deleted::Waiting(stored));
+                }
+                stored
+            }
+            Grace::None if has_finalizers => {
+                mark_as_deleting(&mut new, actor.now);
+                return Ok(Deleted::Waiting(self.put_if_changed(actor, resource, &old, new)));
+            }
+            Grace::None => old,
+        };
+        Ok(Deleted::Gone(self.remove(actor, resource, &last)))
     }
+}
+
+/// The first DELETE of a CRD marks it as terminating and adds the `CLEANUP` finalizer.
+fn start_definition_deletion(definition: &mut Value, now: Timestamp) {
+    object::set_meta(definition, "deletionTimestamp", object::rfc3339(now).into());
+    let mut finalizers = object::finalizers(definition);
+    if !finalizers.iter().any(|f| f == CLEANUP) {
+        finalizers.push(CLEANUP.into());
+    }
+    object::set_meta(definition, "finalizers", finalizers.into());
+    let message = "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon";
+    set_condition(definition, "Terminating", "InstanceDeletionPending", message, now);
 }
 
 fn check_preconditions(
@@ -218,44 +174,19 @@ fn check_preconditions(
 /// policy in the request overrides an existing `orphan` or `foregroundDeletion` finalizer.
 fn finalizers_for_deletion(resource: &Resource, old: &Value, options: &DeleteOptions) -> Vec<String> {
     let before = object::finalizers(old);
-    let mut after: Vec<String> =
-        before.iter().filter(|f| *f != ORPHAN && *f != FOREGROUND).cloned().collect();
-    if orphans(resource, &before, options) {
-        after.push(ORPHAN.into());
-    }
-    if deletes_in_foreground(resource, &before, options) {
-        after.push(FOREGROUND.into());
-    }
+    let (ours, mut after): (Vec<String>, Vec<String>) =
+        before.iter().cloned().partition(|f| f == ORPHAN || f == FOREGROUND);
+    let wanted = match (options.orphan_dependents, options.propagation.as_deref()) {
+        _ if resource.default_policy == DefaultPolicy::Unsupported => None,
+        (Some(true), _) | (None, Some("Orphan")) => Some(ORPHAN),
+        (None, Some("Foreground")) => Some(FOREGROUND),
+        (Some(false), _) | (None, Some(_)) => None,
+        (None, None) if ours.is_empty() && resource.default_policy == DefaultPolicy::Orphan => Some(ORPHAN),
+        (None, None) => ours.first().map(String::as_str),
+    };
+    after.extend(wanted.map(String::from));
     let same = before.len() == after.len() && before.iter().all(|f| after.contains(f));
     if same { before } else { after }
-}
-
-fn orphans(resource: &Resource, finalizers: &[String], options: &DeleteOptions) -> bool {
-    if resource.default_policy == DefaultPolicy::Unsupported {
-        return false;
-    }
-    if let Some(orphan) = options.orphan_dependents {
-        return orphan;
-    }
-    match options.propagation.as_deref() {
-        Some("Orphan") => return true,
-        Some(_) => return false,
-        None => {}
-    }
-    match finalizers.iter().find(|f| *f == ORPHAN || *f == FOREGROUND) {
-        Some(first) => first == ORPHAN,
-        None => resource.default_policy == DefaultPolicy::Orphan,
-    }
-}
-
-fn deletes_in_foreground(resource: &Resource, finalizers: &[String], options: &DeleteOptions) -> bool {
-    if resource.default_policy == DefaultPolicy::Unsupported || options.orphan_dependents.is_some() {
-        return false;
-    }
-    match options.propagation.as_deref() {
-        Some(policy) => policy == "Foreground",
-        None => finalizers.iter().find(|f| *f == ORPHAN || *f == FOREGROUND).is_some_and(|f| f == FOREGROUND),
-    }
 }
 
 /// Marks an object as terminating, for a deletion that waits only for finalizers. Sets the grace period to 0, and sets
@@ -279,14 +210,14 @@ enum Grace {
     None,
     /// The deletion has begun, and this request does not shorten the grace period.
     Pending,
-    /// Starts or shortens a graceful deletion, with this deletion timestamp and grace period.
-    Start { deletion: Timestamp, period_s: i64 },
+    /// Starts or shortens a graceful deletion, with this grace period.
+    Start { period_s: i64 },
 }
 
 /// Decides the grace period of a DELETE, like `rest.BeforeDelete` in kube-apiserver. Only a Pod that is assigned to a
 /// node and has not finished gets a grace period above 0.
-fn graceful(resource: &Resource, old: &Value, options: &DeleteOptions, now: Timestamp) -> Grace {
-    if resource.custom || resource.plural != "pods" {
+fn graceful(resource: &Resource, old: &Value, options: &DeleteOptions) -> Grace {
+    if !resource.is_built_in("pods") {
         return Grace::None;
     }
     let requested_s = options.grace_period_s.map(|s| if s < 0 { 1 } else { s });
@@ -294,9 +225,7 @@ fn graceful(resource: &Resource, old: &Value, options: &DeleteOptions, now: Time
         let present = object::meta_number(old, "deletionGracePeriodSeconds").unwrap_or(0);
         return match requested_s {
             _ if present == 0 => Grace::None,
-            Some(period_s) if period_s < present => {
-                Grace::Start { deletion: now.saturating_add(seconds(period_s)).unwrap_or(now), period_s }
-            }
+            Some(period_s) if period_s < present => Grace::Start { period_s },
             _ => Grace::Pending,
         };
     }
@@ -304,19 +233,15 @@ fn graceful(resource: &Resource, old: &Value, options: &DeleteOptions, now: Time
     let scheduled = old.pointer("/spec/nodeName").and_then(Value::as_str).is_some_and(|n| !n.is_empty());
     let wanted = old.pointer("/spec/terminationGracePeriodSeconds").and_then(Value::as_i64).unwrap_or(30);
     let done = !scheduled || phase == "Succeeded" || phase == "Failed";
-    let period_s = if done { 0 } else { requested_s.unwrap_or(wanted) };
-    Grace::Start { deletion: now.saturating_add(seconds(period_s)).unwrap_or(now), period_s }
+    Grace::Start { period_s: if done { 0 } else { requested_s.unwrap_or(wanted) } }
 }
 
-/// Converts a grace period to a duration of at most one day, which is enough for every test.
-fn seconds(s: i64) -> SignedDuration {
-    SignedDuration::from_secs(s.clamp(0, 86_400))
-}
-
-fn begin_graceful(new: &mut Value, old: &Value, deletion: Timestamp, period_s: i64) {
-    if !object::being_deleted(old) {
+fn begin_graceful(new: &mut Value, now: Timestamp, period_s: i64) {
+    if !object::being_deleted(new) {
         bump_generation(new);
     }
+    // One day is enough for every test, and cannot overflow.
+    let deletion = now + SignedDuration::from_secs(period_s.clamp(0, 86_400));
     object::set_meta(new, "deletionTimestamp", object::rfc3339(deletion).into());
     object::set_meta(new, "deletionGracePeriodSeconds", period_s.into());
 }

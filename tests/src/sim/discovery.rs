@@ -1,12 +1,12 @@
 //! Responses for discovery, in the aggregated form (`apidiscovery.k8s.io`) and the legacy form, and for `/version`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use super::Switches;
-use super::render::clauses;
+use super::render::{Clause, clauses};
 use super::request::Response;
 use super::resources::{Resource, compare_versions};
 use super::status::ApiError;
@@ -17,13 +17,11 @@ type Groups = BTreeMap<String, Vec<String>>;
 
 /// The response for `/version`.
 pub(crate) fn version() -> Response {
-    Response::json(
-        200,
-        &json!({
-            "major": "1", "minor": "36", "gitVersion": "v1.36.3", "gitCommit": "0", "gitTreeState": "clean",
-            "buildDate": "1970-01-01T00:00:00Z", "goVersion": "none", "compiler": "none", "platform": "simulator",
-        }),
-    )
+    let version = json!({
+        "major": "1", "minor": "36", "gitVersion": "v1.36.3", "gitCommit": "0", "gitTreeState": "clean",
+        "buildDate": "1970-01-01T00:00:00Z", "goVersion": "none", "compiler": "none", "platform": "simulator",
+    });
+    Response::json(200, &version)
 }
 
 /// The response for `/api` (the core group) or `/apis` (all other groups).
@@ -44,10 +42,8 @@ pub(crate) fn root(state: &State, switches: &Switches, core: bool, accept: &str)
     }
     if core {
         let versions = groups.get("").cloned().unwrap_or_default();
-        return Response::json(
-            200,
-            &json!({"kind": "APIVersions", "versions": versions, "serverAddressByClientCIDRs": []}),
-        );
+        let list = json!({"kind": "APIVersions", "versions": versions, "serverAddressByClientCIDRs": []});
+        return Response::json(200, &list);
     }
     // In legacy discovery, a server that is starting lists only the kube-aggregator's API group.
     let is_named = |group: &str| !switches.is_starting || group == "apiregistration.k8s.io";
@@ -73,12 +69,7 @@ pub(crate) fn group(state: &State, switches: &Switches, group: &str) -> Result<R
 pub(crate) fn resources(state: &State, group: &str, version: &str) -> Result<Response, ApiError> {
     let found: Vec<&Arc<Resource>> =
         state.resources.iter().filter(|r| r.group == group && r.serves(version)).collect();
-    let Some(first) = found.first() else {
-        // If the version is not served, kube-apiserver returns a `Status` for a built-in group, and a plain-text 404
-        // for any other group.
-        let built_in = state.resources.iter().any(|r| !r.custom && r.group == group);
-        return Err(if built_in { ApiError::resource_not_served() } else { ApiError::page_not_found() });
-    };
+    let first = found.first().ok_or_else(|| state.not_served(group))?;
     let mut list = Vec::new();
     for resource in &found {
         list.push(legacy_resource(resource));
@@ -98,35 +89,29 @@ pub(crate) fn resources(state: &State, group: &str, version: &str) -> Result<Res
 
 /// All groups with their versions, including those whose APIService is unavailable.
 fn groups(state: &State, switches: &Switches) -> Groups {
-    let mut groups: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut groups = Groups::new();
     let is_served = |r: &&Arc<Resource>| !(r.versions.is_empty() || r.custom && switches.is_starting);
     for resource in state.resources.iter().filter(is_served) {
         groups.entry(resource.group.clone()).or_default().extend(resource.versions.iter().cloned());
     }
-    for down in &switches.groups_down {
-        if let Some((group, version)) = down.split_once('/') {
-            groups.entry(group.into()).or_default().insert(version.into());
-        }
+    for (group, version) in switches.groups_down.iter().filter_map(|down| down.split_once('/')) {
+        groups.entry(group.into()).or_default().push(version.into());
     }
-    let sorted = |versions: BTreeSet<String>| {
-        let mut versions: Vec<String> = versions.into_iter().collect();
+    for versions in groups.values_mut() {
         versions.sort_by(|a, b| compare_versions(a, b));
-        versions
-    };
-    groups.into_iter().map(|(group, versions)| (group, sorted(versions))).collect()
+        versions.dedup();
+    }
+    groups
 }
 
 /// The version of aggregated discovery that the client accepts, if any.
-fn aggregated_version(accept: &str) -> Option<&'static str> {
-    clauses(accept).into_iter().find_map(|clause| {
-        let fits = clause.convert.as_deref() == Some("APIGroupDiscoveryList")
-            && clause.group == "apidiscovery.k8s.io";
-        match clause.version.as_str() {
-            "v2" if fits => Some("v2"),
-            "v2beta1" if fits => Some("v2beta1"),
-            _ => None,
-        }
-    })
+fn aggregated_version(accept: &str) -> Option<String> {
+    let is_aggregated = |clause: &Clause| {
+        clause.convert.as_deref() == Some("APIGroupDiscoveryList")
+            && clause.group == "apidiscovery.k8s.io"
+            && ["v2", "v2beta1"].contains(&clause.version.as_str())
+    };
+    clauses(accept).into_iter().find(is_aggregated).map(|clause| clause.version)
 }
 
 fn aggregated_group(state: &State, switches: &Switches, group: &str, versions: &[String]) -> Value {

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::request::{Method, Request, Response};
-use super::route::{Route, Target};
-use super::status::ApiError;
+use super::resources::qualify;
+use super::route::{self, Route, Target};
+use super::status::{ApiError, details};
 
 /// A rule that injects a failure into matching requests.
 ///
@@ -87,13 +88,10 @@ impl FaultRule {
             && (self.path.is_empty() || glob(self.path.as_bytes(), subject.as_bytes()))
             && request.user_agent.contains(&self.user_agent)
             && self.count != Some(0);
-        if !fits {
-            return false;
-        }
-        if let Some(count) = &mut self.count {
+        if fits && let Some(count) = &mut self.count {
             *count -= 1;
         }
-        true
+        fits
     }
 }
 
@@ -139,16 +137,12 @@ impl Effect {
 }
 
 fn not_found(request: &Request) -> ApiError {
-    let Route::Objects(Target { group, plural, name, .. }) = Route::parse(request.path()) else {
+    let segments = route::segments(request.path());
+    let Route::Objects(Target { group, plural, name, .. }) = Route::parse(&segments) else {
         return ApiError::page_not_found();
     };
-    let mut details = json!({"name": name, "kind": plural});
-    let mut qualified = plural;
-    if !group.is_empty() {
-        qualified = format!("{qualified}.{group}");
-        details["group"] = group.into();
-    }
-    ApiError::status(404, "NotFound", &format!("{qualified} {name:?} not found"), details)
+    let message = format!("{} {name:?} not found", qualify(plural, group));
+    ApiError::status(404, "NotFound", &message, details(group, plural, name))
 }
 
 /// Matches a pattern in which `*` stands for any text. It backtracks only to the last `*`, so it needs at most

@@ -64,14 +64,13 @@ pub(crate) fn list(
     let resource_version = past.as_ref().map_or(state.resource_version, |(version, _)| *version);
     let take = if options.limit == 0 { wanted.len() } else { options.limit.min(wanted.len()) };
     let more = wanted.len() - take;
-    let page = wanted.get(..take).unwrap_or_default();
+    let page = &wanted[..take];
     let continue_token = match page.last() {
-        Some((last, _)) if more > 0 => token(resource_version, last),
+        Some((last, _)) if more > 0 => token(&json!(resource_version), last),
         _ => String::new(),
     };
     let page = List {
-        resource,
-        version: &scope.version,
+        scope,
         items: page.iter().map(|(_, object)| &***object).collect(),
         resource_version,
         continue_token,
@@ -100,7 +99,7 @@ fn past(
     let mut error =
         ApiError::expired("The continue token is too old. The one in this response gives the other objects.");
     if let ErrorBody::Status(status) = &mut error.body {
-        status["metadata"] = json!({"continue": inconsistent_token(&token.after)});
+        status["metadata"] = json!({"continue": self::token(&json!(-1), &token.after)});
     }
     Err(error)
 }
@@ -179,16 +178,9 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
         .with_decode_padding_mode(base64::engine::DecodePaddingMode::RequireNone),
 );
 
-/// Encodes a continue token like `pkg/storage/continue.go` in k8s.io/apiserver.
-fn token(resource_version: u64, after: &str) -> String {
-    encoded(&json!(resource_version), after)
-}
-
-fn inconsistent_token(after: &str) -> String {
-    encoded(&json!(-1), after)
-}
-
-fn encoded(version: &Value, after: &str) -> String {
+/// Encodes a continue token like `pkg/storage/continue.go` in k8s.io/apiserver. With the version -1, the list continues
+/// from the current state.
+fn token(version: &Value, after: &str) -> String {
     let token = json!({"v": "meta.k8s.io/v1", "rv": version, "start": format!("{after}\0")});
     BASE64.encode(token.to_string())
 }

@@ -27,9 +27,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use std::time::Duration;
 
-use jiff::SignedDuration;
 use serde_json::{Value, json};
 
 mod controllers;
@@ -62,10 +60,10 @@ pub use store::Write;
 pub use watch::{WatchEvent, WatchPoll};
 pub use world::WorldError;
 
-pub(crate) use resources::{Resource, built_in};
+pub(crate) use resources::{Resource, built_in, qualify};
 
 use registry::{Actor, Registry};
-use route::Route;
+use route::{Route, Target};
 use status::ApiError;
 use store::State;
 use watch::Watch;
@@ -95,12 +93,8 @@ pub struct Switches {
     /// If true, a request to watch from a compacted resourceVersion gets the HTTP status 410, as from proxies and older
     /// servers. If false, it gets an `ERROR` event in a 200 response, as from a current kube-apiserver.
     pub expired_watch_as_status: bool,
-    /// The time between two bookmarks of a watch.
-    pub bookmark_every: Duration,
     /// Whether the namespace controller runs, which deletes the objects in a namespace that is being deleted.
     pub namespace_controller: bool,
-    /// How long it takes until a new CustomResourceDefinition is served.
-    pub establish_delay: Duration,
     /// Simulates a stale watch cache that is stuck at this resourceVersion (kubernetes/kubernetes#59848). Watches
     /// deliver no newer changes, and reads and lists with `resourceVersion=0` return the stale objects. `None` means
     /// that the cache is up to date.
@@ -122,9 +116,7 @@ impl Default for Switches {
             broken_resources: BTreeSet::new(),
             protobuf: true,
             expired_watch_as_status: false,
-            bookmark_every: Duration::from_secs(60),
             namespace_controller: true,
-            establish_delay: Duration::ZERO,
             cache_at: None,
             is_starting: false,
             drops_events_at_end: true,
@@ -198,10 +190,8 @@ impl ApiServer {
             _ = self.answer(now, &Request::merge_patch(request.path(), &labels));
         }
         let instead = effect.as_ref().and_then(|effect| effect.instead(request));
-        let mut response = match instead {
-            Some(response) => response,
-            None => self.answer(now, request).unwrap_or_else(ApiError::into_response),
-        };
+        let mut response =
+            instead.unwrap_or_else(|| self.answer(now, request).unwrap_or_else(ApiError::into_response));
         if let Some(effect) = &effect {
             let opened = response.watch();
             response = effect.afterwards(response);
@@ -228,7 +218,10 @@ impl ApiServer {
         let Some(watch) = self.watches.get_mut(&id) else {
             return WatchPoll { ended: true, ..WatchPoll::default() };
         };
-        let poll = watch.poll(&self.registry.state, &self.switches, now, with_bytes);
+        let mut poll = watch.poll(&self.registry.state, &self.switches, now);
+        if with_bytes {
+            poll.bytes = watch.encode(&poll.events, now);
+        }
         if poll.ended {
             self.watches.remove(&id);
         }
@@ -322,33 +315,36 @@ impl ApiServer {
     /// Runs the simulated CRD and namespace controllers. [`handle`](Self::handle) and [`poll_watch`](Self::poll_watch)
     /// call this automatically.
     pub fn settle(&mut self, now: Timestamp) {
-        self.registry.establish_delay =
-            SignedDuration::try_from(self.switches.establish_delay).unwrap_or_default();
         self.registry.settle(now, self.switches.namespace_controller);
     }
 
     fn answer(&mut self, now: Timestamp, request: &Request) -> Result<Response, ApiError> {
         let state = &self.registry.state;
-        let route = Route::parse(request.path());
-        if self.switches.is_starting && route.group().is_some_and(|group| state.is_custom(group)) {
+        let segments = route::segments(request.path());
+        let route = Route::parse(&segments);
+        if let Route::Group(group) | Route::Resources(group, _) | Route::Objects(Target { group, .. }) = route
+            && self.switches.is_starting
+            && state.is_custom(group)
+        {
             return Err(ApiError::paths_missing());
         }
         match route {
             Route::Health if self.switches.is_starting => {
-                Ok(Response::bytes(500, "text/plain; charset=utf-8", b"[-]informer-sync failed\n".to_vec()))
+                Ok(Response::text(500, "[-]informer-sync failed\n"))
             }
-            Route::Health => Ok(Response::bytes(200, "text/plain; charset=utf-8", b"ok".to_vec())),
+            Route::Health => Ok(Response::text(200, "ok")),
             Route::Version => Ok(discovery::version()),
             Route::OpenApiIndex => Ok(openapi::index(state)),
-            Route::OpenApi { group, version } => openapi::document(state, &group, &version),
-            Route::Root { core } => Ok(discovery::root(state, &self.switches, core, &request.accept)),
-            Route::Group { group } => discovery::group(state, &self.switches, &group),
-            Route::Resources { group, version } => {
-                self.check_group(&group, &version)?;
-                discovery::resources(state, &group, &version)
+            Route::OpenApi(group, version) => openapi::document(state, group, version),
+            Route::Api => Ok(discovery::root(state, &self.switches, true, &request.accept)),
+            Route::Apis => Ok(discovery::root(state, &self.switches, false, &request.accept)),
+            Route::Group(group) => discovery::group(state, &self.switches, group),
+            Route::Resources(group, version) => {
+                self.check_group(group, version)?;
+                discovery::resources(state, group, version)
             }
             Route::Objects(target) => {
-                self.check_group(&target.group, &target.version)?;
+                self.check_group(target.group, target.version)?;
                 self.serve(Actor { now, user_agent: &request.user_agent }, request, &target)
             }
             Route::Unknown => Err(ApiError::page_not_found()),
@@ -364,7 +360,7 @@ impl ApiServer {
 
     fn open_watch(&mut self, watch: Watch) -> Result<Response, ApiError> {
         if self.switches.expired_watch_as_status
-            && let Some(error) = watch.initial_error()
+            && let Some(error) = watch.initial_error
         {
             return Err(error);
         }
@@ -374,7 +370,7 @@ impl ApiServer {
         }
         let id = WatchId(self.next_watch);
         self.next_watch += 1;
-        let mut response = Response::bytes(200, watch.content_type(), Vec::new());
+        let mut response = Response::bytes(200, watch.form.watch_content_type(), Vec::new());
         response.body = Body::Watch(id);
         self.watches.insert(id, watch);
         Ok(response)

@@ -19,6 +19,11 @@ pub(crate) fn meta_number(object: &Value, key: &str) -> Option<i64> {
     meta(object, key).and_then(Value::as_i64)
 }
 
+/// The items of a list in `metadata`; none if it is missing.
+pub(crate) fn meta_list<'a>(object: &'a Value, key: &str) -> &'a [Value] {
+    meta(object, key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+}
+
 pub(crate) fn name(object: &Value) -> &str {
     meta_text(object, "name")
 }
@@ -36,8 +41,7 @@ pub(crate) fn being_deleted(object: &Value) -> bool {
 }
 
 pub(crate) fn finalizers(object: &Value) -> Vec<String> {
-    let items = meta(object, "finalizers").and_then(Value::as_array);
-    items.into_iter().flatten().filter_map(|v| v.as_str().map(Into::into)).collect()
+    meta_list(object, "finalizers").iter().filter_map(|v| v.as_str().map(Into::into)).collect()
 }
 
 /// Sets a field of `metadata`. Null and empty values remove the field, like `omitempty` in Go.
@@ -45,17 +49,20 @@ pub(crate) fn set_meta(object: &mut Value, key: &str, value: Value) {
     let Some(map) = object.as_object_mut() else { return };
     let metadata = map.entry("metadata").or_insert_with(|| Value::Object(Map::new()));
     let Some(metadata) = metadata.as_object_mut() else { return };
-    let empty = match &value {
+    if is_empty(&value) {
+        metadata.remove(key);
+    } else {
+        metadata.insert(key.into(), value);
+    }
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
         Value::Null => true,
         Value::String(s) => s.is_empty(),
         Value::Array(a) => a.is_empty(),
         Value::Object(o) => o.is_empty(),
         Value::Bool(_) | Value::Number(_) => false,
-    };
-    if empty {
-        metadata.remove(key);
-    } else {
-        metadata.insert(key.into(), value);
     }
 }
 
@@ -77,22 +84,14 @@ pub(crate) fn set_top(object: &mut Value, key: &str, value: Value) {
 /// Removes nulls, empty values and `selfLink` from `metadata`, because kube-apiserver omits them.
 pub(crate) fn tidy(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
-        metadata.retain(|_, v| match v {
-            Value::Null => false,
-            Value::String(s) => !s.is_empty(),
-            Value::Array(a) => !a.is_empty(),
-            Value::Object(o) => !o.is_empty(),
-            Value::Bool(_) | Value::Number(_) => true,
-        });
-        metadata.remove("selfLink");
+        metadata.retain(|key, value| key != "selfLink" && !is_empty(value));
     }
 }
 
 /// Removes duplicate owner references, like `dedupOwnerReferences` in kube-apiserver.
 pub(crate) fn drop_repeated_references(object: &mut Value) {
-    let Some(references) = meta(object, "ownerReferences").and_then(Value::as_array) else { return };
     let mut unique: Vec<Value> = Vec::new();
-    for reference in references {
+    for reference in meta_list(object, "ownerReferences") {
         if !unique.contains(reference) {
             unique.push(reference.clone());
         }
@@ -132,7 +131,7 @@ pub(crate) fn same_desired_state(a: &Value, b: &Value, ignore_status: bool) -> b
 
 /// Returns the name of the first field with the wrong JSON type, if any. Checks `metadata`, and also `spec` and
 /// `status` unless the object is a custom resource.
-pub(crate) fn field_of_wrong_type(object: &Value, custom: bool) -> Option<&'static str> {
+pub(crate) fn field_of_wrong_type(object: &Value, custom: bool) -> Option<&str> {
     if !custom {
         for key in ["spec", "status"] {
             if object.get(key).is_some_and(|v| !v.is_object() && !v.is_null()) {
@@ -142,29 +141,16 @@ pub(crate) fn field_of_wrong_type(object: &Value, custom: bool) -> Option<&'stat
     }
     let metadata = object.get("metadata").filter(|m| !m.is_null())?;
     let Some(metadata) = metadata.as_object() else { return Some("metadata") };
-    let fits = |value: &Value, key: &str| match key {
+    let fits = |key: &str, value: &Value| match key {
         "labels" | "annotations" => value.as_object().is_some_and(|m| m.values().all(Value::is_string)),
         "finalizers" => value.as_array().is_some_and(|l| l.iter().all(Value::is_string)),
         "ownerReferences" => value.as_array().is_some_and(|l| l.iter().all(is_reference)),
         "generation" | "deletionGracePeriodSeconds" => value.is_i64(),
-        _ => value.is_string(),
+        "name" | "generateName" | "namespace" | "uid" | "resourceVersion" => value.is_string(),
+        "creationTimestamp" | "deletionTimestamp" => value.is_string(),
+        _ => true,
     };
-    let known = [
-        "name",
-        "generateName",
-        "namespace",
-        "uid",
-        "resourceVersion",
-        "generation",
-        "creationTimestamp",
-        "deletionTimestamp",
-        "deletionGracePeriodSeconds",
-        "labels",
-        "annotations",
-        "finalizers",
-        "ownerReferences",
-    ];
-    known.into_iter().find(|key| metadata.get(*key).is_some_and(|v| !v.is_null() && !fits(v, key)))
+    metadata.iter().find(|(key, value)| !value.is_null() && !fits(key, value)).map(|(key, _)| key.as_str())
 }
 
 fn is_reference(value: &Value) -> bool {
@@ -202,7 +188,7 @@ pub(crate) fn validate(object: &Value, rule: NameRule) -> Result<(), String> {
         return Err(format!("metadata.name: Invalid value: {name:?}"));
     }
     let mut controllers = 0;
-    for reference in meta(object, "ownerReferences").and_then(Value::as_array).into_iter().flatten() {
+    for reference in meta_list(object, "ownerReferences") {
         let text = |key: &str| reference.get(key).and_then(Value::as_str).unwrap_or_default();
         let version = text("apiVersion");
         let is_version = !version.is_empty() && !version.ends_with('/') && version.matches('/').count() <= 1;

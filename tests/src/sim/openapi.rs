@@ -67,10 +67,7 @@ fn operations(kind: &Value) -> Value {
 }
 
 fn schema(state: &State, resource: &Resource, version: &str, kind: &Value) -> Value {
-    let mut schema = match custom_schema(state, resource, version) {
-        Some(schema) => schema,
-        None => built_in_schema(resource),
-    };
+    let mut schema = custom_schema(state, resource, version).unwrap_or_else(|| built_in_schema(resource));
     schema[GVK] = json!([kind]);
     let properties = &mut schema["properties"];
     properties["apiVersion"] =

@@ -43,8 +43,7 @@ impl Patch {
                 Ok(Patch::Strategic(object(body)?))
             }
             "application/json-patch+json" => {
-                let value: Value = parse(body)?;
-                let Value::Array(operations) = value else {
+                let Value::Array(operations) = parse(body)? else {
                     return Err(ApiError::bad_request("error decoding patch: json: cannot unmarshal object"));
                 };
                 if operations.len() > MAX_OPERATIONS {
@@ -125,8 +124,7 @@ fn strategic(target: &mut Value, patch: &Value) -> Result<(), ApiError> {
         return Ok(());
     };
     if patch.get("$patch").is_some_and(|p| p == "replace") {
-        let rest = patch.iter().filter(|(k, _)| *k != "$patch");
-        *target = Value::Object(rest.map(|(k, v)| (k.clone(), v.clone())).collect());
+        *target = patch.clone().into_iter().filter(|(key, _)| key != "$patch").collect();
         return Ok(());
     }
     if !target.is_object() {
@@ -201,10 +199,8 @@ fn in_order(
     let (mut named, mut others) = (named.into_iter().peekable(), others.into_iter().peekable());
     let mut out = Vec::new();
     while let (Some(right), Some(left)) = (named.peek(), others.peek()) {
-        let left_first = match (place(server, left), place(server, right)) {
-            (Some(left), Some(right)) => left < right,
-            _ => false,
-        };
+        let left_first =
+            place(server, left).zip(place(server, right)).is_some_and(|(left, right)| left < right);
         out.extend(if left_first { others.next() } else { named.next() });
     }
     out.extend(named);
@@ -222,20 +218,15 @@ fn merge_list(present: &[Value], patch: &[Value], merge_key: &str) -> Result<Vec
             let message = format!("{item} does not contain declared merge key: {merge_key}");
             return Err(ApiError::status(500, "", &message, Value::Null));
         };
-        let found = merged.iter().position(|p| p.get(merge_key) == Some(wanted));
-        let is_delete = item.get("$patch").is_some_and(|p| p == "delete");
-        match (found, is_delete) {
-            (_, true) => merged.retain(|p| p.get(merge_key) != Some(wanted)),
-            (Some(index), false) => {
-                if let Some(target) = merged.get_mut(index) {
-                    strategic(target, item)?;
-                }
-            }
-            (None, false) => {
-                let mut added = Value::Object(Map::new());
-                strategic(&mut added, item)?;
-                merged.push(added);
-            }
+        let is_wanted = |present: &Value| present.get(merge_key) == Some(wanted);
+        if item["$patch"] == "delete" {
+            merged.retain(|present| !is_wanted(present));
+        } else if let Some(target) = merged.iter_mut().find(|present| is_wanted(present)) {
+            strategic(target, item)?;
+        } else {
+            let mut added = Value::Null;
+            strategic(&mut added, item)?;
+            merged.push(added);
         }
     }
     Ok(in_order(merged, patch, present, |v| v.get(merge_key)))

@@ -4,7 +4,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::render::INVALID_TEXT;
 
@@ -97,118 +97,70 @@ enum Field<'a> {
 
 /// Decodes an object, or `DeleteOptions`, in its envelope. Returns `None` if the bytes are invalid.
 pub(crate) fn decode(bytes: &[u8]) -> Option<Value> {
-    let (type_meta, raw) = envelope(bytes)?;
-    let (api_version, kind) = texts(type_meta, 1, 2)?;
+    let envelope = bytes.strip_prefix(MAGIC)?;
+    let (type_meta, raw) = (bytes_field(envelope, 1)?, bytes_field(envelope, 2)?);
+    let kind = text(bytes_field(type_meta, 2)?);
     let mut object = message(&kind, raw)?;
     if kind != "DeleteOptions" {
         // Metadata is field 1 in every kind.
-        let metadata = fields(raw)?.into_iter().find_map(|(tag, field)| match field {
-            Field::Bytes(bytes) if tag == 1 => Some(bytes),
-            Field::Bytes(_) | Field::Number(_) => None,
-        });
-        object.insert("metadata".into(), message("ObjectMeta", metadata.unwrap_or_default())?.into());
+        object["metadata"] = message("ObjectMeta", bytes_field(raw, 1)?)?;
     }
-    object.insert("apiVersion".into(), api_version.into());
-    object.insert("kind".into(), kind.into());
-    Some(object.into())
+    object["apiVersion"] = text(bytes_field(type_meta, 1)?).into();
+    object["kind"] = kind.into();
+    Some(object)
 }
 
 /// Decodes the fields of a message that are in [`FIELDS`].
-fn message(name: &str, bytes: &[u8]) -> Option<Map<String, Value>> {
-    let mut map = Map::new();
+fn message(name: &str, bytes: &[u8]) -> Option<Value> {
+    let mut object = json!({});
     for (tag, field) in fields(bytes)? {
         let known = FIELDS.iter().find(|(message, number, ..)| *message == name && *number == tag);
-        let Some((_, _, key, kind)) = known else { continue };
+        let Some(&(_, _, key, kind)) = known else { continue };
         match (kind, field) {
-            (Type::Number, Field::Number(number)) => {
-                map.insert((*key).into(), number.into());
+            (Type::Number, Field::Number(number)) => object[key] = number.into(),
+            (Type::Flag, Field::Number(flag)) => object[key] = (flag != 0).into(),
+            (Type::Number | Type::Flag, _) | (_, Field::Number(_)) => return None,
+            // An empty string means that the field is unset.
+            (Type::Text, Field::Bytes([])) => {}
+            (Type::Text, Field::Bytes(bytes)) => object[key] = text(bytes).into(),
+            (Type::Message(name), Field::Bytes(bytes)) => object[key] = message(name, bytes)?,
+            (Type::Texts, Field::Bytes(bytes)) => push(&mut object[key], text(bytes).into()),
+            (Type::Messages(name), Field::Bytes(bytes)) => push(&mut object[key], message(name, bytes)?),
+            (Type::TextMap, Field::Bytes(entry)) => {
+                object[key][text(bytes_field(entry, 1)?)] = text(bytes_field(entry, 2)?).into();
             }
-            (Type::Flag, Field::Number(flag)) => {
-                map.insert((*key).into(), (flag != 0).into());
+            (Type::BytesMap, Field::Bytes(entry)) => {
+                object[key][text(bytes_field(entry, 1)?)] = BASE64.encode(bytes_field(entry, 2)?).into();
             }
-            (_, Field::Bytes(bytes)) => add(&mut map, key, *kind, bytes)?,
-            (_, Field::Number(_)) => return None,
         }
     }
-    Some(map)
+    Some(object)
 }
 
-fn add(map: &mut Map<String, Value>, key: &str, kind: Type, bytes: &[u8]) -> Option<()> {
-    match kind {
-        Type::Number | Type::Flag => return None,
-        // An empty string means that the field is unset.
-        Type::Text if bytes.is_empty() => {}
-        Type::Text => {
-            map.insert(key.into(), text(bytes)?.into());
-        }
-        Type::Message(name) => {
-            map.insert(key.into(), message(name, bytes)?.into());
-        }
-        Type::Texts => push(map, key, text(bytes)?.into()),
-        Type::Messages(name) => push(map, key, message(name, bytes)?.into()),
-        Type::TextMap => {
-            let (name, value) = texts(bytes, 1, 2)?;
-            insert(map, key, name, value.into());
-        }
-        Type::BytesMap => {
-            let (name, _) = texts(bytes, 1, 2)?;
-            let value = fields(bytes)?.into_iter().find_map(|(tag, field)| match field {
-                Field::Bytes(bytes) if tag == 2 => Some(BASE64.encode(bytes)),
-                Field::Bytes(_) | Field::Number(_) => None,
-            });
-            insert(map, key, name, value.unwrap_or_default().into());
-        }
-    }
-    Some(())
-}
-
-fn push(map: &mut Map<String, Value>, key: &str, item: Value) {
-    if let Some(list) = map.entry(key).or_insert_with(|| json!([])).as_array_mut() {
-        list.push(item);
+fn push(list: &mut Value, item: Value) {
+    match list.as_array_mut() {
+        Some(list) => list.push(item),
+        None => *list = json!([item]),
     }
 }
 
-fn insert(map: &mut Map<String, Value>, key: &str, name: String, value: Value) {
-    if let Some(inner) = map.entry(key).or_insert_with(|| json!({})).as_object_mut() {
-        inner.insert(name, value);
+/// The content of a length-delimited field; empty if the field is missing. Returns `None` if the message is invalid.
+fn bytes_field(message: &[u8], number: u64) -> Option<&[u8]> {
+    match fields(message)?.into_iter().rfind(|(tag, _)| *tag == number) {
+        Some((_, Field::Bytes(bytes))) => Some(bytes),
+        _ => Some(&[]),
     }
-}
-
-fn envelope(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let mut type_meta: &[u8] = &[];
-    let mut raw: &[u8] = &[];
-    for (tag, field) in fields(bytes.strip_prefix(MAGIC)?)? {
-        match (tag, field) {
-            (1, Field::Bytes(bytes)) => type_meta = bytes,
-            (2, Field::Bytes(bytes)) => raw = bytes,
-            _ => {}
-        }
-    }
-    Some((type_meta, raw))
-}
-
-/// Decodes the string fields numbered `first` and `second`. A missing field yields an empty string.
-fn texts(bytes: &[u8], first: u64, second: u64) -> Option<(String, String)> {
-    let mut out = (String::new(), String::new());
-    for (tag, field) in fields(bytes)? {
-        match field {
-            Field::Bytes(bytes) if tag == first => out.0 = text(bytes)?,
-            Field::Bytes(bytes) if tag == second => out.1 = text(bytes)?,
-            _ => {}
-        }
-    }
-    Some(out)
 }
 
 /// Decodes a string field. Like kube-apiserver, accepts invalid UTF-8; each invalid sequence is stored as
 /// [`INVALID_TEXT`].
-fn text(bytes: &[u8]) -> Option<String> {
+fn text(bytes: &[u8]) -> String {
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
         text.push_str(chunk.valid());
         text.extend((!chunk.invalid().is_empty()).then_some(INVALID_TEXT));
     }
-    Some(text)
+    text
 }
 
 fn fields(mut bytes: &[u8]) -> Option<Vec<(u64, Field<'_>)>> {

@@ -1,6 +1,7 @@
 //! Creates, updates and removes objects, like `k8s.io/apiserver/pkg/registry`. DELETE requests are handled in
 //! `deletion.rs`.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -9,7 +10,8 @@ use serde_json::{Value, json};
 use super::object::{self, NameRule};
 use super::resources::Resource;
 use super::status::{ApiError, Named, OPTIMISTIC_LOCK};
-use super::store::{State, WRITES_KEPT, Write, key};
+use super::store::{Change, State, WRITES_KEPT, Write, key};
+use crate::random::Random;
 
 /// The author and the time of a write.
 #[derive(Clone, Copy)]
@@ -27,6 +29,11 @@ pub(crate) struct Scope {
 }
 
 impl Scope {
+    /// The scope of a resource's storage version.
+    pub fn stored(resource: Arc<Resource>, namespace: &str) -> Scope {
+        Scope { version: resource.storage_version.clone(), resource, namespace: namespace.into() }
+    }
+
     pub fn key(&self, name: &str) -> String {
         key(&self.resource, &self.namespace, name)
     }
@@ -44,24 +51,21 @@ pub(crate) enum Part {
 /// The stored objects, with the log of all writes and the state of the simulated controllers.
 pub(crate) struct Registry {
     pub state: State,
-    pub writes: std::collections::VecDeque<Write>,
-    /// The delay until a new CRD is established and its resource is served.
-    pub establish_delay: jiff::SignedDuration,
+    pub writes: VecDeque<Write>,
     /// Lets `settle` skip the controllers if nothing has changed since they were last idle. Holds the resourceVersion
     /// at that time, and whether the namespace controller was enabled. If `None`, `settle` runs the controllers.
     pub settled_at: Option<(u64, bool)>,
-    random: u64,
+    random: Random,
 }
 
 impl Registry {
     pub fn new(seed: u64) -> Registry {
-        Registry {
-            state: State::new(),
-            writes: std::collections::VecDeque::new(),
-            establish_delay: jiff::SignedDuration::ZERO,
-            settled_at: None,
-            random: seed,
-        }
+        Registry { state: State::new(), writes: VecDeque::new(), settled_at: None, random: Random::new(seed) }
+    }
+
+    pub fn get(&self, scope: &Scope, name: &str) -> Result<Arc<Value>, ApiError> {
+        let object = self.state.get(&scope.resource, &scope.key(name));
+        object.cloned().ok_or_else(|| ApiError::not_found(&scope.resource, name))
     }
 
     pub fn create(
@@ -93,11 +97,10 @@ impl Registry {
         let name = object::name(&object).to_string();
         object::validate(&object, name_rule(resource))
             .map_err(|why| ApiError::invalid(&resource.group, &resource.kind, &name, &why))?;
-        let key = scope.key(&name);
-        if self.state.get(resource, &key).is_some() {
+        if self.get(scope, &name).is_ok() {
             return Err(ApiError::already_exists(resource, &name));
         }
-        Ok(self.put(actor, resource, &key, object))
+        Ok(self.put(actor, resource, object))
     }
 
     /// Replaces an object with the result of `change`, or removes it if the update completes a pending deletion. Unless
@@ -112,10 +115,7 @@ impl Registry {
         change: &dyn Fn(&Value) -> Result<Value, ApiError>,
     ) -> Result<Arc<Value>, ApiError> {
         let resource = &*scope.resource;
-        let key = scope.key(name);
-        let Some(old) = self.state.get(resource, &key).cloned() else {
-            return Err(ApiError::not_found(resource, name));
-        };
+        let old = self.get(scope, name)?;
         if !uid.is_empty() && uid != object::uid(&old) {
             let why = "the UID in the precondition is not that of the object";
             return Err(ApiError::conflict(resource, Named::Resource, name, why));
@@ -135,81 +135,64 @@ impl Registry {
             .and_then(|()| object::validate_update(&new, &old))
             .map_err(|why| ApiError::invalid(&resource.group, &resource.kind, name, &why))?;
         if is_finished(resource, &new, &old) {
-            self.remove(actor, resource, &key);
+            self.remove(actor, resource, &old);
             object::copy_meta(&mut new, &old, "resourceVersion");
             return Ok(Arc::new(new));
         }
-        if object::same_content(&new, &old) {
-            return Ok(old);
-        }
-        Ok(self.put(actor, resource, &key, new))
+        Ok(self.put_if_changed(actor, resource, &old, new))
     }
 
-    /// Stores an object, and logs the write.
-    pub fn put(&mut self, actor: Actor<'_>, resource: &Resource, key: &str, object: Value) -> Arc<Value> {
-        let (before, after) = self.state.put(resource, key, object);
-        self.note(actor, resource, key, before, Some(after.clone()));
-        self.definitions_changed(resource);
-        after
+    pub fn put(&mut self, actor: Actor<'_>, resource: &Resource, object: Value) -> Arc<Value> {
+        self.write(actor, resource, object, false)
     }
 
-    /// Removes an object, and logs the write.
-    pub fn remove(&mut self, actor: Actor<'_>, resource: &Resource, key: &str) -> Option<Arc<Value>> {
-        let (before, last) = self.state.remove(resource, key)?;
-        self.note(actor, resource, key, Some(before), None);
-        self.definitions_changed(resource);
-        Some(last)
-    }
-
-    fn note(
+    pub fn put_if_changed(
         &mut self,
         actor: Actor<'_>,
         resource: &Resource,
-        key: &str,
-        before: Option<Arc<Value>>,
-        after: Option<Arc<Value>>,
-    ) {
+        old: &Arc<Value>,
+        new: Value,
+    ) -> Arc<Value> {
+        if object::same_content(&new, old) { old.clone() } else { self.put(actor, resource, new) }
+    }
+
+    /// Removes a stored object. Returns a copy with the resourceVersion of the deletion.
+    pub fn remove(&mut self, actor: Actor<'_>, resource: &Resource, stored: &Value) -> Arc<Value> {
+        self.write(actor, resource, stored.clone(), true)
+    }
+
+    /// Commits a change, and logs it.
+    fn write(&mut self, actor: Actor<'_>, resource: &Resource, object: Value, deleted: bool) -> Arc<Value> {
+        let Change { resource_version, key, before, object, .. } =
+            self.state.commit(resource, object, deleted);
         if self.writes.len() == WRITES_KEPT {
             self.writes.pop_front();
         }
         self.writes.push_back(Write {
             time: actor.now,
             user_agent: actor.user_agent.into(),
-            resource_version: self.state.resource_version,
+            resource_version,
             resource: resource.store.clone(),
-            key: key.into(),
+            key,
             before,
-            after,
+            after: (!deleted).then(|| object.clone()),
         });
+        self.definitions_changed(resource);
+        object
     }
 
     /// A version 4 UUID that is derived from the seed.
     fn new_uid(&mut self) -> String {
-        let high = (self.next_random() & 0xffff_ffff_ffff_0fff) | 0x4000;
-        let low = (self.next_random() & 0x3fff_ffff_ffff_ffff) | 0x8000_0000_0000_0000;
+        let high = (self.random.next() & 0xffff_ffff_ffff_0fff) | 0x4000;
+        let low = (self.random.next() & 0x3fff_ffff_ffff_ffff) | 0x8000_0000_0000_0000;
         let digits = format!("{high:016x}{low:016x}");
-        let part = |from: usize, to: usize| digits.get(from..to).unwrap_or_default();
-        format!("{}-{}-{}-{}-{}", part(0, 8), part(8, 12), part(12, 16), part(16, 20), part(20, 32))
+        [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]].join("-")
     }
 
     /// Five random characters to append to `generateName`. There are no vowels, so they cannot form a word.
     fn random_suffix(&mut self) -> String {
-        const ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
-        (0..5)
-            .map(|_| {
-                let index = usize::try_from(self.next_random() % 27).unwrap_or_default();
-                char::from(ALPHABET.get(index).copied().unwrap_or(b'x'))
-            })
-            .collect()
-    }
-
-    /// The next number from splitmix64, which gives the same sequence on every machine.
-    fn next_random(&mut self) -> u64 {
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.random;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        const ALPHABET: &[u8; 27] = b"bcdfghjklmnpqrstvwxz2456789";
+        (0..5).map(|_| char::from(self.random.choose(ALPHABET))).collect()
     }
 
     /// Like the admission plug-in NamespaceLifecycle: refuses new objects in a namespace that is absent or being
@@ -232,11 +215,9 @@ impl Registry {
 
     /// Refuses to create a custom resource whose CRD is being deleted.
     fn check_definition_is_open(&self, scope: &Scope, object: &Value) -> Result<(), ApiError> {
-        if !scope.resource.custom {
-            return Ok(());
-        }
-        let definition = self.definition_of(&scope.resource);
-        if definition.is_some_and(|d| object::being_deleted(&d)) {
+        if scope.resource.custom
+            && self.definition_of(&scope.resource).is_some_and(|d| object::being_deleted(&d))
+        {
             let why = "create not allowed while custom resource definition is terminating";
             return Err(ApiError::forbidden(&scope.resource, object::name(object), why));
         }
@@ -259,16 +240,12 @@ fn check_shape(resource: &Resource, object: &Value) -> Result<(), ApiError> {
 /// If the object has no namespace, sets it from the request path. Fails if the object has a different namespace.
 /// Like kube-apiserver, clears the namespace of a cluster-scoped object.
 fn check_namespace(scope: &Scope, object: &mut Value) -> Result<(), ApiError> {
-    let given = object::meta_text(object, "namespace").to_string();
-    let wanted = if scope.resource.namespaced { scope.namespace.as_str() } else { "" };
-    if given.is_empty() || !scope.resource.namespaced {
-        object::set_meta(object, "namespace", wanted.into());
-        return Ok(());
-    }
-    if given != wanted {
+    let given = object::meta_text(object, "namespace");
+    if scope.resource.namespaced && !given.is_empty() && given != scope.namespace {
         let message = "the namespace of the provided object does not match the namespace sent on the request";
         return Err(ApiError::bad_request(message));
     }
+    object::set_meta(object, "namespace", scope.namespace.as_str().into());
     Ok(())
 }
 
@@ -297,20 +274,18 @@ fn prepare_for_create(resource: &Resource, object: &mut Value) {
     if resource.traits.status {
         object::set_top(object, "status", Value::Null);
     }
-    if !resource.namespaced {
-        object::set_meta(object, "namespace", Value::Null);
-    }
     object::tidy(object);
     object::drop_repeated_references(object);
     match resource.plural.as_str() {
-        "namespaces" if !resource.custom => {
+        _ if resource.custom => {}
+        "namespaces" => {
             label_namespace(object);
             object::set_top(object, "spec", json!({"finalizers": ["kubernetes"]}));
             object::set_top(object, "status", json!({"phase": "Active"}));
         }
-        "pods" if !resource.custom => object::set_top(object, "status", json!({"phase": "Pending"})),
-        "deployments" | "replicasets" | "statefulsets" if !resource.custom => set_replicas(object),
-        "persistentvolumes" | "persistentvolumeclaims" if !resource.custom => {
+        "pods" => object::set_top(object, "status", json!({"phase": "Pending"})),
+        "deployments" | "replicasets" | "statefulsets" => set_replicas(object),
+        "persistentvolumes" | "persistentvolumeclaims" => {
             // Add the finalizer that the admission plug-in StorageObjectInUseProtection adds on a real server.
             let short = if resource.plural == "persistentvolumes" { "pv" } else { "pvc" };
             let mut finalizers = object::finalizers(object);
@@ -323,9 +298,7 @@ fn prepare_for_create(resource: &Resource, object: &mut Value) {
 
 /// Sets the label `kubernetes.io/metadata.name`, which every namespace has even if an update omits it.
 fn label_namespace(namespace: &mut Value) {
-    let mut labels = object::meta(namespace, "labels").cloned().unwrap_or_else(|| json!({}));
-    labels["kubernetes.io/metadata.name"] = object::name(namespace).into();
-    object::set_meta(namespace, "labels", labels);
+    namespace["metadata"]["labels"]["kubernetes.io/metadata.name"] = object::name(namespace).into();
 }
 
 /// Defaults `spec.replicas` to 1, because `kubectl describe` crashes without it.
@@ -343,12 +316,12 @@ fn prepare_for_update(resource: &Resource, part: Part, new: &mut Value, old: &Va
     object::drop_repeated_references(new);
     match part {
         Part::Main if resource.traits.status => {
-            object::set_top(new, "status", old.get("status").cloned().unwrap_or_default());
+            object::set_top(new, "status", old["status"].clone());
         }
         Part::Main => {}
         Part::Status => {
-            let status = new.get("status").cloned().unwrap_or_default();
-            let metadata = new.get("metadata").cloned().unwrap_or_default();
+            let status = new["status"].clone();
+            let metadata = new["metadata"].clone();
             *new = old.clone();
             object::set_top(new, "status", status);
             if !resource.custom {
@@ -358,17 +331,17 @@ fn prepare_for_update(resource: &Resource, part: Part, new: &mut Value, old: &Va
         }
         Part::Finalize => {
             let finalizers = new.pointer("/spec/finalizers").cloned().unwrap_or_default();
-            let metadata = new.get("metadata").cloned().unwrap_or_default();
+            let metadata = new["metadata"].clone();
             *new = old.clone();
             object::set_top(new, "metadata", metadata);
             let empty = finalizers.as_array().is_none_or(Vec::is_empty);
             object::set_top(new, "spec", if empty { json!({}) } else { json!({"finalizers": finalizers}) });
         }
     }
-    if resource.plural == "namespaces" && !resource.custom {
+    if resource.is_built_in("namespaces") {
         label_namespace(new);
         if part == Part::Main {
-            object::set_top(new, "spec", old.get("spec").cloned().unwrap_or_default());
+            object::set_top(new, "spec", old["spec"].clone());
         }
     }
     object::copy_meta(new, old, "generation");
@@ -392,9 +365,7 @@ fn prepare_for_update(resource: &Resource, part: Part, new: &mut Value, old: &Va
 
 /// Whether this update completes a pending deletion: no finalizer or grace period is left.
 fn is_finished(resource: &Resource, new: &Value, old: &Value) -> bool {
-    let held_by_namespace = !resource.custom
-        && resource.plural == "namespaces"
-        && new.pointer("/spec/finalizers").and_then(Value::as_array).is_some_and(|f| !f.is_empty());
+    let held_by_namespace = resource.is_built_in("namespaces") && new.pointer("/spec/finalizers/0").is_some();
     object::being_deleted(old)
         && object::finalizers(new).is_empty()
         && object::meta_number(old, "deletionGracePeriodSeconds").unwrap_or(0) == 0

@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
 use super::object;
+use super::registry::Scope;
 use super::request::Response;
 use super::resources::Resource;
 use super::status::ApiError;
@@ -55,12 +56,8 @@ pub(crate) fn negotiate(accept: &str, protobuf_allowed: bool) -> Result<Form, Ap
         return Ok(Form { protobuf, shape });
     }
     let details = if known_type { Value::Null } else { json!({}) };
-    Err(ApiError::status(
-        406,
-        "NotAcceptable",
-        &format!("available representations: {JSON}, {PROTOBUF}"),
-        details,
-    ))
+    let message = format!("available representations: {JSON}, {PROTOBUF}");
+    Err(ApiError::status(406, "NotAcceptable", &message, details))
 }
 
 /// One of the comma-separated entries in the header `Accept`.
@@ -107,8 +104,7 @@ impl Form {
     pub fn object(
         self,
         code: u16,
-        resource: &Resource,
-        version: &str,
+        scope: &Scope,
         object: &Value,
         now: Timestamp,
     ) -> Result<Response, ApiError> {
@@ -118,7 +114,7 @@ impl Form {
         if self.protobuf {
             return Ok(Response::bytes(code, PROTOBUF, protobuf_object(object)));
         }
-        Ok(Response::json(code, &self.json_object(resource, version, object, now, true)))
+        Ok(Response::json(code, &self.json_object(scope, object, now, true)))
     }
 
     /// A successful response with a `Status`.
@@ -131,16 +127,9 @@ impl Form {
 
     /// Renders `object` as JSON. A Table includes its column definitions only if `columns` is true, because a watch
     /// sends the definitions only in its first event.
-    pub fn json_object(
-        self,
-        resource: &Resource,
-        version: &str,
-        object: &Value,
-        now: Timestamp,
-        columns: bool,
-    ) -> Value {
+    fn json_object(self, scope: &Scope, object: &Value, now: Timestamp, columns: bool) -> Value {
         match self.shape {
-            Shape::Full => full(resource, version, object),
+            Shape::Full => full(scope, object),
             Shape::Partial | Shape::PartialList => partial(object),
             Shape::Table => {
                 let metadata = json!({"resourceVersion": object::resource_version(object)});
@@ -151,27 +140,24 @@ impl Form {
 
     /// The response to a list request.
     pub fn list(self, list: &List<'_>, now: Timestamp) -> Result<Response, ApiError> {
-        let resource = list.resource;
+        let resource = &list.scope.resource;
         if self.shape == Shape::Partial {
             return Err(ApiError::not_acceptable("the requested object is a list"));
         }
         if self.protobuf {
             return Ok(Response::bytes(200, PROTOBUF, protobuf_list(list)));
         }
-        let mut metadata = Map::new();
-        metadata.insert("resourceVersion".into(), list.resource_version.to_string().into());
+        let mut metadata = json!({"resourceVersion": list.resource_version.to_string()});
         if !list.continue_token.is_empty() || resource.custom && self.shape == Shape::Full {
-            metadata.insert("continue".into(), list.continue_token.as_str().into());
+            metadata["continue"] = list.continue_token.as_str().into();
         }
-        if let Some(remaining) = list.remaining {
-            metadata.insert("remainingItemCount".into(), remaining.into());
-        }
+        object::set_top(&mut metadata, "remainingItemCount", list.remaining.into());
         if self.shape == Shape::Table {
-            return Ok(Response::json(200, &table(&list.items, &metadata.into(), now, true)));
+            return Ok(Response::json(200, &table(&list.items, &metadata, now, true)));
         }
         let (api_version, kind) = match self.shape {
             Shape::PartialList => ("meta.k8s.io/v1".into(), "PartialObjectMetadataList"),
-            _ => (resource.api_version(list.version), resource.list_kind.as_str()),
+            _ => (resource.api_version(&list.scope.version), resource.list_kind.as_str()),
         };
         let items: Vec<Value> = list.items.iter().map(|o| self.list_item(list, o)).collect();
         let value = json!({"kind": kind, "apiVersion": api_version, "metadata": metadata, "items": items});
@@ -179,11 +165,11 @@ impl Form {
     }
 
     fn list_item(self, list: &List<'_>, object: &Value) -> Value {
-        let mut item = match self.shape {
-            Shape::PartialList => partial(object),
-            _ => full(list.resource, list.version, object),
-        };
-        if self.shape == Shape::Full && !list.resource.custom {
+        if self.shape == Shape::PartialList {
+            return partial(object);
+        }
+        let mut item = full(list.scope, object);
+        if !list.scope.resource.custom {
             // In a list of a built-in resource, the items have no `kind` or `apiVersion`.
             object::set_top(&mut item, "kind", Value::Null);
             object::set_top(&mut item, "apiVersion", Value::Null);
@@ -191,51 +177,31 @@ impl Form {
         item
     }
 
-    /// Encodes a watch event. `object` must be in its storage version.
-    pub fn watch_event(
-        self,
-        kind: &str,
-        resource: &Resource,
-        version: &str,
-        object: &Value,
-        now: Timestamp,
-        columns: bool,
-    ) -> Vec<u8> {
+    pub fn watch_event(self, event: &WatchEvent, scope: &Scope, now: Timestamp, columns: bool) -> Vec<u8> {
         if self.protobuf {
-            return encode::watch_frame(kind, &protobuf_object(object));
+            return protobuf_event(event);
         }
-        json_line(kind, &self.json_object(resource, version, object, now, columns))
-    }
-
-    /// Encodes the `ERROR` event that ends a watch.
-    pub fn watch_error(self, error: &ApiError) -> Vec<u8> {
-        let status = error.status_object();
-        if self.protobuf {
-            return encode::watch_frame("ERROR", &encode::status(&to_status(error.code, &status)));
-        }
-        json_line("ERROR", &status)
+        let object = match event.kind {
+            "ERROR" => Value::clone(&event.object),
+            _ => self.json_object(scope, &event.object, now, columns),
+        };
+        format!("{}\n", json!({"type": event.kind, "object": object})).into_bytes()
     }
 }
 
 /// A page of a list.
 pub(crate) struct List<'a> {
-    pub resource: &'a Resource,
-    pub version: &'a str,
+    pub scope: &'a Scope,
     pub items: Vec<&'a Value>,
     pub resource_version: u64,
     pub continue_token: String,
     pub remaining: Option<usize>,
 }
 
-fn json_line(kind: &str, object: &Value) -> Vec<u8> {
-    let mut line = json!({"type": kind, "object": object}).to_string().into_bytes();
-    line.push(b'\n');
-    line
-}
-
 /// Converts a stored object to the requested version. Only `apiVersion` changes, as with the conversion strategy
 /// `None`, except that Events in `events.k8s.io` also have two renamed fields.
-pub(crate) fn full(resource: &Resource, version: &str, object: &Value) -> Value {
+pub(crate) fn full(scope: &Scope, object: &Value) -> Value {
+    let Scope { resource, version, .. } = scope;
     let mut out = object.clone();
     object::set_top(&mut out, "apiVersion", resource.api_version(version).into());
     if resource.group == "events.k8s.io" {
@@ -333,12 +299,16 @@ fn with_invalid_text(mut protobuf: Vec<u8>) -> Vec<u8> {
 }
 
 fn protobuf_object(object: &Value) -> Vec<u8> {
-    with_invalid_text(with_meta(object, encode::partial_object_metadata))
+    with_invalid_text(encode::partial_object_metadata(&Parts::of(object).meta()))
 }
 
 /// Encodes an event of a watch in protobuf.
 pub(crate) fn protobuf_event(event: &WatchEvent) -> Vec<u8> {
-    encode::watch_frame(event.kind, &protobuf_object(&event.object))
+    let object = match event.object["code"].as_u64().and_then(|code| u16::try_from(code).ok()) {
+        Some(code) if event.kind == "ERROR" => encode::status(&to_status(code, &event.object)),
+        _ => protobuf_object(&event.object),
+    };
+    encode::watch_frame(event.kind, &object)
 }
 
 fn protobuf_list(list: &List<'_>) -> Vec<u8> {
@@ -347,10 +317,6 @@ fn protobuf_list(list: &List<'_>) -> Vec<u8> {
     let remaining = list.remaining.and_then(|n| i64::try_from(n).ok());
     let version = list.resource_version.to_string();
     with_invalid_text(encode::partial_object_metadata_list(&items, &version, &list.continue_token, remaining))
-}
-
-fn with_meta(object: &Value, write: impl FnOnce(&EncodeMeta<'_>) -> Vec<u8>) -> Vec<u8> {
-    write(&Parts::of(object).meta())
 }
 
 /// Owns the vectors that an [`EncodeMeta`] borrows.
@@ -364,7 +330,7 @@ struct Parts<'a> {
 
 impl<'a> Parts<'a> {
     fn of(object: &'a Value) -> Parts<'a> {
-        let list = |key| object::meta(object, key).and_then(Value::as_array).into_iter().flatten();
+        let list = |key| object::meta_list(object, key).iter();
         Parts {
             object,
             labels: pairs(object, "labels"),
@@ -412,7 +378,7 @@ pub fn object_meta(object: &Value) -> ObjectMeta {
 
 /// Like [`object_meta`], but passes borrowed metadata to `call`.
 pub(crate) fn lend_meta<T>(object: &Value, call: impl FnOnce(MetaRef<'_>) -> T) -> T {
-    let list = |key| object::meta(object, key).and_then(Value::as_array).into_iter().flatten();
+    let list = |key| object::meta_list(object, key).iter();
     let finalizers: Vec<&str> = list("finalizers").filter_map(Value::as_str).collect();
     let mut owner_references: Vec<OwnerReferenceRef<'_>> =
         list("ownerReferences").map(owner_reference).collect();

@@ -208,16 +208,17 @@ impl Response {
         Response::bytes(code, "application/json", body)
     }
 
+    pub(crate) fn text(code: u16, text: &str) -> Response {
+        Response::bytes(code, "text/plain; charset=utf-8", text.into())
+    }
+
     pub(crate) fn cut() -> Response {
         Response { body: Body::Cut, ..Response::bytes(0, "", Vec::new()) }
     }
 
     /// The body as JSON, or null if it is not JSON.
     pub fn value(&self) -> Value {
-        match &self.body {
-            Body::Bytes(bytes) => serde_json::from_slice(bytes).unwrap_or_default(),
-            Body::Watch(_) | Body::Cut => Value::Null,
-        }
+        serde_json::from_slice(self.body_bytes()).unwrap_or_default()
     }
 
     /// The bytes of the body; empty if there are none.

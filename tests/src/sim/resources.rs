@@ -58,12 +58,12 @@ pub(crate) struct Traits {
 impl Resource {
     /// The plural name with the group, such as `things.example.com`. In the core group: `configmaps`.
     pub fn qualified(&self) -> String {
-        join(&self.plural, &self.group)
+        qualify(&self.plural, &self.group)
     }
 
     /// The kind with the group, such as `Thing.example.com`. In the core group: `ConfigMap`.
     pub fn qualified_kind(&self) -> String {
-        join(&self.kind, &self.group)
+        qualify(&self.kind, &self.group)
     }
 
     pub fn api_version(&self, version: &str) -> String {
@@ -72,6 +72,11 @@ impl Resource {
 
     pub fn stored_api_version(&self) -> String {
         self.api_version(&self.storage_version)
+    }
+
+    /// Whether this is the built-in resource with the name `plural`.
+    pub fn is_built_in(&self, plural: &str) -> bool {
+        !self.custom && self.plural == plural
     }
 
     pub fn serves(&self, version: &str) -> bool {
@@ -91,7 +96,8 @@ impl Resource {
     }
 }
 
-fn join(name: &str, group: &str) -> String {
+/// Appends the API group to the name of a resource or kind, unless it is the core group.
+pub(crate) fn qualify(name: &str, group: &str) -> String {
     if group.is_empty() { name.into() } else { format!("{name}.{group}") }
 }
 
@@ -157,7 +163,7 @@ pub(crate) fn built_in() -> Vec<Arc<Resource>> {
                 namespaced,
                 versions: vec![version.into()],
                 storage_version: version.into(),
-                store: if plural == "events" { "events".into() } else { join(plural, group) },
+                store: if plural == "events" { "events".into() } else { qualify(plural, group) },
                 custom: false,
                 default_policy,
                 traits: Traits {
@@ -193,7 +199,7 @@ pub(crate) fn from_definition(definition: &Value) -> Option<Resource> {
         versions.iter().filter(|v| flag(v, "served")).filter_map(|v| text(v, "name")).collect();
     served.sort_by(|a, b| compare_versions(a, b));
     Some(Resource {
-        store: join(&plural, &group),
+        store: qualify(&plural, &group),
         singular: text(names, "singular").unwrap_or_else(|| kind.to_lowercase()),
         list_kind: text(names, "listKind").unwrap_or_else(|| format!("{kind}List")),
         short_names: list("shortNames"),

@@ -16,105 +16,73 @@ use super::status::{self, ApiError};
 use super::watch::Watch;
 
 /// A parsed path.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Route {
+pub(crate) enum Route<'p> {
     Health,
     Version,
-    /// `/api` or `/apis`.
-    Root {
-        core: bool,
-    },
-    Group {
-        group: String,
-    },
-    Resources {
-        group: String,
-        version: String,
-    },
+    /// Discovery of the core group.
+    Api,
+    /// Discovery of all other groups.
+    Apis,
+    Group(&'p str),
+    /// Discovery of a group and version.
+    Resources(&'p str, &'p str),
     OpenApiIndex,
-    OpenApi {
-        group: String,
-        version: String,
-    },
-    Objects(Target),
+    /// The OpenAPI document of a group and version.
+    OpenApi(&'p str, &'p str),
+    Objects(Target<'p>),
     Unknown,
 }
 
 /// The parsed path of an object or a collection. Fields that the path does not contain are empty.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Target {
-    pub group: String,
-    pub version: String,
-    pub namespace: String,
-    pub plural: String,
-    pub name: String,
-    pub part: String,
+pub(crate) struct Target<'p> {
+    pub group: &'p str,
+    pub version: &'p str,
+    pub namespace: &'p str,
+    pub plural: &'p str,
+    pub name: &'p str,
+    pub part: &'p str,
 }
 
-impl Route {
-    pub fn parse(path: &str) -> Route {
-        let parts: Vec<String> =
-            path.split('/').filter(|p| !p.is_empty()).map(|p| unescape(p, false)).collect();
-        let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
-        match parts.as_slice() {
+/// Splits a path into its decoded segments.
+pub(crate) fn segments(path: &str) -> Vec<String> {
+    path.split('/').filter(|p| !p.is_empty()).map(|p| unescape(p, false)).collect()
+}
+
+impl Route<'_> {
+    pub fn parse(segments: &[String]) -> Route<'_> {
+        let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
+        match segments[..] {
             ["healthz" | "livez" | "readyz", ..] => Route::Health,
             ["version"] => Route::Version,
             ["openapi", "v3"] => Route::OpenApiIndex,
-            ["openapi", "v3", "api", version] => {
-                Route::OpenApi { group: String::new(), version: (*version).into() }
-            }
-            ["openapi", "v3", "apis", group, version] => {
-                Route::OpenApi { group: (*group).into(), version: (*version).into() }
-            }
-            ["api"] => Route::Root { core: true },
-            ["apis"] => Route::Root { core: false },
-            ["apis", group] => Route::Group { group: (*group).into() },
-            ["api", version] => Route::Resources { group: String::new(), version: (*version).into() },
-            ["apis", group, version] => {
-                Route::Resources { group: (*group).into(), version: (*version).into() }
-            }
-            ["api", version, rest @ ..] => objects("", version, rest),
-            ["apis", group, version, rest @ ..] => objects(group, version, rest),
+            ["openapi", "v3", "api", version] => Route::OpenApi("", version),
+            ["openapi", "v3", "apis", group, version] => Route::OpenApi(group, version),
+            ["api"] => Route::Api,
+            ["apis"] => Route::Apis,
+            ["apis", group] => Route::Group(group),
+            ["api", version] => Route::Resources("", version),
+            ["apis", group, version] => Route::Resources(group, version),
+            ["api", version, ref rest @ ..] => objects("", version, rest),
+            ["apis", group, version, ref rest @ ..] => objects(group, version, rest),
             _ => Route::Unknown,
-        }
-    }
-
-    /// The API group in the path.
-    pub fn group(&self) -> Option<&str> {
-        match self {
-            Route::Group { group } | Route::Resources { group, .. } => Some(group),
-            Route::Objects(target) => Some(&target.group),
-            Route::Health
-            | Route::Version
-            | Route::Root { .. }
-            | Route::OpenApiIndex
-            | Route::OpenApi { .. }
-            | Route::Unknown => None,
         }
     }
 }
 
-fn objects(group: &str, version: &str, rest: &[&str]) -> Route {
+fn objects<'p>(group: &'p str, version: &'p str, rest: &[&'p str]) -> Route<'p> {
     let (namespace, rest) = match rest {
         // `status` and `finalize` are subresources of the Namespace object, not resources in that namespace.
         ["namespaces", _, "status" | "finalize"] => ("", rest),
         ["namespaces", namespace, rest @ ..] if !rest.is_empty() => (*namespace, rest),
         rest => ("", rest),
     };
-    let (plural, name, part) = match rest {
-        [plural] => (*plural, "", ""),
-        [plural, name] => (*plural, *name, ""),
-        [plural, name, part] => (*plural, *name, *part),
+    let (plural, name, part) = match *rest {
+        [plural] => (plural, "", ""),
+        [plural, name] => (plural, name, ""),
+        [plural, name, part] => (plural, name, part),
         _ => return Route::Unknown,
     };
-    Route::Objects(Target {
-        group: group.into(),
-        version: version.into(),
-        namespace: namespace.into(),
-        plural: plural.into(),
-        name: name.into(),
-        part: part.into(),
-    })
+    Route::Objects(Target { group, version, namespace, plural, name, part })
 }
 
 /// A request for an object or a collection, with a validated path and `Accept` header.
@@ -129,7 +97,7 @@ struct Call<'r> {
 
 impl Call<'_> {
     fn respond(&self, code: u16, object: &Value) -> Result<Response, ApiError> {
-        self.form.object(code, &self.scope.resource, &self.scope.version, object, self.actor.now)
+        self.form.object(code, &self.scope, object, self.actor.now)
     }
 }
 
@@ -139,15 +107,11 @@ impl ApiServer {
         &mut self,
         actor: Actor<'_>,
         request: &Request,
-        target: &Target,
+        target: &Target<'_>,
     ) -> Result<Response, ApiError> {
         let state = &self.registry.state;
-        let Some(resource) = state.find(&target.group, &target.version, &target.plural).cloned() else {
-            // For a resource that is not served, kube-apiserver returns a 404 `Status` in built-in groups, and a
-            // plain-text 404 in all other groups.
-            let built_in = state.resources.iter().any(|r| !r.custom && r.group == target.group);
-            return Err(if built_in { ApiError::resource_not_served() } else { ApiError::page_not_found() });
-        };
+        let resource = state.find(target.group, target.version, target.plural).cloned();
+        let resource = resource.ok_or_else(|| state.not_served(target.group))?;
         let scope_fits = if resource.namespaced {
             !target.namespace.is_empty() || target.name.is_empty()
         } else {
@@ -162,12 +126,18 @@ impl ApiServer {
         }
         let part = part(&resource, target)?;
         let form = render::negotiate(&request.accept, self.switches.protobuf)?;
-        let scope = Scope { resource, version: target.version.clone(), namespace: target.namespace.clone() };
+        let scope = Scope { resource, version: target.version.into(), namespace: target.namespace.into() };
         self.check_convertible(&scope, request)?;
         let dry_run = request.query("dryRun");
         check_dry_run(request.method, dry_run.as_deref())?;
-        let before = dry_run.is_some().then(|| self.registry.state.clone());
-        let result = self.carry_out(&Call { actor, request, scope, name: &target.name, part, form });
+        let call = Call { actor, request, scope, name: target.name, part, form };
+        self.undo_if(dry_run.is_some(), |server| server.carry_out(&call))
+    }
+
+    /// Runs `act`, and undoes its writes if the request is a dry run.
+    fn undo_if<T>(&mut self, dry_run: bool, act: impl FnOnce(&mut ApiServer) -> T) -> T {
+        let before = dry_run.then(|| self.registry.state.clone());
+        let result = act(self);
         if let Some(before) = before {
             self.registry.state = before;
         }
@@ -210,7 +180,7 @@ impl ApiServer {
         if request.query_flag("watch") {
             let details = json!({"retryAfterSeconds": 1});
             let error = ApiError::status(429, "TooManyRequests", "storage is (re)initializing", details);
-            return Err(ApiError { retry_after_s: Some(1), ..error });
+            return Err(error.retry_after(1));
         }
         let message = format!("conversion webhook for {} failed", resource.qualified_kind());
         Err(ApiError::status(500, "", &message, Value::Null))
@@ -241,8 +211,7 @@ impl ApiServer {
         if form.shape == Shape::PartialList {
             return Err(ApiError::not_acceptable("the requested object is not a list"));
         }
-        let (state, bookmark_every) = (&self.registry.state, self.switches.bookmark_every);
-        self.open_watch(Watch::open(state, scope, request, *form, bookmark_every, actor.now)?)
+        self.open_watch(Watch::open(&self.registry.state, scope, request, *form, actor.now)?)
     }
 
     fn replace(&mut self, call: &Call<'_>) -> Result<Response, ApiError> {
@@ -251,7 +220,7 @@ impl ApiServer {
         if object::name(&object) != *name {
             return Err(ApiError::bad_request("the name of the object does not match the name in the path"));
         }
-        let absent = self.registry.state.get(&scope.resource, &scope.key(name)).is_none();
+        let absent = self.registry.get(scope, name).is_err();
         if absent && scope.resource.traits.create_on_update && *part == Part::Main {
             let created = self.registry.create(*actor, scope, object)?;
             return call.respond(201, &created);
@@ -265,7 +234,7 @@ impl ApiServer {
         let (resource, request) = (&call.scope.resource, call.request);
         let patch = Patch::parse(resource, &request.content_type, &request.body)?;
         let change = |old: &Value| {
-            let shown = render::full(resource, &call.scope.version, old);
+            let shown = render::full(&call.scope, old);
             Ok(render::to_stored(resource, patch.apply(&shown)?))
         };
         let updated = self.registry.update(call.actor, &call.scope, call.name, call.part, "", &change)?;
@@ -275,12 +244,7 @@ impl ApiServer {
     fn delete(&mut self, call: &Call<'_>) -> Result<Response, ApiError> {
         let Call { actor, request, scope, name, form, .. } = call;
         let options = DeleteOptions::parse(request)?;
-        let before = options.dry_run.then(|| self.registry.state.clone());
-        let deleted = self.registry.delete(*actor, scope, name, &options);
-        if let Some(before) = before {
-            self.registry.state = before;
-        }
-        match deleted? {
+        match self.undo_if(options.dry_run, |server| server.registry.delete(*actor, scope, name, &options))? {
             Deleted::Gone(last) if scope.resource.traits.returns_deleted => call.respond(200, &last),
             Deleted::Gone(last) => {
                 Ok(form.status(200, &status::deleted(&scope.resource, name, object::uid(&last))))
@@ -333,13 +297,13 @@ pub(super) fn check_dry_run(method: Method, wanted: Option<&str>) -> Result<(), 
     }
 }
 
-fn part(resource: &Resource, target: &Target) -> Result<Part, ApiError> {
-    match target.part.as_str() {
+fn part(resource: &Resource, target: &Target<'_>) -> Result<Part, ApiError> {
+    match target.part {
         "" => Ok(Part::Main),
         "status" if resource.traits.status => Ok(Part::Status),
-        "finalize" if resource.plural == "namespaces" && !resource.custom => Ok(Part::Finalize),
+        "finalize" if resource.is_built_in("namespaces") => Ok(Part::Finalize),
         // If a custom resource has no such subresource, kube-apiserver says that the object does not exist.
-        _ if resource.custom => Err(ApiError::not_found(resource, &target.name)),
+        _ if resource.custom => Err(ApiError::not_found(resource, target.name)),
         _ => Err(ApiError::resource_not_served()),
     }
 }

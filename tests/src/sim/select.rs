@@ -98,36 +98,33 @@ fn field_terms(text: &str) -> Result<Vec<Term>, ApiError> {
     let parts = text.split(',').filter(|p| !p.is_empty());
     parts
         .map(|part| {
-            let (key, value, kind) = if let Some((k, v)) = part.split_once("!=") {
-                (k, v, TermKind::NotIn)
-            } else if let Some((k, v)) = part.split_once("==").or_else(|| part.split_once('=')) {
-                (k, v, TermKind::In)
-            } else {
-                let message = format!("invalid selector: '{text}'; can't understand '{part}'");
-                return Err(ApiError::bad_request(&message));
-            };
+            let message = || format!("invalid selector: '{text}'; can't understand '{part}'");
+            let (key, value, kind) = comparison(part).ok_or_else(|| ApiError::bad_request(&message()))?;
             Ok(Term { key: key.into(), values: vec![value.into()], kind })
         })
         .collect()
 }
 
+/// Splits `key=value`, `key==value` or `key!=value`.
+fn comparison(part: &str) -> Option<(&str, &str, TermKind)> {
+    let operators = [("!=", TermKind::NotIn), ("==", TermKind::In), ("=", TermKind::In)];
+    operators.into_iter().find_map(|(operator, kind)| part.split_once(operator).map(|(k, v)| (k, v, kind)))
+}
+
 fn label_terms(text: &str) -> Result<Vec<Term>, ApiError> {
-    split_outside_parentheses(text).into_iter().filter(|p| !p.is_empty()).map(label_term).collect()
+    split_outside(text, ',', ['(', ')']).map(label_term).collect()
 }
 
 fn label_term(part: &str) -> Result<Term, ApiError> {
     let term = |key: &str, values: Vec<String>, kind: TermKind| {
         let key = key.trim();
-        let strange = key.is_empty() || key.chars().any(|c| c.is_whitespace() || "=!(),".contains(c));
-        let strange_value =
-            values.iter().any(|v| v.chars().any(|c| c.is_whitespace() || "=!(),".contains(c)));
-        if strange || strange_value {
+        let is_invalid = |text: &str| text.chars().any(|c| c.is_whitespace() || "=!(),".contains(c));
+        if key.is_empty() || is_invalid(key) || values.iter().any(|value| is_invalid(value)) {
             let message = format!("unable to parse requirement: found '{part}', expected: identifier");
             return Err(ApiError::bad_request(&message));
         }
         Ok(Term { key: key.into(), values, kind })
     };
-    let one = |v: &str| vec![v.trim().to_string()];
     if let Some((head, rest)) = part.split_once('(') {
         let values = rest.trim().trim_end_matches(')').split(',').map(|v| v.trim().to_string()).collect();
         let head = head.trim();
@@ -136,11 +133,8 @@ fn label_term(part: &str) -> Result<Term, ApiError> {
         }
         return term(head.strip_suffix(" in").unwrap_or_default(), values, TermKind::In);
     }
-    if let Some((key, value)) = part.split_once("!=") {
-        return term(key, one(value), TermKind::NotIn);
-    }
-    if let Some((key, value)) = part.split_once("==").or_else(|| part.split_once('=')) {
-        return term(key, one(value), TermKind::In);
+    if let Some((key, value, kind)) = comparison(part) {
+        return term(key, vec![value.trim().into()], kind);
     }
     match part.trim().strip_prefix('!') {
         Some(key) => term(key, Vec::new(), TermKind::DoesNotExist),
@@ -148,15 +142,16 @@ fn label_term(part: &str) -> Result<Term, ApiError> {
     }
 }
 
-fn split_outside_parentheses(text: &str) -> Vec<&str> {
+/// Splits `text` at each `separator` that is not between the brackets `open` and `close`. Skips empty parts.
+pub(crate) fn split_outside(
+    text: &str,
+    separator: char,
+    [open, close]: [char; 2],
+) -> impl Iterator<Item = &str> {
     let mut depth = 0_u32;
-    text.split(|c| {
-        match c {
-            '(' => depth += 1,
-            ')' => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-        c == ',' && depth == 0
-    })
-    .collect()
+    let parts = text.split(move |c| {
+        depth = (depth + u32::from(c == open)).saturating_sub(u32::from(c == close));
+        c == separator && depth == 0
+    });
+    parts.filter(|part| !part.is_empty())
 }

@@ -1,8 +1,9 @@
 //! Error responses: `Status` objects, and the plain-text errors for an unknown path or an unavailable APIService. They
 //! match those of kube-apiserver, except for the wording of some messages.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
+use super::object;
 use super::request::Response;
 use super::resources::Resource;
 
@@ -29,15 +30,16 @@ impl ApiError {
         let mut body = json!({
             "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": message, "code": code,
         });
-        if let Some(map) = body.as_object_mut() {
-            if !reason.is_empty() {
-                map.insert("reason".into(), reason.into());
-            }
-            if !details.is_null() {
-                map.insert("details".into(), details);
-            }
+        if !reason.is_empty() {
+            body["reason"] = reason.into();
         }
+        object::set_top(&mut body, "details", details);
         ApiError { code, retry_after_s: None, body: ErrorBody::Status(body) }
+    }
+
+    /// Sets the header `Retry-After`.
+    pub fn retry_after(self, seconds: u32) -> ApiError {
+        ApiError { retry_after_s: Some(seconds), ..self }
     }
 
     pub fn page_not_found() -> ApiError {
@@ -48,9 +50,7 @@ impl ApiError {
     pub fn paths_missing() -> ApiError {
         let message =
             "the request has been made before all known HTTP paths have been installed, please try again";
-        let details = json!({"retryAfterSeconds": 5});
-        let error = ApiError::status(503, "ServiceUnavailable", message, details);
-        ApiError { retry_after_s: Some(5), ..error }
+        ApiError::status(503, "ServiceUnavailable", message, json!({"retryAfterSeconds": 5})).retry_after(5)
     }
 
     /// The aggregator's response for an APIService that is unavailable.
@@ -76,17 +76,17 @@ impl ApiError {
 
     pub fn not_found(resource: &Resource, name: &str) -> ApiError {
         let message = format!("{} {name:?} not found", resource.qualified());
-        ApiError::status(404, "NotFound", &message, details(resource, name))
+        ApiError::status(404, "NotFound", &message, details(&resource.group, &resource.plural, name))
     }
 
     pub fn already_exists(resource: &Resource, name: &str) -> ApiError {
         let message = format!("{} {name:?} already exists", resource.qualified());
-        ApiError::status(409, "AlreadyExists", &message, details(resource, name))
+        ApiError::status(409, "AlreadyExists", &message, details(&resource.group, &resource.plural, name))
     }
 
     /// A 409 Conflict. Most conflicts name the resource (`configmaps`), but some name the kind (`ConfigMap`).
     pub fn conflict(resource: &Resource, named: Named, name: &str, why: &str) -> ApiError {
-        let mut details = details(resource, name);
+        let mut details = details(&resource.group, &resource.plural, name);
         let shown = match named {
             Named::Resource => resource.qualified(),
             Named::Kind => {
@@ -100,16 +100,17 @@ impl ApiError {
 
     pub fn forbidden(resource: &Resource, name: &str, why: &str) -> ApiError {
         let message = format!("{} {name:?} is forbidden: {why}", resource.qualified());
-        ApiError::status(403, "Forbidden", &message, details(resource, name))
+        ApiError::status(403, "Forbidden", &message, details(&resource.group, &resource.plural, name))
     }
 
     /// A 422 for an object of this group and kind that failed validation.
     pub fn invalid(group: &str, kind: &str, name: &str, why: &str) -> ApiError {
-        let mut details = Map::new();
-        insert_unless_empty(&mut details, "name", name);
-        insert_unless_empty(&mut details, "group", group);
-        details.insert("kind".into(), kind.into());
-        ApiError::status(422, "Invalid", &format!("{kind} {name:?} is invalid: {why}"), details.into())
+        ApiError::status(
+            422,
+            "Invalid",
+            &format!("{kind} {name:?} is invalid: {why}"),
+            details(group, kind, name),
+        )
     }
 
     pub fn bad_request(message: &str) -> ApiError {
@@ -129,10 +130,8 @@ impl ApiError {
     pub fn too_large_resource_version(requested: u64, current: u64) -> ApiError {
         let message = format!("Timeout: Too large resource version: {requested}, current: {current}");
         let causes = json!([{"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}]);
-        let mut error =
-            ApiError::status(504, "Timeout", &message, json!({"causes": causes, "retryAfterSeconds": 1}));
-        error.retry_after_s = Some(1);
-        error
+        ApiError::status(504, "Timeout", &message, json!({"causes": causes, "retryAfterSeconds": 1}))
+            .retry_after(1)
     }
 
     /// The `Status` object, or null for a plain text error.
@@ -146,9 +145,7 @@ impl ApiError {
     pub fn into_response(self) -> Response {
         let mut response = match self.body {
             ErrorBody::Status(value) => Response::json(self.code, &value),
-            ErrorBody::Plain(text) => {
-                Response::bytes(self.code, "text/plain; charset=utf-8", text.as_bytes().to_vec())
-            }
+            ErrorBody::Plain(text) => Response::text(self.code, text),
         };
         response.retry_after_s = self.retry_after_s;
         response
@@ -164,21 +161,13 @@ pub(crate) enum Named {
 
 /// The `Status` of a completed deletion.
 pub(crate) fn deleted(resource: &Resource, name: &str, uid: &str) -> Value {
-    let mut details = details(resource, name);
+    let mut details = details(&resource.group, &resource.plural, name);
     details["uid"] = uid.into();
     json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details})
 }
 
-fn details(resource: &Resource, name: &str) -> Value {
-    let mut map = Map::new();
-    insert_unless_empty(&mut map, "name", name);
-    insert_unless_empty(&mut map, "group", &resource.group);
-    map.insert("kind".into(), resource.plural.as_str().into());
-    map.into()
-}
-
-fn insert_unless_empty(map: &mut Map<String, Value>, key: &str, value: &str) {
-    if !value.is_empty() {
-        map.insert(key.into(), value.into());
-    }
+/// The `details` of a `Status`, without empty fields. In most responses, `kind` is the plural name of the resource.
+pub(crate) fn details(group: &str, kind: &str, name: &str) -> Value {
+    let fields = [("group", group), ("kind", kind), ("name", name)];
+    fields.into_iter().filter(|(_, value)| !value.is_empty()).collect()
 }

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::object;
 use super::resources::{Resource, built_in};
+use super::status::ApiError;
 
 /// How many changes the history of one resource holds. A watch or list that needs older changes fails with 410 Gone,
 /// as it does on kube-apiserver.
@@ -84,6 +85,13 @@ impl State {
         self.resources.iter().find(|r| r.qualified() == qualified)
     }
 
+    /// The 404 for a version or resource of `group` that is not served. kube-apiserver returns a `Status` in built-in
+    /// groups, and plain text in all other groups.
+    pub fn not_served(&self, group: &str) -> ApiError {
+        let built_in = self.resources.iter().any(|r| !r.custom && r.group == group);
+        if built_in { ApiError::resource_not_served() } else { ApiError::page_not_found() }
+    }
+
     /// Whether `group` contains custom resources.
     pub fn is_custom(&self, group: &str) -> bool {
         self.resources.iter().any(|r| r.custom && r.group == group)
@@ -95,46 +103,26 @@ impl State {
         store.objects.iter().filter(|(key, _)| in_namespace(key, namespace)).map(|(_, o)| o.clone()).collect()
     }
 
-    /// Stores an object with a new resourceVersion. Returns the object before and after the write.
-    pub fn put(
-        &mut self,
-        resource: &Resource,
-        key: &str,
-        mut object: Value,
-    ) -> (Option<Arc<Value>>, Arc<Value>) {
+    /// Stores `object` with a new resourceVersion, or removes it if `deleted` is set.
+    pub fn commit(&mut self, resource: &Resource, mut object: Value, deleted: bool) -> Change {
         self.resource_version += 1;
-        let version = self.resource_version;
-        object::set_meta(&mut object, "resourceVersion", version.to_string().into());
+        object::set_meta(&mut object, "resourceVersion", self.resource_version.to_string().into());
+        let key = key(resource, object::meta_text(&object, "namespace"), object::name(&object));
         let object = Arc::new(object);
         let store = self.stores.entry(resource.store.clone()).or_default();
-        let before = store.objects.insert(key.into(), object.clone());
-        store.remember(Change {
-            resource_version: version,
-            key: key.into(),
-            before: before.clone(),
-            object: object.clone(),
-            deleted: false,
-        });
-        (before, object)
-    }
-
-    /// Removes an object. Returns the object as it was stored, and a copy with the resourceVersion of the deletion.
-    pub fn remove(&mut self, resource: &Resource, key: &str) -> Option<(Arc<Value>, Arc<Value>)> {
-        let store = self.stores.get_mut(&resource.store)?;
-        let before = store.objects.remove(key)?;
-        self.resource_version += 1;
-        let version = self.resource_version;
-        let mut last = Value::clone(&before);
-        object::set_meta(&mut last, "resourceVersion", version.to_string().into());
-        let last = Arc::new(last);
-        store.remember(Change {
-            resource_version: version,
-            key: key.into(),
-            before: Some(before.clone()),
-            object: last.clone(),
-            deleted: true,
-        });
-        Some((before, last))
+        let before = if deleted {
+            store.objects.remove(&key)
+        } else {
+            store.objects.insert(key.clone(), object.clone())
+        };
+        let change = Change { resource_version: self.resource_version, key, before, object, deleted };
+        store.events.push_back(change.clone());
+        if store.events.len() > EVENTS_PER_RESOURCE
+            && let Some(oldest) = store.events.pop_front()
+        {
+            store.compacted_to = oldest.resource_version;
+        }
+        change
     }
 
     /// The objects at an earlier resourceVersion. `None` if the changes since then are no longer stored.
@@ -159,17 +147,6 @@ impl State {
             let store = self.stores.entry(resource.store.clone()).or_default();
             store.compacted_to = store.compacted_to.max(version);
             store.events.retain(|c| c.resource_version > version);
-        }
-    }
-}
-
-impl Store {
-    fn remember(&mut self, change: Change) {
-        self.events.push_back(change);
-        while self.events.len() > EVENTS_PER_RESOURCE {
-            if let Some(oldest) = self.events.pop_front() {
-                self.compacted_to = oldest.resource_version;
-            }
         }
     }
 }

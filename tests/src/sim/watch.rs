@@ -1,8 +1,6 @@
 //! Open watches. Each tracks the resourceVersion up to which it has sent changes.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -19,6 +17,7 @@ use super::store::{Change, State, in_namespace};
 
 /// The timeout of a watch without `timeoutSeconds`: the minimum that kube-apiserver would choose.
 const DEFAULT_LIFE_S: i64 = 1800;
+const BOOKMARK_INTERVAL: SignedDuration = SignedDuration::from_secs(60);
 /// How long before the end of a watch its last bookmark is sent.
 const BOOKMARK_BEFORE_END: SignedDuration = SignedDuration::from_secs(2);
 /// The maximum number of events in one poll, so that a slow client does not get one huge response. The limit does not
@@ -39,8 +38,7 @@ pub struct WatchEvent {
 pub struct WatchPoll {
     /// The new events.
     pub events: Vec<WatchEvent>,
-    /// The new events, encoded according to the client's `Accept` header. A poll that skips encoding
-    /// (`poll_watch_decoded`) leaves this empty, unless it returns an `ERROR` event.
+    /// The new events, encoded according to the client's `Accept` header. Empty after `poll_watch_decoded`.
     pub bytes: Vec<u8>,
     /// Whether the watch has ended.
     pub ended: bool,
@@ -49,20 +47,19 @@ pub struct WatchPoll {
 pub(crate) struct Watch {
     scope: Scope,
     selector: Selector,
-    form: Form,
-    /// The objects that existed when the watch was opened. They are sent as `ADDED` events before any change.
-    initial: VecDeque<Arc<Value>>,
-    /// Whether the bookmark that follows the initial objects has yet to be sent.
-    needs_end_bookmark: bool,
+    pub form: Form,
+    /// The events that precede all changes: the objects that existed when the watch was opened, and a bookmark that
+    /// marks their end.
+    initial: Vec<WatchEvent>,
     /// Changes after this resourceVersion have not been sent yet.
     seen: u64,
     bookmarks: bool,
-    bookmark_every: SignedDuration,
     next_bookmark: Timestamp,
     deadline: Timestamp,
+    /// Whether the next event includes the column definitions of a Table.
     columns: bool,
-    failed: Option<ApiError>,
-    with_bytes: bool,
+    /// The error that the first poll returns as an `ERROR` event, unless `Switches::expired_watch_as_status` is set.
+    pub initial_error: Option<ApiError>,
 }
 
 impl Watch {
@@ -72,7 +69,6 @@ impl Watch {
         scope: &Scope,
         request: &Request,
         form: Form,
-        bookmark_every: Duration,
         now: Timestamp,
     ) -> Result<Watch, ApiError> {
         let selector = Selector::parse(&scope.resource, request)?;
@@ -89,16 +85,13 @@ impl Watch {
             scope: scope.clone(),
             selector,
             form,
-            initial: VecDeque::new(),
-            needs_end_bookmark: send_initial == Some(true) && bookmarks,
+            initial: Vec::new(),
             seen: if version == 0 || with_initial { state.resource_version } else { version },
             bookmarks,
-            bookmark_every: SignedDuration::try_from(bookmark_every).unwrap_or(SignedDuration::MAX),
             next_bookmark: now,
             deadline,
             columns: true,
-            failed: None,
-            with_bytes: true,
+            initial_error: None,
         };
         watch.schedule_bookmark(now);
         if with_initial {
@@ -106,9 +99,13 @@ impl Watch {
                 return Err(ApiError::too_large_resource_version(version, state.resource_version));
             }
             let objects = state.list(&scope.resource, &scope.namespace);
-            watch.initial = objects.into_iter().filter(|o| watch.selector.matches(o)).collect();
+            let objects = objects.into_iter().filter(|o| watch.selector.matches(o));
+            watch.initial = objects.map(|object| WatchEvent { kind: "ADDED", object }).collect();
         }
-        watch.failed = watch.expired(state);
+        if send_initial == Some(true) && bookmarks {
+            watch.initial.push(watch.bookmark(json!({"k8s.io/initial-events-end": "true"})));
+        }
+        watch.initial_error = watch.expired(state);
         Ok(watch)
     }
 
@@ -119,57 +116,31 @@ impl Watch {
             .then(|| ApiError::expired(&format!("too old resource version: {} ({forgotten})", self.seen)))
     }
 
-    /// The error that the first poll will return as an `ERROR` event. With `Switches::expired_watch_as_status`, the
-    /// server returns this error as the HTTP status of the watch request instead.
-    pub fn initial_error(&self) -> Option<ApiError> {
-        self.failed.clone()
-    }
-
-    pub fn content_type(&self) -> &'static str {
-        self.form.watch_content_type()
-    }
-
     /// When this watch sends its next bookmark or times out.
     pub fn next_wake(&self) -> Timestamp {
         if self.bookmarks { self.next_bookmark.min(self.deadline) } else { self.deadline }
     }
 
     /// Returns the events since the last poll.
-    pub fn poll(
-        &mut self,
-        state: &State,
-        switches: &Switches,
-        now: Timestamp,
-        with_bytes: bool,
-    ) -> WatchPoll {
-        self.with_bytes = with_bytes;
-        let mut poll = WatchPoll::default();
-        if let Some(error) = self.failed.take().or_else(|| self.expired(state)) {
-            poll.bytes = self.form.watch_error(&error);
+    pub fn poll(&mut self, state: &State, switches: &Switches, now: Timestamp) -> WatchPoll {
+        let mut poll = WatchPoll { ended: true, ..WatchPoll::default() };
+        if let Some(error) = self.initial_error.take().or_else(|| self.expired(state)) {
             poll.events.push(WatchEvent { kind: "ERROR", object: Arc::new(error.status_object()) });
-            poll.ended = true;
             return poll;
         }
         if self.deadline <= now && switches.drops_events_at_end {
-            poll.ended = true;
             return poll;
         }
         let latest = switches.cache_at.unwrap_or(u64::MAX).min(state.resource_version);
-        while let Some(object) = self.initial.pop_front() {
-            self.emit(&mut poll, "ADDED", object, now);
-        }
-        if self.needs_end_bookmark {
-            self.needs_end_bookmark = false;
-            self.bookmark(&mut poll, json!({"k8s.io/initial-events-end": "true"}), now);
-        }
-        self.send_changes(state, latest, &mut poll, now);
+        poll.events = std::mem::take(&mut self.initial);
+        self.send_changes(state, latest, &mut poll);
         if self.bookmarks && now >= self.next_bookmark && now < self.deadline {
             // A bookmark promises that all changes up to `latest` were sent. So skip the bookmark if this poll has
             // reached `EVENTS_PER_POLL`, because changes may be left. Also skip it if the watch started at a
             // resourceVersion that the server has not reached yet.
             if poll.events.len() < EVENTS_PER_POLL && self.seen <= latest {
                 self.seen = latest;
-                self.bookmark(&mut poll, Value::Null, now);
+                poll.events.push(self.bookmark(Value::Null));
             }
             self.schedule_bookmark(now);
         }
@@ -181,7 +152,7 @@ impl Watch {
     }
 
     /// Sends the changes up to the resourceVersion `latest`.
-    fn send_changes(&mut self, state: &State, latest: u64, poll: &mut WatchPoll, now: Timestamp) {
+    fn send_changes(&mut self, state: &State, latest: u64, poll: &mut WatchPoll) {
         let Some(store) = state.stores.get(&self.scope.resource.store) else { return };
         let start = store.events.partition_point(|c| c.resource_version <= self.seen);
         for change in store.events.range(start..) {
@@ -189,9 +160,7 @@ impl Watch {
                 return;
             }
             self.seen = change.resource_version;
-            if let Some((kind, object)) = self.event_for(change) {
-                self.emit(poll, kind, object, now);
-            }
+            poll.events.extend(self.event_for(change).map(|(kind, object)| WatchEvent { kind, object }));
         }
     }
 
@@ -215,33 +184,25 @@ impl Watch {
         }
     }
 
-    fn bookmark(&mut self, poll: &mut WatchPoll, annotations: Value, now: Timestamp) {
+    fn bookmark(&self, annotations: Value) -> WatchEvent {
         let resource = &self.scope.resource;
         let mut object = json!({
             "apiVersion": resource.stored_api_version(), "kind": resource.kind,
             "metadata": {"resourceVersion": self.seen.to_string()},
         });
         object::set_meta(&mut object, "annotations", annotations);
-        self.emit(poll, "BOOKMARK", Arc::new(object), now);
+        WatchEvent { kind: "BOOKMARK", object: Arc::new(object) }
     }
 
-    fn emit(&mut self, poll: &mut WatchPoll, kind: &'static str, object: Arc<Value>, now: Timestamp) {
-        if self.with_bytes {
-            let bytes = self.form.watch_event(
-                kind,
-                &self.scope.resource,
-                &self.scope.version,
-                &object,
-                now,
-                std::mem::take(&mut self.columns),
-            );
-            poll.bytes.extend(bytes);
-        }
-        poll.events.push(WatchEvent { kind, object });
+    /// Encodes events in the form that the client accepts.
+    pub fn encode(&mut self, events: &[WatchEvent], now: Timestamp) -> Vec<u8> {
+        let encode =
+            |event| self.form.watch_event(event, &self.scope, now, std::mem::take(&mut self.columns));
+        events.iter().map(encode).collect::<Vec<_>>().concat()
     }
 
     fn schedule_bookmark(&mut self, now: Timestamp) {
-        let regular = now.saturating_add(self.bookmark_every).unwrap_or(now);
+        let regular = now.saturating_add(BOOKMARK_INTERVAL).unwrap_or(now);
         let last = self.deadline.saturating_sub(BOOKMARK_BEFORE_END).unwrap_or(self.deadline);
         self.next_bookmark = if last > now { regular.min(last) } else { regular };
     }

@@ -15,17 +15,17 @@
 //!
 //! In `finalizers=`, `foreground` is short for `foregroundDeletion`.
 
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use hashbrown::HashSet;
 use jiff::Timestamp;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::deletion::DeleteOptions;
 use super::object::{self, FOREGROUND, ORPHAN};
 use super::registry::{Actor, Scope};
 use super::resources::Resource;
+use super::select::split_outside;
 use super::status::ApiError;
 use super::{ApiServer, Request};
 
@@ -57,7 +57,6 @@ struct Line {
     namespace: String,
     owners: Vec<String>,
     finalizers: Vec<String>,
-    labels: Map<String, Value>,
     deleting: bool,
 }
 
@@ -105,28 +104,23 @@ impl ApiServer {
 
     fn show_object(&self, resource: &Resource, object: &Value, known: &HashSet<&str>) -> String {
         let mut line = format!("{}/{}", short(resource), object::name(object));
-        let mut add = |text: &str| {
-            // Writing to a String cannot fail.
-            let _ = write!(line, " {text}");
-        };
         let namespace = object::meta_text(object, "namespace");
         if !namespace.is_empty() {
-            add(&format!("@{namespace}"));
+            line += &format!(" @{namespace}");
         }
-        let owners = object::meta(object, "ownerReferences").and_then(Value::as_array);
-        let owners: Vec<String> = owners.into_iter().flatten().map(|o| self.show_owner(o, known)).collect();
+        let owners = object::meta_list(object, "ownerReferences").iter();
+        let owners: Vec<String> = owners.map(|o| self.show_owner(o, known)).collect();
         if !owners.is_empty() {
-            add(&format!("owners=[{}]", owners.join(", ")));
+            line += &format!(" owners=[{}]", owners.join(", "));
         }
         let finalizers = object::finalizers(object);
         if !finalizers.is_empty() {
-            add(&format!("finalizers=[{}]", finalizers.join(", ").replace(FOREGROUND, "foreground")));
+            line += &format!(" finalizers=[{}]", finalizers.join(", ").replace(FOREGROUND, "foreground"));
         }
         if object::being_deleted(object) {
-            add("deleting");
+            line += " deleting";
         }
-        line.push('\n');
-        line
+        line + "\n"
     }
 
     fn show_owner(&self, owner: &Value, known: &HashSet<&str>) -> String {
@@ -159,12 +153,9 @@ impl ApiServer {
             line.finalizers.iter().filter(|f| !line.deleting || !of_collection(f)).collect();
         let object = json!({
             "apiVersion": resource.stored_api_version(), "kind": resource.kind,
-            "metadata": {
-                "name": line.name, "ownerReferences": owners, "finalizers": held, "labels": line.labels,
-            },
+            "metadata": {"name": line.name, "ownerReferences": owners, "finalizers": held},
         });
-        let version = resource.storage_version.clone();
-        let scope = Scope { resource, version, namespace: line.namespace.clone() };
+        let scope = Scope::stored(resource, &line.namespace);
         let actor = Actor { now, user_agent: WRITER };
         let refused =
             |error: ApiError| error.status_object()["message"].as_str().unwrap_or("refused").to_string();
@@ -182,10 +173,7 @@ impl ApiServer {
     }
 
     fn owner(&self, namespace: &str, text: &str) -> Result<Value, String> {
-        let (rest, uid) = match text.split_once('#') {
-            Some((rest, uid)) => (rest, Some(uid)),
-            None => (text, None),
-        };
+        let (rest, uid) = text.split_once('#').map_or((text, None), |(rest, uid)| (rest, Some(uid)));
         let plain = rest.trim_end_matches(['!', '*']);
         let marks = rest.get(plain.len()..).unwrap_or_default();
         let (kind, name) =
@@ -211,10 +199,7 @@ impl ApiServer {
     /// Finds a resource by its short name, singular, plural or kind.
     fn resource_named(&self, word: &str) -> Option<Arc<Resource>> {
         let is_named = |r: &&Arc<Resource>| {
-            r.short_names.iter().any(|s| s == word)
-                || r.singular == word
-                || r.plural == word
-                || r.kind == word
+            r.short_names.iter().chain([&r.singular, &r.plural, &r.kind]).any(|name| name == word)
         };
         self.registry.state.resources.iter().find(is_named).cloned()
     }
@@ -226,7 +211,7 @@ fn short(resource: &Resource) -> &str {
 
 impl Line {
     fn parse(text: &str) -> Result<Line, String> {
-        let mut words = words(text).into_iter();
+        let mut words = split_outside(text, ' ', ['[', ']']);
         let (kind, name) = words
             .next()
             .and_then(|head| head.split_once('/'))
@@ -242,15 +227,8 @@ impl Line {
             } else if let Some(owners) = word.strip_prefix("owners=") {
                 line.owners = list(owners);
             } else if let Some(finalizers) = word.strip_prefix("finalizers=") {
-                line.finalizers = list(finalizers);
-                line.finalizers
-                    .iter_mut()
-                    .filter(|f| *f == "foreground")
-                    .for_each(|f| *f = FOREGROUND.into());
-            } else if let Some(labels) = word.strip_prefix("labels=") {
-                let pairs = list(labels);
-                let pairs = pairs.iter().filter_map(|p| p.split_once('='));
-                line.labels = pairs.map(|(k, v)| (k.to_string(), v.into())).collect();
+                let expand = |f: String| if f == "foreground" { FOREGROUND.into() } else { f };
+                line.finalizers = list(finalizers).into_iter().map(expand).collect();
             } else if word == "deleting" {
                 line.deleting = true;
             } else {
@@ -259,18 +237,4 @@ impl Line {
         }
         Ok(line)
     }
-}
-
-/// Splits a line at its spaces, except within brackets.
-fn words(text: &str) -> Vec<&str> {
-    let mut depth = 0_i32;
-    let split = text.split(|c: char| {
-        match c {
-            '[' => depth += 1,
-            ']' => depth -= 1,
-            _ => {}
-        }
-        c == ' ' && depth <= 0
-    });
-    split.filter(|w| !w.is_empty()).collect()
 }

@@ -24,9 +24,6 @@ use super::truth::{Violation, short_uid};
 use super::ttl::TtlController;
 use super::worker::Worker;
 
-/// The group and name of a resource.
-pub(super) type Name = (String, String);
-
 /// Runs whose seed is a multiple of this number also test recording (R5d). Before each discovery result is applied,
 /// they serialize the collector's state and continue with the deserialized copy. They skip this while a list is in
 /// progress.
@@ -39,8 +36,8 @@ pub(super) struct Setup {
     pub delete_workers: u32,
     pub orphan_workers: u32,
     pub reflector: ReflectorOptions,
-    /// Resources that are not watched, to keep simulations short.
-    pub ignored: HashSet<Name>,
+    /// The group and name of each resource that is not watched, to keep simulations short.
+    pub ignored: HashSet<(String, String)>,
     pub core: gc_core::Options,
     pub has_jobs: bool,
 }
@@ -68,8 +65,8 @@ pub(super) struct Collector {
 
 impl Collector {
     pub(super) fn start(setup: &Setup, now: Duration) -> Collector {
-        let deleters = (0..setup.delete_workers).map(|_| Worker::for_deletion());
-        let orphaners = (0..setup.orphan_workers).map(|_| Worker::for_orphaning());
+        let deleters = (0..setup.delete_workers).map(|_| Worker { is_orphan: false, job: None });
+        let orphaners = (0..setup.orphan_workers).map(|_| Worker { is_orphan: true, job: None });
         Collector {
             state: State::new(setup.core.clone()),
             builder: GraphBuilder::new(setup.ignored.clone()),
@@ -159,30 +156,16 @@ impl Collector {
         })
     }
 
-    /// Marks the pending events of all readers as stale after a restore.
-    pub(super) fn server_was_restored(&mut self) {
-        self.readers.iter_mut().for_each(Reader::server_was_restored);
-    }
-
-    /// Returns `what` followed by the reader's resource, for the trace.
-    pub(super) fn describe_reader(&self, reader: usize, what: &str, link: &Link) -> String {
-        let resource = self.readers.get(reader).map(|reader| reader.resource.resource.as_str());
-        text!(link, "{what} {}", resource.unwrap_or_default())
-    }
-
     /// Delivers a reader's next event to the graph.
     pub(super) fn deliver(&mut self, at: usize, link: &mut Link) -> String {
-        let Some((Received { monitor, event, at: received_at }, is_valid)) =
-            self.readers.get_mut(at).and_then(Reader::next_change)
-        else {
-            return String::new();
-        };
+        let Some((received, is_valid)) = self.readers[at].next_change() else { return String::new() };
+        let Received { monitor, event, at: received_at } = received;
         self.state.set_now(link.now);
         if let (true, WatchEvent::Listed(objects) | WatchEvent::Applied(objects)) = (is_valid, &event) {
             objects.for_each(|meta| link.truth.note_shown(meta.uid, meta.resource_version));
         }
         if let Some(expirer) = &mut self.expirer
-            && self.readers.get(at).is_some_and(|reader| is_jobs(&reader.resource))
+            && is_jobs(&self.readers[at].resource)
             && self.builder.monitors().get(monitor).is_some()
         {
             expirer.handle_event(link, &event);
@@ -260,9 +243,7 @@ impl Collector {
         let queue = if is_orphan { &mut self.to_orphan } else { &mut self.to_delete };
         match &outcome {
             Outcome::Retry(_) => _ = queue.add_rate_limited(now, uid.clone()),
-            Outcome::RetryAfter(delay, _) => {
-                _ = queue.add_after(now, uid.clone(), *delay);
-            }
+            Outcome::RetryAfter(delay, _) => _ = queue.add_after(now, uid.clone(), *delay),
             Outcome::Forget(_) | Outcome::Enqueue(_) | Outcome::Found(_) | Outcome::WaitForKind { .. } => {
                 queue.forget(uid);
             }
@@ -324,7 +305,7 @@ fn join_descriptions(objects: &MetaBatch, describe: impl Fn(&MetaRef<'_>) -> Str
     text.join(", ")
 }
 
-pub(super) fn show_coordinate(coordinate: &Coordinate) -> String {
+fn show_coordinate(coordinate: &Coordinate) -> String {
     let Coordinate { kind, api_version, namespace, name, uid } = coordinate;
     format!("{api_version} {kind} {namespace}/{name} {}", short_uid(&uid.to_string()))
 }

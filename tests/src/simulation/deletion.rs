@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Options;
-use super::random::Random;
 use super::truth::{Object, Violation, show_reference};
 use super::users::{self, NAMESPACES};
 use super::world::World;
+use crate::random::Random;
 use crate::sim::{Request, Snapshot};
 
 /// A random cluster in which the collector has no work left, and an object that somebody is about to delete.
@@ -55,15 +55,15 @@ impl Deletion {
         world.settle()?;
         users::release_held_objects(&mut world.link)?;
         world.settle()?;
-        let policy = chance.pick(&["Background", "Foreground", "Orphan"]).copied().unwrap_or_default();
+        let policy = chance.choose(&["Background", "Foreground", "Orphan"]);
         if chance.permille(100) {
-            let name = chance.pick(&NAMESPACES).copied().unwrap_or_default().to_owned();
+            let name = chance.choose(&NAMESPACES).to_owned();
             let path = format!("/api/v1/namespaces/{name}");
             let (resource, namespace) = ("namespaces".into(), String::new());
             return Ok(Some(Deletion { world, path, resource, namespace, name, policy: "Background" }));
         }
         let Some(object) = users::any(&world.link, &mut chance) else { return Ok(None) };
-        let path = object.kind.path(&object.meta.namespace, &object.meta.name);
+        let path = object.path();
         let (resource, namespace, name) = (object.kind.store(), object.meta.namespace, object.meta.name);
         Ok(Some(Deletion { world, path, resource, namespace, name, policy }))
     }
@@ -103,7 +103,7 @@ impl Deletion {
         before.retain(|_, object| self.is_candidate(object));
         self.world.chance = Random::apart(order, 9);
         let request = Request::delete(&format!("{}?propagationPolicy={}", self.path, self.policy));
-        self.world.link.ask(&request.from_agent(users::USER))?;
+        self.world.link.ask(request)?;
         self.world.settle()?;
         users::release_held_objects(&mut self.world.link)?;
         self.world.settle()?;

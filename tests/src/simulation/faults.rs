@@ -1,16 +1,17 @@
 //! Faults of the servers, the network and the collector's process.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::collector::Collector;
 use super::kinds::KINDS;
 use super::link::Replica;
-use super::random::Random;
 use super::reader::Reader;
 use super::truth::Violation;
+use super::ttl::TtlController;
 use super::users;
-use super::worker::fail_requests;
 use super::world::{Backup, World};
+use crate::random::Random;
 
 /// How long a restarted server may take to serve custom resources. Each restart picks one of these limits, and then a
 /// random delay up to that limit. A real kube-apiserver needs 6 s with 300 CRDs, and longer on a busy machine.
@@ -65,13 +66,19 @@ pub(super) fn cause_fault(world: &mut World<'_>, chance: &mut Random) -> Result<
         }
         4 | 5 => Ok(compact(world, chance)),
         6 | 7 => Ok(stall(world, chance)),
-        8 | 9 => Ok(toggle_group(world, chance)),
+        8 | 9 => {
+            let group = chance.choose(&["example.com/v1", "example.com/v1beta1", "apps/v1"]);
+            Ok(toggle("groups down", &mut world.link.server.switches.groups_down, group))
+        }
         10 => {
             let switch = &mut world.link.server.switches.empty_discovery;
             *switch = !*switch;
             Ok(format!("discovery is empty: {switch}"))
         }
-        11 => Ok(toggle_broken(world, chance)),
+        11 => {
+            let resource = chance.choose(&["widgets.example.com", "gadgets.example.com"]);
+            Ok(toggle("broken resources", &mut world.link.server.switches.broken_resources, resource))
+        }
         12 | 13 => definition(world, chance),
         16 | 17 => Ok(back_up(world)),
         18 | 19 => Ok(restore(world, chance)),
@@ -95,18 +102,24 @@ pub(super) fn clear(world: &mut World<'_>) {
     world.link.replicas.fill(Replica::default());
     world.link.clock_ahead_ms = 0;
     world.paused_until = Duration::ZERO;
-    if let Some(collector) = &mut world.collector {
-        for reader in &mut collector.readers {
-            reader.stalled_until = Duration::ZERO;
-        }
+    for reader in readers(&mut world.collector) {
+        reader.stalled_until = Duration::ZERO;
     }
     world.start_if_dead();
 }
 
+fn readers(collector: &mut Option<Collector>) -> &mut [Reader] {
+    collector.as_mut().map_or(&mut [], |collector| &mut collector.readers)
+}
+
+fn any_reader<'c>(collector: &'c mut Option<Collector>, chance: &mut Random) -> Option<&'c mut Reader> {
+    let readers = &mut collector.as_mut()?.readers;
+    let at = chance.below(readers.len());
+    readers.get_mut(at)
+}
+
 fn close_watch(world: &mut World<'_>, chance: &mut Random) -> String {
-    let Some(collector) = &mut world.collector else { return "nothing to cut".into() };
-    let at = chance.below(collector.readers.len());
-    let Some(reader) = collector.readers.get_mut(at) else { return "nothing to cut".into() };
+    let Some(reader) = any_reader(&mut world.collector, chance) else { return "nothing to cut".into() };
     reader.close_watch(&mut world.link);
     format!("the watch of {} is cut", reader.resource.resource)
 }
@@ -124,34 +137,21 @@ fn compact(world: &mut World<'_>, chance: &mut Random) -> String {
 
 fn stall(world: &mut World<'_>, chance: &mut Random) -> String {
     let until = world.link.now + chance.millis(100, 60_000);
-    let Some(collector) = &mut world.collector else { return "nothing to stall".into() };
-    let at = chance.below(collector.readers.len());
-    let Some(reader) = collector.readers.get_mut(at) else { return "nothing to stall".into() };
+    let Some(reader) = any_reader(&mut world.collector, chance) else { return "nothing to stall".into() };
     reader.stalled_until = until;
     format!("{} is held up until {} ms", reader.resource.resource, until.as_millis())
 }
 
-fn toggle_group(world: &mut World<'_>, chance: &mut Random) -> String {
-    let group =
-        chance.pick(&["example.com/v1", "example.com/v1beta1", "apps/v1"]).copied().unwrap_or_default();
-    let down = &mut world.link.server.switches.groups_down;
-    if !down.remove(group) {
-        down.insert(group.into());
+/// Adds `name` to the set, or removes it if it is there. Returns a description of the set.
+fn toggle(what: &str, set: &mut BTreeSet<String>, name: &str) -> String {
+    if !set.remove(name) {
+        set.insert(name.into());
     }
-    format!("groups down: {down:?}")
-}
-
-fn toggle_broken(world: &mut World<'_>, chance: &mut Random) -> String {
-    let resource = chance.pick(&["widgets.example.com", "gadgets.example.com"]).copied().unwrap_or_default();
-    let broken = &mut world.link.server.switches.broken_resources;
-    if !broken.remove(resource) {
-        broken.insert(resource.into());
-    }
-    format!("broken resources: {broken:?}")
+    format!("{what}: {set:?}")
 }
 
 fn starts_for(chance: &mut Random) -> Duration {
-    let max = chance.pick(&STARTING_MS_MAX).copied().unwrap_or_default();
+    let max = chance.choose(&STARTING_MS_MAX);
     chance.millis(0, max)
 }
 
@@ -191,15 +191,15 @@ fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
         *replica = Replica { starting_until, ..Replica::default() };
     }
     if let Some(collector) = &mut world.collector {
-        fail_requests(&mut collector.workers, link.keeps_reads);
-        if let Some(expirer) = &mut collector.expirer {
-            expirer.fail_requests();
+        for job in collector.workers.iter_mut().filter_map(|worker| worker.job.as_mut()) {
+            job.all_traffic().for_each(|traffic| traffic.cut(link.keeps_reads));
         }
+        collector.expirer.iter_mut().for_each(TtlController::fail_requests);
     }
 }
 
 fn restart_server(world: &mut World<'_>, chance: &mut Random) -> String {
-    let away_max = chance.pick(&[500, 2_000, 20_000]).copied().unwrap_or_default();
+    let away_max = chance.choose(&[500, 2_000, 20_000]);
     let away = chance.millis(0, away_max);
     if world.link.replicas.len() > 1 && chance.permille(700) {
         return restart_replica(world, chance, away);
@@ -225,7 +225,7 @@ fn restart_replica(world: &mut World<'_>, chance: &mut Random, away: Duration) -
         return "one server is away already".into();
     }
     link.close_watches_of(number);
-    let Some(replica) = link.replicas.get_mut(number) else { return String::new() };
+    let replica = &mut link.replicas[number];
     replica.down_until = now + away;
     replica.starting_until = replica.down_until + starts_for(chance);
     let text = format!(
@@ -317,23 +317,18 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
         link.server.move_forward(before + 1_000);
     }
     link.restored_to = link.server.resource_version();
-    if let Some(collector) = &mut world.collector {
-        collector.server_was_restored();
-    }
-    format!(
-        "the server is restored: from version {before} to {}, and away for {} ms",
-        world.link.server.resource_version(),
-        away.as_millis()
-    )
+    readers(&mut world.collector).iter_mut().for_each(Reader::server_was_restored);
+    let (after, away_ms) = (link.restored_to, away.as_millis());
+    format!("the server is restored: from version {before} to {after}, and away for {away_ms} ms")
 }
 
 fn definition(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let kind = if chance.permille(500) { &KINDS[4] } else { &KINDS[5] };
     if world.link.truth.is_served(kind) {
-        let code = users::uninstall(&mut world.link, kind)?.code;
+        let code = users::uninstall(&mut world.link, kind)?;
         Ok(format!("the definition of {} is deleted: {code}", kind.kind))
     } else {
-        let code = users::install(&mut world.link, kind)?.code;
+        let code = users::install(&mut world.link, kind)?;
         Ok(format!("the definition of {} is installed: {code}", kind.kind))
     }
 }

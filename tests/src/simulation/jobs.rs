@@ -3,17 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::kinds::JOB;
 use super::link::Link;
-use super::random::Random;
 use super::truth::{Check, Violation};
-use super::users::{HOLDS, NAMESPACES, USER};
-use super::world::World;
+use super::users::{HOLDS, NAMESPACES};
+use crate::random::Random;
 use crate::sim::{Request, Write};
 
 /// The share of runs with Jobs.
@@ -85,24 +83,23 @@ pub(super) fn judge(write: &Write, now_ms: i64) -> Result<(), Violation> {
     let is_deleting = |job: &Option<Arc<Value>>| {
         job.as_ref().is_some_and(|job| job.pointer("/metadata/deletionTimestamp").is_some())
     };
-    let Some(before) = &write.before else { return Err(Violation::new(Check::OtherWrite, what)) };
+    let Some(before) = &write.before else { return Check::OtherWrite.fail(what) };
     let begins = !is_deleting(&write.before) && (write.after.is_none() || is_deleting(&write.after));
     if write.resource != JOB.store() || !begins {
-        return Err(Violation::new(Check::OtherWrite, what));
+        return Check::OtherWrite.fail(what);
     }
     match due_ms(before) {
         Some(due_ms) if due_ms <= now_ms => Ok(()),
         Some(due_ms) => {
             let early = due_ms - now_ms;
-            Err(Violation::new(Check::ExpiredTooEarly, format!("{what}: it is due {early} ms later")))
+            Check::ExpiredTooEarly.fail(format!("{what}: it is due {early} ms later"))
         }
-        None => Err(Violation::new(Check::ExpiredTooEarly, format!("{what}: it is never due"))),
+        None => Check::ExpiredTooEarly.fail(format!("{what}: it is never due")),
     }
 }
 
 /// Creates or changes a random Job, or makes the collector's clock jump. Returns a description for the trace.
-pub(super) fn act(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
-    let link = &mut world.link;
+pub(super) fn act(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     match chance.below(20) {
         0..=4 => create(link, chance),
         5..=10 => finish(link, chance),
@@ -110,15 +107,15 @@ pub(super) fn act(world: &mut World<'_>, chance: &mut Random) -> Result<String, 
         16 => create_again(link, chance),
         17 => label(link, chance),
         _ => {
-            link.clock_ahead_ms = chance.pick(&SKEWS_MS).copied().unwrap_or_default();
+            link.clock_ahead_ms = chance.choose(&SKEWS_MS);
             Ok(format!("the collector's clock is {} ms ahead", link.clock_ahead_ms))
         }
     }
 }
 
 pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
-    let namespace = chance.pick(&NAMESPACES).copied().unwrap_or_default();
-    let name = chance.pick(&NAMES).copied().unwrap_or_default();
+    let namespace = chance.choose(&NAMESPACES);
+    let name = chance.choose(&NAMES);
     create_named(link, chance, namespace, name)
 }
 
@@ -129,28 +126,25 @@ fn create_named(
     name: &str,
 ) -> Result<String, Violation> {
     let finalizers: Vec<&str> = if chance.permille(150) { vec![HOLDS[0]] } else { Vec::new() };
-    let spec = if chance.permille(800) { json!({"ttlSecondsAfterFinished": ttl(chance)}) } else { json!({}) };
+    let spec = if chance.permille(800) {
+        json!({"ttlSecondsAfterFinished": chance.choose(&TTLS)})
+    } else {
+        json!({})
+    };
     let body = json!({
         "apiVersion": "batch/v1", "kind": "Job",
         "metadata": {"name": name, "finalizers": finalizers}, "spec": spec,
     });
-    let code = link.ask(&Request::post(&JOB.path(namespace, ""), &body).from_agent(USER))?.code;
+    let code = link.ask(Request::post(&JOB.path(namespace, ""), &body))?;
     Ok(format!("creates job/{name} @{namespace} {spec} {finalizers:?}: {code}"))
-}
-
-fn ttl(chance: &mut Random) -> i64 {
-    chance.pick(&TTLS).copied().unwrap_or_default()
 }
 
 /// Finishes a Job, like the Job controller. Sometimes the finish time is in the future or missing, or the condition has
 /// the status `False`.
 fn finish(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let Some((path, shown)) = any(link, chance) else { return Ok("finds no job to finish".into()) };
-    let ahead = match chance.below(12) {
-        0 => Duration::from_secs(20),
-        _ => Duration::ZERO,
-    };
-    let at = Timestamp::from_second((link.server_ms() / 1_000) + i64::try_from(ahead.as_secs()).unwrap_or(0));
+    let ahead_s = if chance.below(12) == 0 { 20 } else { 0 };
+    let at = Timestamp::from_second(link.server_ms() / 1_000 + ahead_s);
     let kind = if chance.permille(700) { "Complete" } else { "Failed" };
     let status = if chance.permille(900) { "True" } else { "False" };
     let mut condition = json!({"type": kind, "status": status});
@@ -158,7 +152,7 @@ fn finish(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
         condition["lastTransitionTime"] = at.unwrap_or_default().to_string().into();
     }
     let status = json!({"status": {"conditions": [condition]}});
-    let code = link.ask(&Request::merge_patch(&format!("{path}/status"), &status).from_agent(USER))?.code;
+    let code = link.ask(Request::merge_patch(&format!("{path}/status"), &status))?;
     Ok(format!("finishes {shown} {condition}: {code}"))
 }
 
@@ -168,10 +162,10 @@ fn change_ttl(link: &mut Link, chance: &mut Random) -> Result<String, Violation>
     let ttl = match chance.below(8) {
         0 | 1 => Value::Null,
         2 => json!(-1),
-        _ => json!(ttl(chance)),
+        _ => json!(chance.choose(&TTLS)),
     };
     let body = json!({"spec": {"ttlSecondsAfterFinished": ttl}});
-    let code = link.ask(&Request::merge_patch(&path, &body).from_agent(USER))?.code;
+    let code = link.ask(Request::merge_patch(&path, &body))?;
     Ok(format!("sets the TTL of {shown} to {ttl}: {code}"))
 }
 
@@ -179,7 +173,7 @@ fn change_ttl(link: &mut Link, chance: &mut Random) -> Result<String, Violation>
 fn label(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let Some((path, shown)) = any(link, chance) else { return Ok("finds no job to label".into()) };
     let body = json!({"metadata": {"labels": {"stamp": chance.next().to_string()}}});
-    let code = link.ask(&Request::merge_patch(&path, &body).from_agent(USER))?.code;
+    let code = link.ask(Request::merge_patch(&path, &body))?;
     Ok(format!("labels {shown}: {code}"))
 }
 
@@ -187,7 +181,7 @@ fn label(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
 fn create_again(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let Some((path, shown)) = any(link, chance) else { return Ok("finds no job to run again".into()) };
     let path = format!("{path}?propagationPolicy=Background");
-    let code = link.ask(&Request::delete(&path).from_agent(USER))?.code;
+    let code = link.ask(Request::delete(&path))?;
     let (namespace, name) = shown.split_once('/').unwrap_or_default();
     let text = create_named(link, chance, namespace, name)?;
     Ok(format!("deletes {shown}: {code}, and {text}"))

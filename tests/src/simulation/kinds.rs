@@ -3,6 +3,8 @@
 use gc_graph::group_of;
 use serde_json::{Value, json};
 
+use crate::sim::qualify;
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Kind {
     pub group: &'static str,
@@ -81,7 +83,7 @@ impl Kind {
     }
 
     pub(super) fn store(&self) -> String {
-        if self.group.is_empty() { self.plural.into() } else { format!("{}.{}", self.plural, self.group) }
+        qualify(self.plural, self.group)
     }
 
     pub(super) fn api_version(&self, version: &str) -> String {
@@ -89,7 +91,7 @@ impl Kind {
     }
 
     pub(super) fn preferred(&self) -> String {
-        self.api_version(self.versions.first().copied().unwrap_or_default())
+        self.api_version(self.versions[0])
     }
 
     /// The URL path of an object, or of its collection if `name` is empty.

@@ -16,9 +16,10 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::Mistake;
-use super::random::Random;
 use super::truth::{COLLECTOR, Cause, Truth, Violation, server_ms};
 use super::ttl::EXPIRER;
+use super::users::USER;
+use crate::random::Random;
 use crate::sim::{self, ApiServer, Effect, FaultRule, Method, Response, WatchId, WatchPoll};
 
 const ACCEPT_OBJECT: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,\
@@ -26,6 +27,9 @@ const ACCEPT_OBJECT: &str = "application/vnd.kubernetes.protobuf;as=PartialObjec
 
 const ACCEPT_LIST: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,\
                            application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
+
+/// Why a request has failed without a response.
+pub(super) const CUT: &str = "the connection was cut";
 
 /// Formats a line of the trace. Returns an empty string if tracing is off.
 macro_rules! text {
@@ -172,7 +176,7 @@ impl Link {
         match *reachable.as_slice() {
             [] => 0,
             [only] => only,
-            _ => reachable.get(self.faults.below(reachable.len())).copied().unwrap_or_default(),
+            _ => reachable[self.faults.below(reachable.len())],
         }
     }
 
@@ -212,10 +216,10 @@ impl Link {
         self.watches.retain(|_, at| *at != replica);
     }
 
-    /// Sends a request on behalf of a user or another controller, without injecting network faults.
-    pub(super) fn ask(&mut self, request: &sim::Request) -> Result<Response, Violation> {
+    /// Sends a request of a user or another controller, without injecting network faults. Returns the status code.
+    pub(super) fn ask(&mut self, request: sim::Request) -> Result<u16, Violation> {
         self.server.switches.is_starting = false;
-        self.handle(request, None, None)
+        Ok(self.handle(&request.from_agent(USER), None, None)?.code)
     }
 
     /// Sends a request on behalf of a delete or orphan attempt, possibly injecting a fault.
@@ -227,7 +231,7 @@ impl Link {
                 self.late.push((request.clone(), cause.clone()));
                 return Ok(Reply::Failed("no answer in time".into()));
             }
-            Some(Fault::Denied) => self.deny(request).then_some(Effect::NotFound),
+            Some(Fault::Denied) => self.deny(request.target()).then_some(Effect::NotFound),
             Some(Fault::Server(effect)) => Some(effect),
             None => None,
         };
@@ -237,7 +241,6 @@ impl Link {
     /// Sends a request of the TTL controller. Returns `None` after a timeout.
     pub(super) fn send_expiry(&mut self, request: &Request) -> Result<Option<Response>, Violation> {
         self.requests += 1;
-        let target = request.target();
         let fault = self.draw(matches!(request, Request::Delete { .. }));
         // The TTL controller sends few requests, so make false 404s more likely for them.
         let fault = fault.map(|fault| if self.faults.permille(300) { Fault::Denied } else { fault });
@@ -246,23 +249,21 @@ impl Link {
                 self.late_expiries.push(request.clone());
                 return Ok(None);
             }
-            Some(Fault::Denied) => self.deny(&Request::Read(target.clone())).then_some(Effect::NotFound),
+            Some(Fault::Denied) => self.deny(request.target()).then_some(Effect::NotFound),
             Some(Fault::Server(effect)) => Some(effect),
             None => None,
         };
-        self.reach_and_handle(&expiry_to_wire(request, self.mistake), None, effect).map(Some)
+        self.reach_and_handle(&to_wire(request, EXPIRER, self.mistake), None, effect).map(Some)
     }
 
     /// Delivers a request of the TTL controller after its sender has timed out or was killed.
     pub(super) fn expiry_arrives_late(&mut self, request: &Request) -> Result<(), Violation> {
-        self.reach_and_handle(&expiry_to_wire(request, self.mistake), None, None).map(drop)
+        self.reach_and_handle(&to_wire(request, EXPIRER, self.mistake), None, None).map(drop)
     }
 
-    /// Whether to answer `request` with a false 404 although its target exists. This happens at most once per object,
+    /// Whether to answer with a false 404 although `target` exists. This happens at most once per object,
     /// and only after the collector has observed the object. Otherwise no collector could tell that the 404 is false.
-    fn deny(&mut self, request: &Request) -> bool {
-        let (Request::Read(target) | Request::Delete { target, .. } | Request::Patch { target, .. }) =
-            request;
+    fn deny(&mut self, target: &Target) -> bool {
         let Some(uid) = self.truth.uid_at(&target.resource, &target.namespace, &target.name) else {
             return false;
         };
@@ -270,20 +271,16 @@ impl Link {
         self.truth.was_shown(&uid) && self.denied.insert(uid)
     }
 
-    /// Delivers a request after its sender has timed out or was killed.
-    pub(super) fn arrive_late(&mut self, request: &Request, cause: &Cause) -> Result<Reply, Violation> {
-        self.carry_out(request, cause, None)
-    }
-
-    fn carry_out(
+    /// Delivers a request of a delete or orphan attempt to a server.
+    pub(super) fn carry_out(
         &mut self,
         request: &Request,
         cause: &Cause,
         effect: Option<Effect>,
     ) -> Result<Reply, Violation> {
-        let (wire, target) = to_wire(request, self.mistake);
-        let response = self.reach_and_handle(&wire, Some(cause), effect)?;
-        match reply(request, target, &response) {
+        let response =
+            self.reach_and_handle(&to_wire(request, COLLECTOR, self.mistake), Some(cause), effect)?;
+        match reply(request, &response) {
             Reply::NotFound { .. } if self.mistake == Some(Mistake::Any404IsProof) => {
                 Ok(Reply::NotFound { proof: true })
             }
@@ -341,12 +338,8 @@ impl Link {
             let mut asked = asked.lock().unwrap_or_else(PoisonError::into_inner);
             let (link, faults) = &mut *asked;
             let fault = faults.pop_front().flatten();
-            let cut = || Error::Transport {
-                request: format!("GET {path}"),
-                cause: "the connection was cut".into(),
-            };
             match link.get_through(path, accept, fault) {
-                Ok(response) if response.code == 0 => Err(cut()),
+                Ok(response) if response.code == 0 => Err(cut(path)),
                 Ok(response) => Ok(gc_client::Response {
                     code: response.code,
                     content_type: response.content_type.clone(),
@@ -356,7 +349,7 @@ impl Link {
                 }),
                 Err(found) => {
                     *violation.lock().unwrap_or_else(PoisonError::into_inner) = Some(found);
-                    Err(cut())
+                    Err(cut(path))
                 }
             }
         };
@@ -402,8 +395,7 @@ impl Link {
         for resource in &search.resources {
             let path = resource.path(&search.namespace, "");
             let response = self.list(&path, ACCEPT_LIST)?;
-            let format = Format::from_content_type(&response.content_type).unwrap_or(Format::Json);
-            let read = wire::read_list(format, response.body_bytes(), None, &mut |meta| {
+            let read = wire::read_list(format_of(&response), response.body_bytes(), None, &mut |meta| {
                 if meta.owner_references.iter().any(|owner| Uid::new(owner.uid) == search.owner) {
                     let dependent = Coordinate {
                         kind: resource.kind.clone(),
@@ -492,77 +484,56 @@ impl Link {
     }
 }
 
-pub(super) fn to_wire(request: &Request, mistake: Option<Mistake>) -> (sim::Request, &Target) {
-    let (target, wire) = match request {
-        Request::Read(target) if mistake == Some(Mistake::ReadsFromCache) => {
-            (target, sim::Request::get(&format!("{}?resourceVersion=0", path(target))))
+/// The HTTP request that gc-client would send for `agent`, which is [`COLLECTOR`] or [`EXPIRER`].
+pub(super) fn to_wire(request: &Request, agent: &str, mistake: Option<Mistake>) -> sim::Request {
+    let target = request.target();
+    let path = target.resource.path(&target.namespace, &target.name);
+    let wire = match request {
+        Request::Read(_) if agent == COLLECTOR && mistake == Some(Mistake::ReadsFromCache) => {
+            sim::Request::get(&format!("{path}?resourceVersion=0"))
         }
-        Request::Read(target) => (target, sim::Request::get(&path(target))),
-        Request::Delete { target, uid, resource_version, policy } => {
-            let mut preconditions = json!({"uid": uid.to_string()});
-            if mistake != Some(Mistake::DeleteWithoutVersion) {
-                preconditions["resourceVersion"] = resource_version.as_str().into();
-            }
-            let options = json!({
+        Request::Read(_) => sim::Request::get(&path),
+        Request::Delete { uid, resource_version, policy, .. } => {
+            let uid = uid.to_string();
+            let preconditions = match (agent, mistake) {
+                (EXPIRER, Some(Mistake::ExpireByName)) => json!({}),
+                (EXPIRER, Some(Mistake::ExpireByUid | Mistake::ExpireAsObserved))
+                | (COLLECTOR, Some(Mistake::DeleteWithoutVersion)) => json!({"uid": uid}),
+                _ => json!({"uid": uid, "resourceVersion": resource_version}),
+            };
+            sim::Request::delete(&path).json(&json!({
                 "kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": policy.as_str(),
                 "preconditions": preconditions,
-            });
-            (target, sim::Request::delete(&path(target)).json(&options))
+            }))
         }
-        Request::Patch { target, kind, body, .. } => {
-            let mut wire = sim::Request::new(Method::Patch, &path(target));
+        Request::Patch { kind, body, .. } => {
+            let mut wire = sim::Request::new(Method::Patch, &path);
             wire.body = body.clone().into_bytes();
             wire.content_type = kind.content_type().into();
-            (target, wire)
+            wire
         }
     };
-    (wire.accepting(ACCEPT_OBJECT).from_agent(COLLECTOR), target)
+    wire.accepting(if agent == EXPIRER { "application/json" } else { ACCEPT_OBJECT }).from_agent(agent)
 }
 
-fn expiry_to_wire(request: &Request, mistake: Option<Mistake>) -> sim::Request {
-    let wire = match request {
-        Request::Delete { target, uid, resource_version, policy } => {
-            let mut preconditions = json!({});
-            if mistake != Some(Mistake::ExpireByName) {
-                preconditions["uid"] = uid.to_string().into();
-                if mistake != Some(Mistake::ExpireByUid) && !resource_version.is_empty() {
-                    preconditions["resourceVersion"] = resource_version.as_str().into();
-                }
-            }
-            let options = json!({
-                "kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": policy.as_str(),
-                "preconditions": preconditions,
-            });
-            sim::Request::delete(&path(target)).json(&options)
-        }
-        // `Patch` is listed only to make the match exhaustive: the TTL controller never patches.
-        Request::Read(target) | Request::Patch { target, .. } => sim::Request::get(&path(target)),
-    };
-    wire.accepting("application/json").from_agent(EXPIRER)
-}
-
-fn path(target: &Target) -> String {
-    target.resource.path(&target.namespace, &target.name)
-}
-
-pub(super) fn reply(request: &Request, target: &Target, response: &Response) -> Reply {
-    if response.code == 0 {
-        return Reply::Failed("the connection was cut".into());
-    }
-    if response.code >= 300 {
-        return Reply::from_error(target, &to_status(response).into());
-    }
-    if matches!(request, Request::Delete { .. }) {
-        return Reply::Deleted;
-    }
-    let format = Format::from_content_type(&response.content_type).unwrap_or(Format::Json);
-    match wire::read_object(format, response.body_bytes()) {
-        Ok(meta) => Reply::from(meta),
-        Err(error) => Reply::Failed(error.to_string()),
+/// Converts an HTTP response to a `Reply`, as gc-client does.
+pub(super) fn reply(request: &Request, response: &Response) -> Reply {
+    match (request, response.code) {
+        (_, 0) => Reply::Failed(CUT.into()),
+        (_, 300..) => Reply::from_error(request.target(), &to_status(response).into()),
+        (Request::Delete { .. }, _) => Reply::Deleted,
+        _ => match wire::read_object(format_of(response), response.body_bytes()) {
+            Ok(meta) => Reply::from(meta),
+            Err(error) => Reply::Failed(error.to_string()),
+        },
     }
 }
 
-pub(super) fn to_status(response: &Response) -> Status {
+pub(super) fn format_of(response: &Response) -> Format {
+    Format::from_content_type(&response.content_type).unwrap_or(Format::Json)
+}
+
+fn to_status(response: &Response) -> Status {
     let retry_after = response.retry_after_s.map(|s| Duration::from_secs(u64::from(s)));
     parse_status(response.code, retry_after, response.body_bytes())
 }
@@ -570,10 +541,12 @@ pub(super) fn to_status(response: &Response) -> Status {
 /// The error that gc-client would return for this response, or `None` for a success.
 pub(super) fn to_error(response: &Response, path: &str) -> Option<Error> {
     match response.code {
-        0 => {
-            Some(Error::Transport { request: format!("GET {path}"), cause: "the connection was cut".into() })
-        }
+        0 => Some(cut(path)),
         300.. => Some(Error::Status(Box::new(to_status(response)))),
         _ => None,
     }
+}
+
+fn cut(path: &str) -> Error {
+    Error::Transport { request: format!("GET {path}"), cause: CUT.into() }
 }

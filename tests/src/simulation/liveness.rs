@@ -54,10 +54,10 @@ fn check_object(truth: &Truth, object: &Object, held: &BTreeSet<&str>) -> Result
     if owners.iter().all(|(owner, _)| *owner != Owner::Solid) {
         let orphaned = object.meta.owner_references.iter().any(|r| truth.was_orphaned(&r.uid));
         let check = if orphaned { Check::ReferenceLeft } else { Check::NotCollected };
-        return Err(Violation::new(check, format!("{} is left; its owners: {owners:?}", object.show())));
+        return check.fail(format!("{} is left; its owners: {owners:?}", object.show()));
     }
     if owners.iter().any(|(owner, _)| *owner != Owner::Solid) {
-        return Err(Violation::new(Check::ReferenceLeft, format!("{} has {owners:?}", object.show())));
+        return Check::ReferenceLeft.fail(format!("{} has {owners:?}", object.show()));
     }
     Ok(())
 }
@@ -70,7 +70,7 @@ fn check_expired(truth: &Truth, object: &Object) -> Result<(), Violation> {
     }
     let job = truth.jobs.version(&object.meta.uid, &object.meta.resource_version);
     match job.and_then(jobs::due_ms) {
-        Some(_) => Err(Violation::new(Check::ExpiredLeft, object.show())),
+        Some(_) => Check::ExpiredLeft.fail(object.show()),
         None => Ok(()),
     }
 }
@@ -80,14 +80,16 @@ fn is_unknown(owner: Owner) -> bool {
     matches!(owner, Owner::NotServed | Owner::AbsentUnserved | Owner::Unresolvable)
 }
 
+fn has_unknown_owner(truth: &Truth, object: &Object) -> bool {
+    object.meta.owner_references.iter().any(|r| is_unknown(truth.owner(&object.meta.namespace, r)))
+}
+
 /// The UIDs of objects that may legitimately be stuck. Such an object has another controller's finalizer, or must not
 /// be changed by the collector, or is in foreground deletion and waits for another stuck object.
 fn held(truth: &Truth) -> BTreeSet<&str> {
     let is_left_alone = |o: &Object| {
-        let mut references = o.meta.owner_references.iter();
-        let is_unknown = references.any(|r| is_unknown(truth.owner(&o.meta.namespace, r)));
         let is_kept = o.is_orphaning() && malformed::blocks_orphaning(truth, &o.meta.uid);
-        o.is_malformed || is_kept || (!o.meta.being_deleted && is_unknown)
+        o.is_malformed || is_kept || (!o.meta.being_deleted && has_unknown_owner(truth, o))
     };
     let is_ours = |finalizer: &String| finalizer == FOREGROUND_FINALIZER || finalizer == ORPHAN_FINALIZER;
     let is_foreign = |o: &Object| o.meta.being_deleted && !o.meta.finalizers.iter().all(is_ours);
@@ -104,12 +106,12 @@ fn held(truth: &Truth) -> BTreeSet<&str> {
 
 fn check_deleting(truth: &Truth, object: &Object, held: &BTreeSet<&str>) -> Result<(), Violation> {
     if object.has(ORPHAN_FINALIZER) && !malformed::blocks_orphaning(truth, &object.meta.uid) {
-        return Err(Violation::new(Check::FinalizerLeft, format!("{} still has orphan", object.show())));
+        return Check::FinalizerLeft.fail(format!("{} still has orphan", object.show()));
     }
     if object.is_waiting() && !held.contains(object.meta.uid.as_str()) {
         let what =
             format!("{} still has foregroundDeletion, and nothing that is held blocks it", object.show());
-        return Err(Violation::new(Check::FinalizerLeft, what));
+        return Check::FinalizerLeft.fail(what);
     }
     Ok(())
 }
@@ -118,24 +120,18 @@ fn check_graph(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     let graph = collector.state.graph();
     graph.check_invariants().map_err(|problem| Violation::new(Check::Graph, problem))?;
     for object in truth.objects.values() {
-        let problem = differs(collector, object);
-        if let Some(problem) = problem {
-            return Err(Violation::new(Check::Graph, format!("{}: {problem}", object.show())));
+        if let Some(problem) = differs(collector, object) {
+            return Check::Graph.fail(format!("{}: {problem}", object.show()));
         }
     }
-    let observed: BTreeSet<String> =
-        graph.nodes().filter(|node| !node.is_virtual()).map(|node| node.uid().to_string()).collect();
-    match observed.iter().find(|uid| !truth.objects.contains_key(*uid) && is_simulated(collector, uid)) {
-        Some(uid) => Err(Violation::new(Check::Graph, format!("{uid} is not on the server"))),
-        None => Ok(()),
+    // Skip the nodes of CustomResourceDefinitions, because `truth` has only the simulated kinds.
+    for node in graph.nodes().filter(|node| all_kinds().any(|kind| kind.kind == node.kind())) {
+        let uid = node.uid().to_string();
+        if !node.is_virtual() && !truth.objects.contains_key(&uid) {
+            return Check::Graph.fail(format!("{uid} is not on the server"));
+        }
     }
-}
-
-/// Whether the node with this UID has one of the simulated kinds. The graph also has nodes for
-/// CustomResourceDefinitions, which [`check_graph`] must skip.
-fn is_simulated(collector: &Collector, uid: &str) -> bool {
-    let node = collector.state.graph().get(&Uid::new(uid));
-    node.is_some_and(|node| all_kinds().any(|kind| kind.kind == node.kind()))
+    Ok(())
 }
 
 fn differs(collector: &Collector, object: &Object) -> Option<String> {
@@ -175,13 +171,10 @@ fn differs(collector: &Collector, object: &Object) -> Option<String> {
 fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     for node in collector.state.graph().nodes().filter(|node| node.is_virtual()) {
         let uid = node.uid().to_string();
-        let is_unresolvable = |o: &Object| {
-            let mut references = o.meta.owner_references.iter();
-            o.is_malformed || references.any(|r| is_unknown(truth.owner(&o.meta.namespace, r)))
-        };
+        let is_unresolvable = |o: &Object| o.is_malformed || has_unknown_owner(truth, o);
         let mut namers = truth.objects.values().filter(|o| o.names(&uid));
         if !namers.clone().any(is_unresolvable) && !namers.all(|o| o.meta.being_deleted) {
-            return Err(Violation::new(Check::VirtualLeft, node.coordinate().to_string()));
+            return Check::VirtualLeft.fail(node.coordinate().to_string());
         }
     }
     Ok(())
@@ -191,10 +184,8 @@ fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> 
 /// only with `has_jobs`, and CustomResourceDefinitions only with `has_definitions`.
 pub(super) fn ignored(has_jobs: bool, has_definitions: bool) -> HashSet<(String, String)> {
     let is_ours = |r: &Resource| {
-        KINDS
-            .iter()
-            .chain(has_jobs.then_some(&JOB))
-            .any(|kind| kind.group == r.group && kind.plural == r.plural)
+        let mut kinds = KINDS.iter().chain(has_jobs.then_some(&JOB));
+        kinds.any(|kind| kind.group == r.group && kind.plural == r.plural)
             || has_definitions && r.plural == "customresourcedefinitions"
     };
     let others = built_in().into_iter().filter(|r| !is_ours(r));

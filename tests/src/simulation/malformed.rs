@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 
 use super::kinds::Kind;
 use super::link::Link;
-use super::random::Random;
 use super::truth::{Object, Truth, Violation};
-use super::users::{NAMESPACES, USER, reference, references};
+use super::users::{NAMESPACES, patch, reference, references};
+use crate::random::Random;
 use crate::sim::{INVALID_TEXT, Request};
 
 /// The share of runs with malformed objects.
@@ -48,8 +48,7 @@ pub(super) fn repair(link: &mut Link) -> Result<(), Violation> {
     let malformed: Vec<Object> = link.truth.objects.values().filter(|o| o.is_malformed).cloned().collect();
     for object in malformed {
         let body = json!({"metadata": {"ownerReferences": [], "finalizers": []}});
-        let path = object.kind.path(&object.meta.namespace, &object.meta.name);
-        link.ask(&Request::merge_patch(&path, &body).from_agent(USER))?;
+        patch(link, &object, &body)?;
     }
     Ok(())
 }
@@ -58,7 +57,7 @@ pub(super) fn repair(link: &mut Link) -> Result<(), Violation> {
 pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let kinds: Vec<&Kind> = link.truth.kinds_served().collect();
     let Some(kind) = chance.pick(&kinds) else { return Ok(String::new()) };
-    let namespace = if kind.namespaced { chance.pick(&NAMESPACES).copied().unwrap_or_default() } else { "" };
+    let namespace = if kind.namespaced { chance.choose(&NAMESPACES) } else { "" };
     let mut owner = reference(link, chance, namespace);
     let mut finalizers = Vec::new();
     // An object with this many finalizers makes listing its resource a hundred times slower, so keep this case rare.
@@ -75,8 +74,7 @@ pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Vio
         "apiVersion": kind.preferred(), "kind": kind.kind,
         "metadata": {"name": name, "ownerReferences": owners, "finalizers": finalizers},
     });
-    let request = Request::post(&kind.path(namespace, ""), &body).from_agent(USER);
-    let code = link.ask(&request)?.code;
+    let code = link.ask(Request::post(&kind.path(namespace, ""), &body))?;
     let (owners, finalizers) = (owners.len(), finalizers.len());
     Ok(format!(
         "creates the malformed {}/{name} {namespace} with {owners} owners, {finalizers} finalizers: {code}",

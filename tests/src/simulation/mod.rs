@@ -95,7 +95,6 @@ mod known;
 mod link;
 mod liveness;
 mod malformed;
-pub(crate) mod random;
 mod reader;
 mod shrink;
 pub mod small_worlds;

@@ -12,7 +12,7 @@ use gc_core::api::MetaBatch;
 use gc_core::watches::MonitorId;
 
 use super::Mistake;
-use super::link::{Link, text, to_error};
+use super::link::{Link, format_of, text, to_error};
 use super::malformed::is_malformed;
 use super::truth::Violation;
 use crate::sim::{self, WatchId, lend_meta};
@@ -75,8 +75,7 @@ impl Reader {
         self.has_changes() && self.stalled_until <= now
     }
 
-    /// Returns the next pending event, and a flag that is false if the event is stale. An event is stale if it predates
-    /// a restore, or if it was received by the reader that this one replaced.
+    /// Returns the next pending event, and a flag that is false if the event is stale (see `outdated`).
     pub(super) fn next_change(&mut self) -> Option<(Received, bool)> {
         let received = self.changes.pop_front()?;
         let is_valid = self.outdated == 0;
@@ -138,10 +137,8 @@ impl Reader {
             return self.receive_events(link, id, began);
         }
         self.activity = Activity::Nothing;
-        let call = match self.list_watch.next_call(&mut into(&mut self.changes, self.id, link.now)) {
-            ControlFlow::Continue(call) => call,
-            ControlFlow::Break(()) => return Ok(String::new()),
-        };
+        let call = self.list_watch.next_call(&mut into(&mut self.changes, self.id, link.now));
+        let ControlFlow::Continue(call) = call else { return Ok(String::new()) };
         match call {
             Call::Wait(wait) => {
                 self.activity = Activity::Until(link.now + wait);
@@ -157,20 +154,18 @@ impl Reader {
         if let Some(error) = to_error(&response, path) {
             return Ok(self.failed(link, &error, Duration::ZERO));
         }
-        let format = Format::from_content_type(&response.content_type).unwrap_or(Format::Json);
         let mut count = 0;
         let mut is_refused = false;
         let read = {
             let mut sink = into(&mut self.changes, self.id, link.now);
-            read_list(format, response.body_bytes(), None, &mut |meta| {
+            read_list(format_of(&response), response.body_bytes(), None, &mut |meta| {
                 count += 1;
                 is_refused |= meta.malformed.is_some() && link.mistake == Some(Mistake::MalformedFailsList);
                 self.list_watch.item(meta, &mut sink)
             })
         };
         if is_refused {
-            let error = Error::Decode { request: path.into(), cause: "a malformed object".into() };
-            return Ok(self.failed(link, &error, Duration::ZERO));
+            return Ok(self.failed_to_decode(link, path, "a malformed object".into()));
         }
         let end = match read {
             Ok(end) => end,
@@ -178,10 +173,7 @@ impl Reader {
                 let resource_version = link.server.resource_version().to_string();
                 ListEnd { resource_version, ..ListEnd::default() }
             }
-            Err(error) => {
-                let error = Error::Decode { request: path.into(), cause: error.to_string() };
-                return Ok(self.failed(link, &error, Duration::ZERO));
-            }
+            Err(error) => return Ok(self.failed_to_decode(link, path, error.to_string())),
         };
         self.restores_at_last_list = link.restores;
         let text = text!(link, "{} -> {count} objects, v{}", query(path), end.resource_version);
@@ -194,14 +186,17 @@ impl Reader {
         format!("fails: {error}")
     }
 
+    fn failed_to_decode(&mut self, link: &Link, path: &str, cause: String) -> String {
+        self.failed(link, &Error::Decode { request: path.into(), cause }, Duration::ZERO)
+    }
+
     fn watch(&mut self, link: &mut Link, path: &str, accept: &str) -> Result<String, Violation> {
         let response = link.get(path, accept)?;
         if let Some(error) = to_error(&response, path) {
             return Ok(self.failed(link, &error, Duration::ZERO));
         }
         let Some(id) = response.watch() else {
-            let error = Error::Decode { request: path.into(), cause: "not a watch".into() };
-            return Ok(self.failed(link, &error, Duration::ZERO));
+            return Ok(self.failed_to_decode(link, path, "not a watch".into()));
         };
         let _ = self.list_watch.opened(&mut into(&mut self.changes, self.id, link.now));
         self.activity = Activity::Watching { id, began: link.now, polled: u64::MAX };

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gc_client::{ObjectMeta, OwnerReference};
-use gc_core::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
+use gc_core::{ApiResource, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Request};
 
 use super::jobs::{self, Jobs};
 use super::kinds::{DEFINITIONS, JOB, KINDS, Kind, all_kinds};
@@ -84,6 +84,13 @@ impl Violation {
     }
 }
 
+impl Check {
+    /// Returns a violation of this check as an error.
+    pub(super) fn fail<T>(self, what: impl Into<String>) -> Result<T, Violation> {
+        Err(Violation::new(self, what))
+    }
+}
+
 /// An object in its current state on the server.
 #[derive(Clone, Debug)]
 pub(super) struct Object {
@@ -114,14 +121,16 @@ impl Object {
         self.meta.owner_references.iter().any(|r| r.uid == owner_uid)
     }
 
-    pub(super) fn show(&self) -> String {
-        show(self.kind, &self.meta)
+    /// The URL path of the object.
+    pub(super) fn path(&self) -> String {
+        self.kind.path(&self.meta.namespace, &self.meta.name)
     }
-}
 
-fn show(kind: &Kind, meta: &ObjectMeta) -> String {
-    let at = if meta.namespace.is_empty() { String::new() } else { format!(" @{}", meta.namespace) };
-    format!("{}/{}{at} {}", kind.short, meta.name, short_uid(&meta.uid))
+    pub(super) fn show(&self) -> String {
+        let Object { kind, meta, .. } = self;
+        let at = if meta.namespace.is_empty() { String::new() } else { format!(" @{}", meta.namespace) };
+        format!("{}/{}{at} {}", kind.short, meta.name, short_uid(&meta.uid))
+    }
 }
 
 /// The start of a UID, which is enough to distinguish objects in a trace.
@@ -159,6 +168,12 @@ pub(super) struct Cause {
     /// The number of the collector process that sent the request. Each restart increments this number.
     pub life: u32,
     pub is_delete: bool,
+}
+
+impl Cause {
+    pub(super) fn of(request: &Request, since: u64, life: u32) -> Cause {
+        Cause { since, life, is_delete: matches!(request, Request::Delete { .. }) }
+    }
 }
 
 /// An owner reference of a dependent.
@@ -287,10 +302,7 @@ impl Truth {
     fn take(&mut self, write: &Write, cause: Option<&Cause>) -> Result<(), Violation> {
         if write.resource == DEFINITIONS {
             if write.user_agent == COLLECTOR {
-                return Err(Violation::new(
-                    Check::OtherWrite,
-                    format!("{} of {}", write.resource, write.key),
-                ));
+                return Check::OtherWrite.fail(format!("{} of {}", write.resource, write.key));
             }
             self.take_definition(write);
             return Ok(());
@@ -378,10 +390,10 @@ impl Truth {
     ) -> Result<(), Violation> {
         let (Some(before), Some(cause)) = (before, cause) else {
             let what = after.or(before).map(Object::show).unwrap_or_default();
-            return Err(Violation::new(Check::OtherWrite, format!("{what}: a write that nobody asked for")));
+            return Check::OtherWrite.fail(format!("{what}: a write that nobody asked for"));
         };
         if before.is_malformed {
-            return Err(Violation::new(Check::MalformedWritten, before.show()));
+            return Check::MalformedWritten.fail(before.show());
         }
         self.judge_finalizers(before, after, cause)?;
         if cause.is_delete {
@@ -405,27 +417,19 @@ impl Truth {
         after: Option<&Object>,
         cause: &Cause,
     ) -> Result<(), Violation> {
-        let foreign = |o: &Object| -> Vec<String> {
-            o.meta
-                .finalizers
-                .iter()
-                .filter(|f| *f != FOREGROUND_FINALIZER && *f != ORPHAN_FINALIZER)
-                .cloned()
-                .collect()
-        };
+        let is_foreign = |f: &String| f != FOREGROUND_FINALIZER && f != ORPHAN_FINALIZER;
+        let foreign =
+            |o: &Object| o.meta.finalizers.iter().filter(|f| is_foreign(f)).cloned().collect::<Vec<_>>();
         let (was, is) = (foreign(before), after.map(foreign).unwrap_or_default());
         if was != is {
-            return Err(Violation::new(
-                Check::Finalizers,
-                format!("{}: {was:?} became {is:?}", before.show()),
-            ));
+            return Check::Finalizers.fail(format!("{}: {was:?} became {is:?}", before.show()));
         }
         let ours_went = [FOREGROUND_FINALIZER, ORPHAN_FINALIZER]
             .iter()
             .any(|f| before.has(f) && !after.is_some_and(|after| after.has(f)));
         if ours_went && !cause.is_delete && !before.meta.being_deleted {
             let what = format!("{} is not being deleted and lost a finalizer", before.show());
-            return Err(Violation::new(Check::Finalizers, what));
+            return Check::Finalizers.fail(what);
         }
         Ok(())
     }
@@ -434,15 +438,12 @@ impl Truth {
     fn judge_deletion(&self, before: &Object, cause: &Cause) -> Result<(), Violation> {
         let object = before.show();
         if before.meta.owner_references.is_empty() {
-            return Err(Violation::new(
-                Check::LiveOwner,
-                format!("{object} was deleted without having an owner"),
-            ));
+            return Check::LiveOwner.fail(format!("{object} was deleted without having an owner"));
         }
         for reference in &before.meta.owner_references {
             if let Some(orphaned) = self.orphaned_by(before, reference) {
                 let what = format!("{object} was deleted; its owner {orphaned} was deleted with Orphan");
-                return Err(Violation::new(Check::OrphanDeleted, what));
+                return Check::OrphanDeleted.fail(what);
             }
             let owner = self.owner(&before.meta.namespace, reference);
             let is_right = match owner {
@@ -454,7 +455,7 @@ impl Truth {
             if !is_right {
                 let what =
                     format!("{object} was deleted; its owner {} is {owner:?}", show_reference(reference));
-                return Err(Violation::new(Check::LiveOwner, what));
+                return Check::LiveOwner.fail(what);
             }
         }
         Ok(())
@@ -485,17 +486,14 @@ impl Truth {
         if is_right {
             return Ok(());
         }
-        let what = format!(
-            "{} lost its reference to {}, which is {owner:?}",
-            before.show(),
-            show_reference(reference)
-        );
-        Err(Violation::new(Check::ReferenceRemoved, what))
+        let (object, reference) = (before.show(), show_reference(reference));
+        Check::ReferenceRemoved
+            .fail(format!("{object} lost its reference to {reference}, which is {owner:?}"))
     }
 
-    pub(super) fn begin_step(&mut self, step: u64, now: Duration) {
-        self.step = step;
-        self.began.resize(usize::try_from(step).unwrap_or(usize::MAX), now);
+    pub(super) fn begin_step(&mut self, now: Duration) {
+        self.step += 1;
+        self.began.resize(usize::try_from(self.step).unwrap_or(usize::MAX), now);
         self.began.push(now);
     }
 
@@ -604,7 +602,7 @@ impl Truth {
             };
             if let Some((check, why)) = broken {
                 let what = format!("{} loses it while {} {why}", owner.show(), dependent.show());
-                return Err(Violation::new(check, what));
+                return check.fail(what);
             }
         }
         Ok(())

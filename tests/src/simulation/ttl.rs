@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::Mistake;
 use super::kinds::JOB;
-use super::link::{Link, text, to_status};
+use super::link::{CUT, Link, reply, text};
 use super::truth::{Violation, short_uid};
 use super::worker::{Traffic, check_preconditions, show_request as show};
 use crate::sim::{Response, lend_meta};
@@ -32,7 +32,7 @@ pub(super) struct TtlController {
     /// The fields that the controller reads from a Job.
     fields: Fields,
     resource: Arc<ApiResource>,
-    workers: Vec<Option<Running>>,
+    workers: [Option<Running>; WORKERS],
     /// When the controller last read its clock, and how many milliseconds that clock was ahead of the server's at that
     /// time.
     last_clock_read: (Duration, i64),
@@ -52,7 +52,7 @@ impl TtlController {
         let fields = Fields::new(profile.paths().iter().cloned()).ok()?;
         let resource =
             Arc::new(ApiResource { kind: JOB.kind.into(), namespaced: true, ..profile.resource().clone() });
-        let workers = (0..WORKERS).map(|_| None).collect();
+        let workers = [const { None }; WORKERS];
         Some(TtlController { engine, profile, fields, resource, workers, last_clock_read: (now, 0) })
     }
 
@@ -98,28 +98,23 @@ impl TtlController {
         let has_jumped = self.last_clock_read.1 != link.clock_ahead_ms;
         let tick = if has_jumped { self.last_clock_read.0 + TICK } else { Duration::MAX };
         let wake = due.min(tick.max(link.now));
-        let is_free = |worker: &&(usize, &Option<Running>)| worker.1.is_none();
-        let mut workers: Vec<usize> = self.under_way().collect();
-        let first_free = self.workers.iter().enumerate().find(|worker| is_free(&worker));
-        let has_work = wake <= link.now;
-        workers.extend(first_free.filter(|_| has_work).map(|(number, _)| number));
+        let mut workers: Vec<usize> = (0..WORKERS).filter(|&number| self.workers[number].is_some()).collect();
+        workers.extend(self.workers.iter().position(Option::is_none).filter(|_| wake <= link.now));
         (workers, wake)
     }
 
-    fn under_way(&self) -> impl Iterator<Item = usize> {
-        self.workers.iter().enumerate().filter(|(_, job)| job.is_some()).map(|(number, _)| number)
-    }
-
-    /// The workers whose request can still reach the server while the collector is paused.
-    pub(super) fn sent(&self) -> impl Iterator<Item = usize> {
-        let has_sent =
-            |job: &Option<Running>| job.as_ref().is_some_and(|job| matches!(job.traffic, Traffic::Sent(_)));
-        self.workers.iter().enumerate().filter(move |(_, job)| has_sent(job)).map(|(number, _)| number)
+    /// The requests that are on their way to the server, with their workers. They can still arrive while the collector
+    /// is paused, or after it was killed.
+    pub(super) fn sent(&self) -> impl Iterator<Item = (usize, &Request)> {
+        self.workers
+            .iter()
+            .enumerate()
+            .filter_map(|(number, job)| Some((number, job.as_ref()?.traffic.sent()?)))
     }
 
     /// Whether no attempt is running, and no Job waits for its TTL.
     pub(super) fn is_settled(&self) -> bool {
-        self.under_way().next().is_none() && self.engine.jobs().all(|(job, ..)| job.due_ms.is_none())
+        self.workers.iter().all(Option::is_none) && self.engine.jobs().all(|(job, ..)| job.due_ms.is_none())
     }
 
     /// Describes the Jobs that the engine still tracks, for the message of a `Check::NoRest` failure.
@@ -130,40 +125,19 @@ impl TtlController {
 
     /// Fails all in-flight requests, because no server is running.
     pub(super) fn fail_requests(&mut self) {
-        for job in self.workers.iter_mut().flatten() {
-            if matches!(job.traffic, Traffic::Sent(_)) {
-                job.traffic = Traffic::Back(Reply::Failed("the connection was cut".into()));
-            }
-        }
-    }
-
-    /// The requests that may still reach the server after the collector was killed.
-    pub(super) fn into_sent_requests(self) -> impl Iterator<Item = Request> {
-        self.workers.into_iter().flatten().filter_map(|job| match job.traffic {
-            Traffic::Sent(request) => Some(request),
-            Traffic::None | Traffic::Back(_) => None,
-        })
+        self.workers.iter_mut().flatten().for_each(|job| job.traffic.cut(false));
     }
 
     /// Runs the next step of a worker.
     pub(super) fn step(&mut self, number: usize, link: &mut Link) -> Result<String, Violation> {
         self.last_clock_read = (link.now, link.clock_ahead_ms);
-        let Some(mut job) = self.workers.get_mut(number).and_then(Option::take) else {
-            return self.begin(number, link);
-        };
-        let reply = match std::mem::replace(&mut job.traffic, Traffic::None) {
-            Traffic::Sent(request) => {
-                let response = link.send_expiry(&request)?;
-                let reply = self.reply(&request, response, link);
-                let text = text!(link, "{} -> {}", show(&request), show_reply(&self.profile, &reply));
-                job.traffic = Traffic::Back(reply);
-                self.keep(number, job);
-                return Ok(text);
-            }
-            Traffic::Back(reply) => Some(reply),
-            Traffic::None => None,
-        };
-        self.advance(number, job, reply, link)
+        let Some(mut job) = self.workers[number].take() else { return self.begin(number, link) };
+        let Some(request) = job.traffic.sent() else { return self.advance(number, job, link) };
+        let reply = self.send(request, link)?;
+        let text = text!(link, "{} -> {}", show(request), show_reply(&self.profile, &reply));
+        job.traffic = Traffic::Back(reply);
+        self.workers[number] = Some(job);
+        Ok(text)
     }
 
     fn begin(&mut self, number: usize, link: &mut Link) -> Result<String, Violation> {
@@ -174,27 +148,21 @@ impl TtlController {
             return self.expire_as_observed(&due, link);
         }
         let attempt = Attempt::new(self.profile.clone(), self.resource.clone(), due);
-        self.advance(number, Running { attempt, traffic: Traffic::None }, None, link)
+        self.advance(number, Running { attempt, traffic: Traffic::None }, link)
     }
 
-    fn advance(
-        &mut self,
-        number: usize,
-        mut job: Running,
-        reply: Option<Reply>,
-        link: &mut Link,
-    ) -> Result<String, Violation> {
-        match job.attempt.step(link.clock_ms(), reply) {
+    fn advance(&mut self, number: usize, mut job: Running, link: &mut Link) -> Result<String, Violation> {
+        match job.attempt.step(link.clock_ms(), job.traffic.take_reply()) {
             Step::Call(request) => {
                 link.truth.unless_ignored(check_preconditions(&request, false))?;
                 let text = text!(link, "sends {}", show(&request));
                 job.traffic = if link.is_away() {
                     link.requests += 1;
-                    Traffic::Back(Reply::Failed("the connection was cut".into()))
+                    Traffic::Back(Reply::Failed(CUT.into()))
                 } else {
                     Traffic::Sent(request)
                 };
-                self.keep(number, job);
+                self.workers[number] = Some(job);
                 Ok(text)
             }
             Step::Done(outcome) => {
@@ -210,15 +178,13 @@ impl TtlController {
         }
     }
 
-    /// Converts an HTTP response to a `Reply`, as gc-client does. `response` is `None` after a timeout.
-    fn reply(&self, request: &Request, response: Option<Response>, link: &Link) -> Reply {
-        let Some(response) = response else { return Reply::Failed("no answer in time".into()) };
-        match (request, response.code) {
-            (_, 0) => Reply::Failed("the connection was cut".into()),
-            (_, 300..) => Reply::from_error(request.target(), &to_status(&response).into()),
-            (Request::Delete { .. }, _) => Reply::Deleted,
-            _ => self.object(&response, link),
-        }
+    /// Sends a request, and converts the response to a `Reply`, as gc-client does.
+    fn send(&self, request: &Request, link: &mut Link) -> Result<Reply, Violation> {
+        Ok(match (request, link.send_expiry(request)?) {
+            (_, None) => Reply::Failed("no answer in time".into()),
+            (Request::Read(_), Some(response)) if response.code == 200 => self.object(&response, link),
+            (_, Some(response)) => reply(request, &response),
+        })
     }
 
     fn object(&self, response: &Response, link: &Link) -> Reply {
@@ -233,12 +199,6 @@ impl TtlController {
         Reply::Fields(ObjectFields { meta, values, server_time_ms })
     }
 
-    fn keep(&mut self, number: usize, job: Running) {
-        if let Some(worker) = self.workers.get_mut(number) {
-            *worker = Some(job);
-        }
-    }
-
     /// Deletes a Job without reading it first ([`Mistake::ExpireAsObserved`]).
     fn expire_as_observed(&mut self, due: &Job, link: &mut Link) -> Result<String, Violation> {
         let target = gc_core::Target {
@@ -248,9 +208,7 @@ impl TtlController {
         };
         let (uid, policy) = (due.uid.clone(), self.profile.propagation());
         let request = Request::Delete { target, uid, resource_version: String::new(), policy };
-        let response = link.send_expiry(&request)?;
-        let reply = self.reply(&request, response, link);
-        let outcome = match reply {
+        let outcome = match self.send(&request, link)? {
             Reply::Deleted => Outcome::Deleted { due_ms: due.due_ms.unwrap_or_default(), lateness_ms: 0 },
             other => Outcome::Failed(format!("{other:?}")),
         };

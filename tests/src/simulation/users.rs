@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use super::kinds::{DEFINITIONS_PATH, KINDS, Kind};
 use super::link::Link;
 use super::malformed;
-use super::random::Random;
 use super::truth::{Object, Violation};
-use crate::sim::{Request, Response};
+use crate::random::Random;
+use crate::sim::Request;
 
 pub(super) const USER: &str = "user";
 pub(super) const NAMESPACES: [&str; 2] = ["a", "b"];
@@ -19,7 +19,7 @@ pub(super) const HOLDS: [&str; 2] = ["example.com/hold", "example.com/keep"];
 /// Creates the namespaces and CRDs that exist at the start of a run.
 pub(super) fn prepare(link: &mut Link) -> Result<(), Violation> {
     for namespace in NAMESPACES {
-        ask(link, Request::post("/api/v1/namespaces", &json!({"metadata": {"name": namespace}})))?;
+        link.ask(Request::post("/api/v1/namespaces", &json!({"metadata": {"name": namespace}})))?;
     }
     for kind in KINDS.iter().filter(|kind| kind.custom) {
         install(link, kind)?;
@@ -27,12 +27,12 @@ pub(super) fn prepare(link: &mut Link) -> Result<(), Violation> {
     Ok(())
 }
 
-pub(super) fn install(link: &mut Link, kind: &Kind) -> Result<Response, Violation> {
-    ask(link, Request::post(DEFINITIONS_PATH, &kind.definition()))
+pub(super) fn install(link: &mut Link, kind: &Kind) -> Result<u16, Violation> {
+    link.ask(Request::post(DEFINITIONS_PATH, &kind.definition()))
 }
 
-pub(super) fn uninstall(link: &mut Link, kind: &Kind) -> Result<Response, Violation> {
-    ask(link, Request::delete(&format!("{DEFINITIONS_PATH}/{}", kind.store())))
+pub(super) fn uninstall(link: &mut Link, kind: &Kind) -> Result<u16, Violation> {
+    link.ask(Request::delete(&format!("{DEFINITIONS_PATH}/{}", kind.store())))
 }
 
 /// Performs a random user action. Returns a description for the trace.
@@ -52,8 +52,8 @@ pub(super) fn act(link: &mut Link, chance: &mut Random) -> Result<String, Violat
 pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let kinds: Vec<&Kind> = link.truth.kinds_served().collect();
     let Some(kind) = chance.pick(&kinds) else { return Ok(String::new()) };
-    let namespace = if kind.namespaced { chance.pick(&NAMESPACES).copied().unwrap_or_default() } else { "" };
-    let name = chance.pick(&NAMES).copied().unwrap_or_default();
+    let namespace = if kind.namespaced { chance.choose(&NAMESPACES) } else { "" };
+    let name = chance.choose(&NAMES);
     let owners = references(link, chance, namespace);
     let mut finalizers: Vec<&str> = Vec::new();
     if chance.permille(200) {
@@ -66,12 +66,9 @@ pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Vio
         "apiVersion": kind.preferred(), "kind": kind.kind,
         "metadata": {"name": name, "ownerReferences": owners, "finalizers": finalizers},
     });
-    let response = ask(link, Request::post(&kind.path(namespace, ""), &body))?;
+    let code = link.ask(Request::post(&kind.path(namespace, ""), &body))?;
     let owners = show_owners(&owners);
-    Ok(format!(
-        "creates {}/{name} {namespace} owners=[{owners}] {finalizers:?}: {}",
-        kind.short, response.code
-    ))
+    Ok(format!("creates {}/{name} {namespace} owners=[{owners}] {finalizers:?}: {code}", kind.short))
 }
 
 pub(super) fn change_owners(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
@@ -88,13 +85,13 @@ fn delete(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
         return Ok("finds nothing to delete".into());
     };
     let policies = ["", "Background", "Foreground", "Foreground", "Orphan", "Orphan"];
-    delete_with(link, &object, chance.pick(&policies).copied().unwrap_or_default())
+    delete_with(link, &object, chance.choose(&policies))
 }
 
 pub(super) fn delete_with(link: &mut Link, object: &Object, policy: &str) -> Result<String, Violation> {
-    let path = object.kind.path(&object.meta.namespace, &object.meta.name);
+    let path = object.path();
     let path = if policy.is_empty() { path } else { format!("{path}?propagationPolicy={policy}") };
-    let code = ask(link, Request::delete(&path))?.code;
+    let code = link.ask(Request::delete(&path))?;
     Ok(format!("deletes {} ({policy}): {code}", object.show()))
 }
 
@@ -104,7 +101,7 @@ fn change_finalizers(link: &mut Link, chance: &mut Random) -> Result<String, Vio
     let mut finalizers = object.meta.finalizers.clone();
     match chance.below(4) {
         0 => {
-            let hold = chance.pick(&HOLDS).copied().unwrap_or_default();
+            let hold = chance.choose(&HOLDS);
             if !object.has(hold) {
                 finalizers.insert(chance.below(finalizers.len() + 1), hold.into());
             }
@@ -161,7 +158,7 @@ fn any_owner(link: &Link, chance: &mut Random) -> Option<Object> {
 }
 
 pub(super) fn references(link: &Link, chance: &mut Random, namespace: &str) -> Vec<Value> {
-    let count = chance.pick(&[0, 0, 1, 1, 1, 1, 2, 2, 3]).copied().unwrap_or_default();
+    let count = chance.choose(&[0, 0, 1, 1, 1, 1, 2, 2, 3]);
     (0..count).map(|_| reference(link, chance, namespace)).collect()
 }
 
@@ -174,8 +171,8 @@ pub(super) fn reference(link: &Link, chance: &mut Random, namespace: &str) -> Va
     let (kind, name, uid) = match &target {
         Some(target) => (target.kind, target.meta.name.clone(), target.meta.uid.clone()),
         None => {
-            let kind = KINDS.get(chance.below(KINDS.len())).unwrap_or(&KINDS[0]);
-            let name = chance.pick(&NAMES).copied().unwrap_or_default();
+            let kind = &KINDS[chance.below(KINDS.len())];
+            let name = chance.choose(&NAMES);
             // Draw from only three UIDs, so that dependents share absent owners, possibly under different kinds or
             // names.
             (kind, name.into(), format!("00000000-0000-4000-8000-00000000000{}", chance.below(3)))
@@ -200,15 +197,15 @@ fn add_mistake(reference: &mut Value, chance: &mut Random, kind: &Kind) {
         return;
     }
     match chance.below(6) {
-        0 | 1 => reference["name"] = chance.pick(&NAMES).copied().unwrap_or_default().into(),
+        0 | 1 => reference["name"] = chance.choose(&NAMES).into(),
         2 => {
-            let other = KINDS.get(chance.below(KINDS.len())).unwrap_or(&KINDS[0]);
+            let other = &KINDS[chance.below(KINDS.len())];
             reference["kind"] = other.kind.into();
             reference["apiVersion"] = other.preferred().into();
         }
         3 => reference["kind"] = "Nothing".into(),
         4 => reference["apiVersion"] = "v9".into(),
-        _ => reference["name"] = chance.pick(&["..", "a/b", "x%2Fy"]).copied().unwrap_or_default().into(),
+        _ => reference["name"] = chance.choose(&["..", "a/b", "x%2Fy"]).into(),
     }
 }
 
@@ -235,11 +232,6 @@ fn show_owners(owners: &[Value]) -> String {
     owners.iter().map(show).collect::<Vec<_>>().join(", ")
 }
 
-fn patch(link: &mut Link, object: &Object, body: &Value) -> Result<u16, Violation> {
-    let path = object.kind.path(&object.meta.namespace, &object.meta.name);
-    Ok(ask(link, Request::merge_patch(&path, body))?.code)
-}
-
-fn ask(link: &mut Link, request: Request) -> Result<Response, Violation> {
-    link.ask(&request.from_agent(USER))
+pub(super) fn patch(link: &mut Link, object: &Object, body: &Value) -> Result<u16, Violation> {
+    link.ask(Request::merge_patch(&object.path(), body))
 }

@@ -9,9 +9,9 @@ use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_graph::Uid;
 
 use super::collector::Collector;
-use super::link::{Link, text};
-use super::random::Random;
+use super::link::{CUT, Link, text};
 use super::truth::{Cause, Check, Violation, short_uid};
+use crate::random::Random;
 
 /// A worker of the delete queue or of the orphan queue.
 #[derive(Debug)]
@@ -24,12 +24,13 @@ pub(super) struct Worker {
 #[derive(Debug)]
 pub(super) struct Job {
     pub uid: Uid,
-    since: u64,
+    /// The step in which the attempt began.
+    pub since: u64,
     attempt: Attempt,
-    pub traffic: Traffic,
+    traffic: Traffic,
     owner: OwnerRead,
     /// In an orphan attempt: the concurrent operations that each remove the owner reference from one dependent.
-    pub releases: Vec<Release>,
+    releases: Vec<Release>,
 }
 
 /// Whether an attempt reads an owner itself, or waits for another worker's read. As in gc-daemon, workers that need the
@@ -48,9 +49,9 @@ enum Attempt {
 }
 
 #[derive(Debug)]
-pub(super) struct Release {
+struct Release {
     attempt: ReleaseAttempt,
-    pub traffic: Traffic,
+    traffic: Traffic,
 }
 
 /// The state of a request.
@@ -76,9 +77,38 @@ impl Traffic {
         }
         if link.is_away() && !(is_read && link.keeps_reads) {
             link.requests += 1;
-            return Traffic::Back(Reply::Failed("the connection was cut".into()));
+            return Traffic::Back(Reply::Failed(CUT.into()));
         }
         Traffic::Sent(request)
+    }
+
+    /// Passes the request that is on its way, if any, to the server. Returns a description for the trace. `since` is
+    /// the step in which the attempt began.
+    fn arrive(&mut self, link: &mut Link, since: u64) -> Result<Option<String>, Violation> {
+        let Traffic::Sent(request) = self else { return Ok(None) };
+        let reply = link.send(request, &Cause::of(request, since, link.truth.life))?;
+        let text = text!(link, "{} -> {}", show_request(request), show_reply(&reply));
+        *self = Traffic::Back(reply);
+        Ok(Some(text))
+    }
+
+    pub(super) fn take_reply(&mut self) -> Option<Reply> {
+        match std::mem::replace(self, Traffic::None) {
+            Traffic::Back(reply) => Some(reply),
+            Traffic::None | Traffic::Sent(_) => None,
+        }
+    }
+
+    /// The request that is on its way to the server, if any.
+    pub(super) fn sent(&self) -> Option<&Request> {
+        if let Traffic::Sent(request) = self { Some(request) } else { None }
+    }
+
+    /// Fails the request that is on its way, because no server is running. If `reads_hang` is set, reads go on.
+    pub(super) fn cut(&mut self, reads_hang: bool) {
+        if self.sent().is_some_and(|request| !(reads_hang && matches!(request, Request::Read(_)))) {
+            *self = Traffic::Back(Reply::Failed(CUT.into()));
+        }
     }
 
     /// Whether the next step is possible now. A read may hang until an outage ends. While the collector is paused, the
@@ -93,14 +123,6 @@ impl Traffic {
 }
 
 impl Worker {
-    pub(super) fn for_deletion() -> Worker {
-        Worker { is_orphan: false, job: None }
-    }
-
-    pub(super) fn for_orphaning() -> Worker {
-        Worker { is_orphan: true, job: None }
-    }
-
     fn reads(&self, owner: &Target) -> bool {
         self.job.as_ref().is_some_and(|job| matches!(&job.owner, OwnerRead::Reads(read) if read == owner))
     }
@@ -112,33 +134,6 @@ impl Worker {
             releases => releases.iter().any(|release| release.traffic.can_step(link, is_paused)),
         })
     }
-
-    /// The requests that may still reach the server after the collector was killed.
-    pub(super) fn into_sent_requests(self, life: u32) -> Vec<(Request, Cause)> {
-        let Some(job) = self.job else { return Vec::new() };
-        let mut sent = Vec::new();
-        let since = job.since;
-        for traffic in std::iter::once(job.traffic).chain(job.releases.into_iter().map(|r| r.traffic)) {
-            if let Traffic::Sent(request) = traffic {
-                let is_delete = matches!(request, Request::Delete { .. });
-                sent.push((request, Cause { since, life, is_delete }));
-            }
-        }
-        sent
-    }
-}
-
-/// Fails all in-flight requests, because no server is running. If `reads_hang` is set, reads stay in flight.
-pub(super) fn fail_requests(workers: &mut [Worker], reads_hang: bool) {
-    let jobs = workers.iter_mut().filter_map(|worker| worker.job.as_mut());
-    for traffic in jobs.flat_map(|job| {
-        std::iter::once(&mut job.traffic).chain(job.releases.iter_mut().map(|r| &mut r.traffic))
-    }) {
-        let stays = reads_hang && matches!(traffic, Traffic::Sent(Request::Read(_)));
-        if !stays && matches!(traffic, Traffic::Sent(_)) {
-            *traffic = Traffic::Back(Reply::Failed("the connection was cut".into()));
-        }
-    }
 }
 
 /// Runs the next step of a worker.
@@ -149,56 +144,38 @@ pub(super) fn step(
     chance: &mut Random,
     is_paused: bool,
 ) -> Result<String, Violation> {
-    let Some(worker) = collector.workers.get_mut(number) else { return Ok(String::new()) };
-    let is_orphan = worker.is_orphan;
-    let Some(mut job) = worker.job.take() else {
-        let queue = if is_orphan { &mut collector.to_orphan } else { &mut collector.to_delete };
-        let Some(uid) = queue.get(link.now) else { return Ok(String::new()) };
-        let mut job = Job::new(uid, is_orphan, link.truth.step);
-        let text = job.advance(collector, link)?;
-        return Ok(finish(collector, number, link, job, text));
+    let is_orphan = collector.workers[number].is_orphan;
+    let queue = if is_orphan { &mut collector.to_orphan } else { &mut collector.to_delete };
+    let next_job = || Some(Job::new(queue.get(link.now)?, is_orphan, link.truth.step));
+    let Some(mut job) = collector.workers[number].job.take().or_else(next_job) else {
+        return Ok(String::new());
     };
-    let text = if collector.workers.iter().any(|other| job.waits_for(other)) {
+    let result = if collector.workers.iter().any(|other| job.waits_for(other)) {
         StepResult::Step("waits for another's read".into())
-    } else if job.releases.is_empty() {
-        match std::mem::replace(&mut job.traffic, Traffic::None) {
-            Traffic::Sent(request) => {
-                let reply = link.send(&request, &job.cause(&request, link.truth.life))?;
-                let text = text!(link, "{} -> {}", show_request(&request), show_reply(&reply));
-                job.traffic = Traffic::Back(reply);
-                StepResult::Step(text)
-            }
-            back => {
-                job.traffic = back;
-                job.advance(collector, link)?
-            }
-        }
+    } else if !job.releases.is_empty() {
+        StepResult::Step(job.release(collector, link, chance, is_paused)?)
+    } else if let Some(text) = job.traffic.arrive(link, job.since)? {
+        StepResult::Step(text)
     } else {
-        job.release(collector, link, chance, is_paused)?
+        job.advance(collector, link)?
     };
-    Ok(finish(collector, number, link, job, text))
+    let uid = short_uid(&job.uid.to_string()).to_owned();
+    match result {
+        StepResult::Step(text) => {
+            collector.workers[number].job = Some(job);
+            Ok(text!(link, "{uid}: {text}"))
+        }
+        StepResult::Done(outcome) => {
+            let text = text!(link, "{uid}: {outcome}");
+            collector.settle(link.now, &job.uid, is_orphan, outcome);
+            Ok(text)
+        }
+    }
 }
 
 enum StepResult {
     Step(String),
     Done(Outcome),
-}
-
-fn finish(collector: &mut Collector, number: usize, link: &mut Link, job: Job, result: StepResult) -> String {
-    let uid = short_uid(&job.uid.to_string()).to_owned();
-    let Some(worker) = collector.workers.get_mut(number) else { return String::new() };
-    match result {
-        StepResult::Step(text) => {
-            worker.job = Some(job);
-            text!(link, "{uid}: {text}")
-        }
-        StepResult::Done(outcome) => {
-            let text = text!(link, "{uid}: {outcome}");
-            let is_orphan = worker.is_orphan;
-            collector.settle(link.now, &job.uid, is_orphan, outcome);
-            text
-        }
-    }
 }
 
 impl Job {
@@ -211,17 +188,15 @@ impl Job {
         Job { uid, since, attempt, traffic: Traffic::None, owner: OwnerRead::None, releases: Vec::new() }
     }
 
-    fn cause(&self, request: &Request, life: u32) -> Cause {
-        Cause { since: self.since, life, is_delete: matches!(request, Request::Delete { .. }) }
+    /// The state of each request of the attempt.
+    pub(super) fn all_traffic(&mut self) -> impl Iterator<Item = &mut Traffic> {
+        std::iter::once(&mut self.traffic).chain(self.releases.iter_mut().map(|release| &mut release.traffic))
     }
 
     /// Advances the attempt by one step, passing it the reply if one has arrived. Returns a description of the step, or
     /// the attempt's outcome.
     fn advance(&mut self, collector: &mut Collector, link: &mut Link) -> Result<StepResult, Violation> {
-        let reply = match std::mem::replace(&mut self.traffic, Traffic::None) {
-            Traffic::Back(reply) => Some(reply),
-            Traffic::None | Traffic::Sent(_) => None,
-        };
+        let reply = self.traffic.take_reply();
         let state = &mut collector.state;
         state.set_now(link.now);
         let request = match &mut self.attempt {
@@ -285,10 +260,7 @@ impl Job {
         if let Request::Patch { change: PatchedField::Finalizers, body, .. } = request
             && !link.is_away()
         {
-            let finalizer = match self.attempt {
-                Attempt::Delete(_) => FOREGROUND_FINALIZER,
-                Attempt::Orphan(_) => ORPHAN_FINALIZER,
-            };
+            let finalizer = if is_orphan { ORPHAN_FINALIZER } else { FOREGROUND_FINALIZER };
             let judged = link.truth.judge_release(&self.uid.to_string(), body, finalizer);
             link.truth.unless_ignored(judged)?;
         }
@@ -303,50 +275,40 @@ impl Job {
         link: &mut Link,
         chance: &mut Random,
         is_paused: bool,
-    ) -> Result<StepResult, Violation> {
+    ) -> Result<String, Violation> {
         let releases = self.releases.iter().enumerate();
         let ready: Vec<usize> =
             releases.filter(|(_, it)| it.traffic.can_step(link, is_paused)).map(|(at, _)| at).collect();
         let at = chance.pick(&ready).copied().unwrap_or_default();
-        let (since, life) = (self.since, link.truth.life);
-        let Some(release) = self.releases.get_mut(at) else { return Ok(StepResult::Step(String::new())) };
+        let release = &mut self.releases[at];
         let uid = short_uid(&release.attempt.uid().to_string()).to_owned();
-        let text = match std::mem::replace(&mut release.traffic, Traffic::None) {
-            Traffic::Sent(request) => {
-                let reply = link.send(&request, &Cause { since, life, is_delete: false })?;
-                let text = text!(link, "{} -> {}", show_request(&request), show_reply(&reply));
-                release.traffic = Traffic::Back(reply);
-                text
+        if let Some(text) = release.traffic.arrive(link, self.since)? {
+            return Ok(text!(link, "dependent {uid}: {text}"));
+        }
+        collector.state.set_now(link.now);
+        match release.attempt.step(&mut collector.state, link.now, release.traffic.take_reply()) {
+            Step::Call(request) => {
+                link.truth.unless_ignored(check_preconditions(&request, true))?;
+                let text = text!(link, "dependent {uid}: sends {}", show_request(&request));
+                release.traffic = Traffic::send(request, collector, link);
+                Ok(text)
             }
-            traffic => {
-                let reply = if let Traffic::Back(reply) = traffic { Some(reply) } else { None };
-                collector.state.set_now(link.now);
-                match release.attempt.step(&mut collector.state, link.now, reply) {
-                    Step::Call(request) => {
-                        link.truth.unless_ignored(check_preconditions(&request, true))?;
-                        let text = text!(link, "sends {}", show_request(&request));
-                        release.traffic = Traffic::send(request, collector, link);
-                        text
-                    }
-                    Step::Done(outcome) => {
-                        let text = text!(link, "{outcome}");
-                        let done = self.releases.swap_remove(at);
-                        if let Attempt::Orphan(attempt) = &mut self.attempt {
-                            attempt.released(done.attempt.uid(), outcome);
-                        }
-                        text
-                    }
+            Step::Done(outcome) => {
+                let text = text!(link, "dependent {uid}: {outcome}");
+                let done = self.releases.swap_remove(at);
+                if let Attempt::Orphan(attempt) = &mut self.attempt {
+                    attempt.released(done.attempt.uid(), outcome);
                 }
+                Ok(text)
             }
-        };
-        Ok(StepResult::Step(text!(link, "dependent {uid}: {text}")))
+        }
     }
 }
 
 /// Checks that every DELETE and PATCH has UID and resourceVersion preconditions. A patch that orphans a dependent needs
 /// only the UID, because it is correct at any resourceVersion.
 pub(super) fn check_preconditions(request: &Request, is_orphan: bool) -> Result<(), Violation> {
-    let complain = |what: &str| Err(Violation::new(Check::Precondition, format!("{what}: {request:?}")));
+    let complain = |what: &str| Check::Precondition.fail(format!("{what}: {request:?}"));
     match request {
         Request::Read(_) => Ok(()),
         Request::Delete { uid, resource_version, .. } if uid.is_empty() || resource_version.is_empty() => {

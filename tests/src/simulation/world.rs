@@ -8,11 +8,11 @@ use super::collector::{Collector, Setup};
 use super::jobs::{self, has_jobs};
 use super::link::{Link, Replica, text};
 use super::malformed::{self, has_malformed};
-use super::random::Random;
-use super::truth::{Check, Truth, Violation};
+use super::truth::{Cause, Check, Truth, Violation};
 use super::ttl::TtlController;
-use super::worker::{self, Worker};
+use super::worker::{self, Job, Worker};
 use super::{Failure, Mistake, Options, Report, Trace, faults, liveness, users};
+use crate::random::Random;
 use crate::sim::{ApiServer, Snapshot};
 
 /// The deadline for finishing all work after the last fault, in virtual time. An item that failed throughout the storm
@@ -60,7 +60,6 @@ pub(super) struct World<'t> {
     pub paused_until: Duration,
     /// When the storm phase ended.
     calm_since: Duration,
-    step: u64,
     /// Whether the collector can no longer detect the last restore. This happens if its own writes raise the server's
     /// resourceVersion back to the one that a watch last saw. The run then ends early; see "Restores from a backup" in
     /// `mod.rs`.
@@ -94,7 +93,7 @@ enum Move {
 impl<'t> World<'t> {
     pub(super) fn new(seed: u64, options: &Options, trace: Option<Trace<'t>>) -> World<'t> {
         let mut chance = Random::new(seed);
-        let fault_permille = chance.pick(&[0, 0, 10, 50, 150, 400]).copied().unwrap_or_default();
+        let fault_permille = chance.choose(&[0, 0, 10, 50, 150, 400]);
         let setup = Setup {
             seed,
             delete_workers: chance.within(1, 4),
@@ -110,7 +109,7 @@ impl<'t> World<'t> {
         link.mistake = options.mistake;
         link.is_traced = trace.is_some();
         link.has_malformed = has_malformed(seed);
-        let replicas = chance.pick(&[1, 1, 2]).copied().unwrap_or(1);
+        let replicas = chance.choose(&[1, 1, 2]);
         link.replicas = vec![Replica::default(); replicas];
         let mut world = World {
             link,
@@ -118,8 +117,8 @@ impl<'t> World<'t> {
             seed,
             setup,
             options: options.clone(),
-            disturbance_permille: chance.pick(&[20, 60, 150, 300]).copied().unwrap_or_default(),
-            faults_permille: chance.pick(&[0, 50, 150, 400]).copied().unwrap_or_default(),
+            disturbance_permille: chance.choose(&[20, 60, 150, 300]),
+            faults_permille: chance.choose(&[0, 50, 150, 400]),
             usual_faults: faults::usual_faults(&mut chance),
             chance,
             disturbances: 0,
@@ -128,7 +127,6 @@ impl<'t> World<'t> {
             jobs: has_jobs(seed).then(|| Random::apart(seed, 5)),
             paused_until: Duration::ZERO,
             calm_since: Duration::ZERO,
-            step: 0,
             is_overtaken: false,
             trace,
         };
@@ -141,7 +139,7 @@ impl<'t> World<'t> {
     pub(super) fn run(mut self) -> Result<Report, Box<Failure>> {
         match self.play() {
             Ok(()) => Ok(Report {
-                steps: self.step,
+                steps: self.link.truth.step,
                 disturbances: self.disturbances,
                 requests: self.link.requests,
                 objects: self.link.truth.past.len(),
@@ -152,7 +150,7 @@ impl<'t> World<'t> {
             Err(violation) => Err(Box::new(Failure {
                 seed: self.seed,
                 violation,
-                step: self.step,
+                step: self.link.truth.step,
                 disturbances: self.disturbances,
             })),
         }
@@ -162,10 +160,11 @@ impl<'t> World<'t> {
         users::prepare(&mut self.link)?;
         let objects = self.chance.within(0, 12).min(self.options.objects_max);
         for _ in 0..objects {
-            let mut chance = Random::apart(self.seed, 1_000 + u64::from(self.disturbances));
-            self.disturb(|world| users::create(&mut world.link, &mut chance))?;
+            self.disturb(|world, chance| users::create(&mut world.link, chance))?;
         }
-        self.create_jobs()?;
+        for _ in 0..self.jobs.as_mut().map_or(0, |jobs| jobs.within(1, 4)) {
+            self.disturb(|world, chance| jobs::create(&mut world.link, chance))?;
+        }
         self.start_if_dead();
         let steps = self.chance.within(30, 500).min(self.options.steps_max);
         for _ in 0..steps {
@@ -182,10 +181,8 @@ impl<'t> World<'t> {
         self.trace_step("users", &format!("release {count} objects"));
         self.settle()?;
         if self.is_overtaken {
-            self.trace_step(
-                "the world ends",
-                "the restored server has reached a version that a watch had seen before",
-            );
+            let why = "the restored server has reached a version that a watch had seen before";
+            self.trace_step("the world ends", why);
             return Ok(());
         }
         self.idle()
@@ -195,8 +192,7 @@ impl<'t> World<'t> {
     /// half of the cases, a user first starts an Orphan deletion whose dependents the collector cannot list.
     fn run_without_users(&mut self) -> Result<(), Violation> {
         if self.chance.permille(500) {
-            let mut chance = Random::apart(self.seed, 1_000 + u64::from(self.disturbances));
-            self.disturb(|world| faults::hide_dependents(world, &mut chance))?;
+            self.disturb(faults::hide_dependents)?;
         }
         let until = self.link.now + self.chance.millis(WITHOUT_USERS_MS.0, WITHOUT_USERS_MS.1);
         self.trace_step("nobody acts", &format!("until {} ms", until.as_millis()));
@@ -205,15 +201,6 @@ impl<'t> World<'t> {
                 break;
             }
             self.any_move()?;
-        }
-        Ok(())
-    }
-
-    fn create_jobs(&mut self) -> Result<(), Violation> {
-        let count = self.jobs.as_mut().map_or(0, |jobs| jobs.within(1, 4));
-        for _ in 0..count {
-            let mut chance = Random::apart(self.seed, 1_000 + u64::from(self.disturbances));
-            self.disturb(|world| jobs::create(&mut world.link, &mut chance))?;
         }
         Ok(())
     }
@@ -227,11 +214,8 @@ impl<'t> World<'t> {
         }
         // The collector detects a restore by a decrease in resourceVersion, which new writes could hide. So after a
         // restore, disturbances wait until every reader has received a page of a list.
-        let is_unsettled = self
-            .collector
-            .as_ref()
-            .is_some_and(|c| !c.readers.iter().all(|r| r.has_listed_since_restore(&self.link)));
-        if is_unsettled {
+        let mut readers = self.collector.iter().flat_map(|collector| &collector.readers);
+        if !readers.all(|reader| reader.has_listed_since_restore(&self.link)) {
             return self.any_move().map(drop);
         }
         let is_fault = self.chance.permille(self.faults_permille);
@@ -239,23 +223,21 @@ impl<'t> World<'t> {
             // Users cannot change anything while no server responds.
             return self.any_move().map(drop);
         }
-        let mut chance = Random::apart(self.seed, 1_000 + u64::from(self.disturbances));
         if is_of_jobs {
-            self.disturb(|world| jobs::act(world, &mut chance))
+            self.disturb(|world, chance| jobs::act(&mut world.link, chance))
         } else if is_fault {
-            self.disturb(|world| faults::cause_fault(world, &mut chance))
+            self.disturb(faults::cause_fault)
         } else {
-            let jobs =
-                self.collector.iter().flat_map(|c| &c.workers).filter_map(|worker| worker.job.as_ref());
-            self.link.processing = jobs.map(|job| job.uid.to_string()).collect();
-            self.disturb(|world| users::act(&mut world.link, &mut chance))
+            self.link.processing = self.attempts().map(|job| job.uid.to_string()).collect();
+            self.disturb(|world, chance| users::act(&mut world.link, chance))
         }
     }
 
-    /// Runs a disturbance (a user action or a fault), unless its number is in [`Options::skip`].
+    /// Runs a disturbance (a user action or a fault), unless its number is in [`Options::skip`]. Each disturbance
+    /// has its own random generator, so that skipping one does not change the others.
     fn disturb(
         &mut self,
-        act: impl FnOnce(&mut World<'t>) -> Result<String, Violation>,
+        act: impl FnOnce(&mut World<'t>, &mut Random) -> Result<String, Violation>,
     ) -> Result<(), Violation> {
         let number = self.disturbances;
         self.disturbances += 1;
@@ -263,21 +245,20 @@ impl<'t> World<'t> {
         if self.options.skip.contains(&number) {
             return Ok(());
         }
-        let text = act(self)?;
+        let text = act(self, &mut Random::apart(self.seed, 1_000 + u64::from(number)))?;
         self.trace_step(&format!("#{number}"), &text);
         Ok(())
     }
 
     /// Starts the next step, and advances the clock by a random time: usually zero, rarely up to 5 s.
     fn begin_step(&mut self) {
-        self.step += 1;
         let passes = match self.chance.below(40) {
             0 => self.chance.millis(0, 5_000),
             1..=10 => self.chance.millis(0, 20),
             _ => Duration::ZERO,
         };
         self.link.now += passes;
-        self.link.truth.begin_step(self.step, self.link.now);
+        self.link.truth.begin_step(self.link.now);
     }
 
     /// Makes a random move. If no move is possible yet, first advances the clock to the next wake-up. Returns false if
@@ -307,18 +288,23 @@ impl<'t> World<'t> {
         moves.extend((0..self.link.late.len()).map(Move::Late));
         moves.extend((0..self.link.late_expiries.len()).map(Move::LateExpiry));
         let Some(collector) = &mut self.collector else {
-            if self.start_at <= now {
-                moves.push(Move::Start);
-            } else {
-                wakes.push(self.start_at);
+            if now < self.start_at {
+                return (moves, Some(self.start_at));
             }
-            return (moves, wakes.into_iter().min());
+            moves.push(Move::Start);
+            return (moves, None);
         };
         if now < self.paused_until {
             let arrives = |worker: &Worker| worker.can_step(&self.link, true);
             let under_way = collector.workers.iter().enumerate().filter(|(_, worker)| arrives(worker));
             moves.extend(under_way.map(|(number, _)| Move::Work(number)));
-            moves.extend(collector.expirer.iter().flat_map(|expirer| expirer.sent()).map(Move::Expire));
+            moves.extend(
+                collector
+                    .expirer
+                    .iter()
+                    .flat_map(TtlController::sent)
+                    .map(|(number, _)| Move::Expire(number)),
+            );
             return (moves, Some(self.paused_until));
         }
         for (at, reader) in collector.readers.iter().enumerate() {
@@ -371,7 +357,7 @@ impl<'t> World<'t> {
             let (request, cause) = link.late.swap_remove(at);
             // 70% of the delayed requests arrive. The others are lost in transit.
             if chance.permille(700) {
-                let reply = link.arrive_late(&request, &cause)?;
+                let reply = link.carry_out(&request, &cause, None)?;
                 let text =
                     text!(link, "{} -> {}", worker::show_request(&request), worker::show_reply(&reply));
                 self.trace_step("late", &text);
@@ -391,13 +377,13 @@ impl<'t> World<'t> {
             return Ok(());
         };
         let (who, text) = match chosen {
-            Move::Deliver(at) => {
-                (collector.describe_reader(at, "graph <-", link), collector.deliver(at, link))
-            }
+            Move::Deliver(at) => (
+                text!(link, "graph <- {}", collector.readers[at].resource.resource),
+                collector.deliver(at, link),
+            ),
             Move::Read(at) => {
-                let who = collector.describe_reader(at, "reader", link);
-                let Some(reader) = collector.readers.get_mut(at) else { return Ok(()) };
-                (who, reader.act(link)?)
+                let reader = &mut collector.readers[at];
+                (text!(link, "reader {}", reader.resource.resource), reader.act(link)?)
             }
             Move::Find => ("graph <- finding".into(), collector.take_finding(link)),
             Move::Discover => ("discovery".into(), collector.run_discovery(link)?),
@@ -424,11 +410,12 @@ impl<'t> World<'t> {
         for reader in &mut collector.readers {
             reader.close_watch(&mut self.link);
         }
-        self.link
-            .late_expiries
-            .extend(collector.expirer.into_iter().flat_map(TtlController::into_sent_requests));
-        for worker in collector.workers {
-            self.link.late.extend(worker.into_sent_requests(self.link.truth.life));
+        let expiries = collector.expirer.iter().flat_map(TtlController::sent);
+        self.link.late_expiries.extend(expiries.map(|(_, request)| request.clone()));
+        for mut job in collector.workers.into_iter().filter_map(|worker| worker.job) {
+            let (since, life) = (job.since, self.link.truth.life);
+            let sent = job.all_traffic().filter_map(|traffic| traffic.sent());
+            self.link.late.extend(sent.map(|request| (request.clone(), Cause::of(request, since, life))));
         }
         self.start_at = self.link.now + self.chance.millis(0, 10_000);
         self.paused_until = Duration::ZERO;
@@ -447,18 +434,17 @@ impl<'t> World<'t> {
     /// not finish within [`REST_WITHIN`] and [`REST_STEPS_MAX`].
     pub(super) fn settle(&mut self) -> Result<(), Violation> {
         let deadline = self.link.now + REST_WITHIN;
-        let last_step = self.step + REST_STEPS_MAX;
+        let last_step = self.link.truth.step + REST_STEPS_MAX;
         while !self.is_overtaken && !self.is_settled() {
-            if deadline < self.link.now || last_step < self.step {
-                return Err(Violation::new(Check::NoRest, self.describe_unfinished_work()));
+            if deadline < self.link.now || last_step < self.link.truth.step {
+                return Check::NoRest.fail(self.describe_unfinished_work());
             }
             self.any_move()?;
         }
         self.trace_step("at rest", "");
         match &self.collector {
-            _ if self.is_overtaken => Ok(()),
-            Some(collector) => liveness::check(collector, &self.link),
-            None => Ok(()),
+            Some(collector) if !self.is_overtaken => liveness::check(collector, &self.link),
+            _ => Ok(()),
         }
     }
 
@@ -516,13 +502,12 @@ impl<'t> World<'t> {
         let (requests, writes) = (self.link.requests, self.link.server.resource_version());
         while self.link.now < until {
             self.any_move()?;
-            let busy = self.collector.iter().flat_map(|c| &c.workers).find_map(|worker| worker.job.as_ref());
-            if let Some(job) = busy {
-                return Err(Violation::new(Check::Idle, format!("an attempt at {} begins", job.uid)));
+            if let Some(job) = self.attempts().next() {
+                return Check::Idle.fail(format!("an attempt at {} begins", job.uid));
             }
         }
         if writes != self.link.server.resource_version() {
-            return Err(Violation::new(Check::Idle, "something was written"));
+            return Check::Idle.fail("something was written");
         }
         let minutes = idle.as_secs().div_ceil(60) + 1;
         let watches_per_minute = 60_u64.div_ceil(*self.setup.reflector.watch_timeout_s.start());
@@ -530,14 +515,22 @@ impl<'t> World<'t> {
         let sent = self.link.requests - requests;
         let for_jobs = if self.setup.has_jobs { IDLE_REQUESTS_FOR_JOBS } else { 0 };
         if minutes * (per_minute + for_jobs) < sent {
-            return Err(Violation::new(Check::Idle, format!("{sent} requests in {minutes} minutes")));
+            return Check::Idle.fail(format!("{sent} requests in {minutes} minutes"));
         }
         Ok(())
     }
 
+    /// The running delete and orphan attempts.
+    fn attempts(&self) -> impl Iterator<Item = &Job> {
+        self.collector
+            .iter()
+            .flat_map(|collector| &collector.workers)
+            .filter_map(|worker| worker.job.as_ref())
+    }
+
     fn trace_step(&mut self, who: &str, text: &str) {
         if let Some(trace) = &mut self.trace {
-            trace(&format!("{:>5} {:>9} ms  {who}: {text}", self.step, self.link.now.as_millis()));
+            trace(&format!("{:>5} {:>9} ms  {who}: {text}", self.link.truth.step, self.link.now.as_millis()));
         }
     }
 }

@@ -7,10 +7,9 @@ use std::time::Duration;
 use gc_core::{
     DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, Kinds, ORPHAN_FINALIZER, ObjectMeta,
     Options, OrphanAttempt, OrphanStep, Outcome, OwnerReference, Propagation, Reply, Request, State, Step,
-    Target,
 };
-use gc_graph::{Effect, Observation, OwnerReferenceRef, SourceId, Uid};
-use gc_queue::{RateLimiter, WorkQueue};
+use gc_graph::{Effect, SourceId, Uid};
+use gc_queue::WorkQueue;
 use gc_tests::experiment::config_maps;
 use serde_json::Value;
 
@@ -60,8 +59,8 @@ impl World {
             objects,
             requests: 0,
             state: State::new(Options::default()),
-            to_delete: WorkQueue::new(RateLimiter::default()),
-            to_orphan: WorkQueue::new(RateLimiter::default()),
+            to_delete: WorkQueue::default(),
+            to_orphan: WorkQueue::default(),
             terminating: VecDeque::new(),
             effects: Vec::new(),
             version: 1,
@@ -121,7 +120,8 @@ impl World {
                 assert!(matches!(outcome, Outcome::Forget(_)), "{outcome:?}");
                 self.to_orphan.done(self.now, &uid);
             } else if let Some(uid) = self.to_delete.get(self.now) {
-                let outcome = self.attempt_to_delete(&uid);
+                let mut attempt = DeleteAttempt::new(uid.clone());
+                let outcome = self.drive(|state, now, reply| attempt.step(state, now, reply));
                 self.end(&uid, outcome);
             } else if let Some(number) = self.terminating.pop_front() {
                 self.objects[number].finalizers.clear();
@@ -132,11 +132,11 @@ impl World {
         }
     }
 
-    fn attempt_to_delete(&mut self, uid: &Uid) -> Outcome {
-        let mut attempt = DeleteAttempt::new(uid.clone());
+    /// Runs an attempt to its end, and serves its requests.
+    fn drive(&mut self, mut step: impl FnMut(&mut State, Duration, Option<Reply>) -> Step) -> Outcome {
         let mut reply = None;
         loop {
-            match attempt.step(&mut self.state, self.now, reply.take()) {
+            match step(&mut self.state, self.now, reply.take()) {
                 Step::Call(request) => reply = Some(self.serve(&request)),
                 Step::Done(outcome) => return outcome,
             }
@@ -153,13 +153,7 @@ impl World {
                 OrphanStep::Done(outcome) => return outcome,
                 OrphanStep::Release(releases) => {
                     for mut release in releases {
-                        let mut reply = None;
-                        let outcome = loop {
-                            match release.step(&mut self.state, self.now, reply.take()) {
-                                Step::Call(request) => reply = Some(self.serve(&request)),
-                                Step::Done(outcome) => break outcome,
-                            }
-                        };
+                        let outcome = self.drive(|state, now, reply| release.step(state, now, reply));
                         attempt.released(release.uid(), outcome);
                     }
                 }
@@ -186,9 +180,7 @@ impl World {
     fn serve(&mut self, request: &Request) -> Reply {
         self.requests += 1;
         self.now += Duration::from_millis(1);
-        let (Request::Read(target) | Request::Delete { target, .. } | Request::Patch { target, .. }) =
-            request;
-        let number = number_of(target);
+        let number: usize = request.target().name.trim_start_matches("object-").parse().unwrap();
         if self.objects[number].is_gone {
             return Reply::NotFound { proof: true };
         }
@@ -238,39 +230,14 @@ impl World {
     }
 
     fn show(&mut self, number: usize) {
-        let object = &self.objects[number];
-        let owners: Vec<(String, String, bool)> =
-            object.owners.iter().map(|&(owner, blocks)| (uid(owner), name(owner), blocks)).collect();
-        let references: Vec<OwnerReferenceRef<'_>> = owners
-            .iter()
-            .map(|(uid, name, blocks)| OwnerReferenceRef {
-                api_version: "v1",
-                kind: "ConfigMap",
-                name,
-                uid,
-                controller: None,
-                block_owner_deletion: Some(*blocks),
-            })
-            .collect();
-        let seen = Observation {
-            source: SourceId(0),
-            api_version: "v1",
-            kind: "ConfigMap",
-            namespace: "ns",
-            name: &name(number),
-            uid: &uid(number),
-            resource_version: &object.version.to_string(),
-            being_deleted: object.being_deleted,
-            has_foreground_finalizer: object.finalizers.contains(&FOREGROUND_FINALIZER),
-            has_orphan_finalizer: object.finalizers.contains(&ORPHAN_FINALIZER),
-            owner_references: &references,
-            is_malformed: false,
-        };
-        if object.is_gone {
-            self.state.delete(&seen, &mut self.effects);
-        } else {
-            self.state.observe(&seen, &mut self.effects);
-        }
+        self.live(number).lend(&[], |meta| {
+            let seen = meta.observation(SourceId(0), "v1", "ConfigMap");
+            if self.objects[number].is_gone {
+                self.state.delete(&seen, &mut self.effects);
+            } else {
+                self.state.observe(&seen, &mut self.effects);
+            }
+        });
         self.apply();
     }
 
@@ -319,8 +286,4 @@ fn uid(number: usize) -> String {
 
 fn name(number: usize) -> String {
     format!("object-{number}")
-}
-
-fn number_of(target: &Target) -> usize {
-    target.name.strip_prefix("object-").and_then(|number| number.parse().ok()).unwrap()
 }

@@ -2,7 +2,8 @@
 
 use super::{Bound, Counts, Time};
 
-const fn bound(objects: usize, references_max: usize, deletions_max: u8) -> Bound {
+/// A bound with built-in objects, without finalizers of other controllers or relists, in which no time passes.
+pub const fn bound(objects: usize, references_max: usize, deletions_max: u8) -> Bound {
     Bound {
         objects,
         references_max,
@@ -15,7 +16,8 @@ const fn bound(objects: usize, references_max: usize, deletions_max: u8) -> Boun
     }
 }
 
-const fn reading(bound: Bound) -> Bound {
+/// Sets [`Bound::reads`].
+pub const fn reading(bound: Bound) -> Bound {
     Bound { reads: true, ..bound }
 }
 

@@ -47,9 +47,7 @@ impl World {
         let mut references = vec![0; self.references.len()];
         for (at, &reference) in self.references.iter().enumerate() {
             let to = number(at / owners) * owners + number(at % owners);
-            if let Some(place) = references.get_mut(to) {
-                *place = reference;
-            }
+            references[to] = reference;
         }
         (references, self.held.map(number))
     }
@@ -83,15 +81,9 @@ fn add_references(references: &mut Vec<u8>, from: usize, left: usize, found: &mu
     }
     for at in from..references.len() {
         for kind in [1, 2] {
-            set(references, at, kind);
+            references[at] = kind;
             add_references(references, at + 1, left - 1, found);
         }
-        set(references, at, 0);
-    }
-}
-
-fn set(references: &mut [u8], at: usize, kind: u8) {
-    if let Some(place) = references.get_mut(at) {
-        *place = kind;
+        references[at] = 0;
     }
 }

@@ -17,7 +17,7 @@ use hashbrown::HashMap;
 use super::super::truth::{Check, Violation};
 use super::super::worker::{check_preconditions, show_reply, show_request};
 use super::Time;
-use super::server::{Contents, GONE, NAMESPACE, Server, bit_of, name};
+use super::server::{Content, Contents, NAMESPACE, Server, bit_of, name};
 
 /// The duration of a step with `Time::Passes`. One step is long enough for a proof that an owner is absent to expire.
 /// It is also longer than the delay before the collector confirms a 404 with a second read.
@@ -39,23 +39,17 @@ pub(super) enum Change {
     Seen(usize, u8),
     /// An object was deleted. The fields are the object's index and its last content number.
     Gone(usize, u8),
-    /// A relist returned the object with the given content number, or omitted the object if the number is [`GONE`].
+    /// A relist returned the object with the given content number, or omitted the object if the number is `GONE`.
     Listed(usize, u8),
     Found(usize),
-}
-
-/// Whether an attempt continues after a step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Next {
-    Attempt(u32),
-    Done,
 }
 
 /// The result of a worker's step.
 #[derive(Clone, Debug)]
 pub(super) struct Worked {
     pub state: u32,
-    pub next: Next,
+    /// The attempt after the step. `None` if it has ended.
+    pub next: Option<u32>,
     pub due: Due,
     pub contents: Contents,
     pub text: String,
@@ -85,11 +79,9 @@ impl CollectorTable {
     pub(super) fn new(server: Server, options: Options, time: Time) -> CollectorTable {
         let mut state = State::new(options);
         let kind = server.kind;
-        let (group, version) =
-            (kind.group.to_owned(), kind.versions.first().copied().unwrap_or_default().to_owned());
         let resource = ApiResource {
-            group,
-            version,
+            group: kind.group.into(),
+            version: kind.versions[0].into(),
             resource: kind.plural.into(),
             kind: kind.kind.into(),
             namespaced: kind.namespaced,
@@ -133,36 +125,30 @@ impl CollectorTable {
 
     /// A bit set of the owners that the state with the ID `number` has cached as being in foreground deletion. The set
     /// is empty with `Time::Passes`, because these cache entries expire before the next step.
-    pub(super) fn found_waiting(&self, number: u32) -> Result<u8, Violation> {
-        let state = self.state(number)?;
+    pub(super) fn found_waiting(&self, number: u32) -> u8 {
+        let (state, _) = &self.states[number as usize];
         let found = |(_, uid): &(usize, &String)| {
             self.time == Time::StandsStill && state.has_found_waiting(&Uid::new(uid))
         };
-        Ok(self.server.uids.iter().enumerate().filter(found).fold(0, |bits, (object, _)| bits | 1 << object))
-    }
-
-    pub(super) fn state(&self, number: u32) -> Result<&State, Violation> {
-        let state = self.states.get(number as usize).map(|(state, _)| state);
-        state.ok_or_else(|| Violation::new(Check::Panic, "no such state"))
+        self.server.uids.iter().enumerate().filter(found).fold(0, |bits, (object, _)| bits | 1 << object)
     }
 
     /// Clones the state with the ID `number`, so that the next step can modify it. Also returns the step count and the
     /// virtual time of that step.
-    fn take(&self, number: u32) -> Result<(State, u32, Duration), Violation> {
-        let state = self.state(number)?.clone();
-        let steps = self.states.get(number as usize).map_or(0, |(_, steps)| steps + 1);
+    fn take(&self, number: u32) -> (State, u32, Duration) {
+        let (state, steps) = &self.states[number as usize];
         let now = match self.time {
             Time::StandsStill => Duration::ZERO,
-            Time::Passes => TICK * steps,
+            Time::Passes => TICK * (steps + 1),
         };
-        Ok((state, steps, now))
+        (state.clone(), steps + 1, now)
     }
 
     pub(super) fn change(&mut self, from: u32, change: Change) -> Result<(u32, Due), Violation> {
         if let Some(&known) = self.changes.get(&(from, change)) {
             return Ok(known);
         }
-        let (mut state, steps, now) = self.take(from)?;
+        let (mut state, steps, now) = self.take(from);
         state.set_now(now);
         let mut effects = Vec::new();
         match change {
@@ -196,7 +182,7 @@ impl CollectorTable {
             api_version: self.server.kind.preferred(),
             namespace: NAMESPACE.into(),
             name: name(owner),
-            uid: Uid::new(self.server.uids.get(owner).map_or("", String::as_str)),
+            uid: Uid::new(&self.server.uids[owner]),
         }
     }
 
@@ -219,7 +205,7 @@ impl CollectorTable {
                 }
                 Effect::AttemptToOrphan(uid) => due.orphan |= self.bit(uid),
                 Effect::Absent(_) | Effect::InvalidOwnerReference(_) => {
-                    return Err(Violation::new(Check::Graph, effect.to_string()));
+                    return Check::Graph.fail(effect.to_string());
                 }
             }
         }
@@ -237,8 +223,8 @@ impl CollectorTable {
         if let Some(known) = self.starts.get(&(from, item, is_orphan)) {
             return Ok(Worked { contents, ..known.clone() });
         }
-        let (mut state, steps, now) = self.take(from)?;
-        let uid = Uid::new(self.server.uids.get(item).map_or("", String::as_str));
+        let (mut state, steps, now) = self.take(from);
+        let uid = Uid::new(&self.server.uids[item]);
         let ended = if is_orphan {
             orphan(OrphanAttempt::new(uid.clone()), &mut state, now, None)
         } else {
@@ -261,23 +247,21 @@ impl CollectorTable {
         if let Some(known) = self.works.get(&(from, attempt, which, contents)) {
             return Ok(known.clone());
         }
-        let (mut state, steps, now) = self.take(from)?;
-        let doing = self.attempts.get(attempt as usize).cloned();
-        let doing = doing.ok_or_else(|| Violation::new(Check::Panic, "no such attempt"))?;
-        let request = doing.request(which).cloned();
-        let request = request.ok_or_else(|| Violation::new(Check::Panic, "no such request"))?;
-        check_preconditions(&request, !matches!(doing, Doing::Delete(..)))?;
-        let (reply, contents_then) = self.server.answer(contents, &request);
-        let text = format!("{} -> {}", show_request(&request), show_reply(&reply));
+        let (mut state, steps, now) = self.take(from);
+        let doing = self.attempts[attempt as usize].clone();
+        let request = doing.request(which);
+        let is_orphan = !matches!(doing, Doing::Delete(..));
+        check_preconditions(request, is_orphan)?;
+        let (reply, contents_then) = self.server.answer(contents, request);
+        let text = format!("{} -> {}", show_request(request), show_reply(&reply));
         let uid = match &doing {
             Doing::Delete(attempt, _) => attempt.uid().clone(),
             Doing::Orphan(attempt, _) | Doing::Release(attempt, _) => attempt.uid().clone(),
         };
-        let is_orphan = !matches!(doing, Doing::Delete(..));
         let ended = match doing {
             Doing::Delete(attempt, _) => delete(attempt, &mut state, now, Some(reply)),
             Doing::Orphan(attempt, _) => orphan(attempt, &mut state, now, Some(reply)),
-            Doing::Release(attempt, releases) => release(attempt, releases, which, (&mut state, now, reply)),
+            Doing::Release(attempt, releases) => release(attempt, releases, which, &mut state, now, reply),
         };
         let worked = self.ended((state, steps), (&uid, is_orphan), ended, (contents_then, text))?;
         self.works.insert((from, attempt, which, contents), worked.clone());
@@ -285,9 +269,9 @@ impl CollectorTable {
     }
 
     /// Describes a worker's request and its reply. If the step has no cached result, describes only the request.
-    pub(super) fn text(&self, from: u32, attempt: u32, which: usize, contents: Contents) -> Option<String> {
-        let request = self.request(attempt, which).map(show_request);
-        self.works.get(&(from, attempt, which, contents)).map(|worked| worked.text.clone()).or(request)
+    pub(super) fn text(&self, from: u32, attempt: u32, which: usize, contents: Contents) -> String {
+        let worked = self.works.get(&(from, attempt, which, contents));
+        worked.map_or_else(|| show_request(self.request(attempt, which)), |worked| worked.text.clone())
     }
 
     /// Converts the result of an attempt's step to a `Worked`. If the attempt has ended, its outcome determines which
@@ -301,26 +285,20 @@ impl CollectorTable {
     ) -> Result<Worked, Violation> {
         let mut due = Due::default();
         let next = match ended {
-            Ended::Goes(doing) => Next::Attempt(self.attempt_number(*doing)),
+            Ended::Goes(doing) => Some(self.attempt_number(*doing)),
             Ended::Done(outcome) => {
                 text = format!("{text}; {outcome}");
                 match &outcome {
                     Outcome::Forget(_) => {}
-                    Outcome::Retry(_) | Outcome::RetryAfter(..) if is_orphan => {
-                        due.orphan |= self.bit(uid);
-                    }
-                    Outcome::Retry(_) | Outcome::RetryAfter(..) => {
-                        due.delete |= self.bit(uid);
-                    }
-                    Outcome::Enqueue(uids) => {
-                        due.delete |= uids.iter().fold(0, |bits, uid| bits | self.bit(uid));
-                    }
+                    Outcome::Retry(_) | Outcome::RetryAfter(..) if is_orphan => due.orphan |= self.bit(uid),
+                    Outcome::Retry(_) | Outcome::RetryAfter(..) => due.delete |= self.bit(uid),
+                    Outcome::Enqueue(uids) => uids.iter().for_each(|uid| due.delete |= self.bit(uid)),
                     Outcome::Found(Finding::Absent(owner, _)) => due.found |= self.bit(&owner.uid),
                     Outcome::Found(Finding::Impossible(_)) | Outcome::WaitForKind { .. } => {
-                        return Err(Violation::new(Check::NoRest, outcome.to_string()));
+                        return Check::NoRest.fail(outcome.to_string());
                     }
                 }
-                Next::Done
+                None
             }
         };
         Ok(Worked { state: self.state_number(state, steps), next, due, contents, text })
@@ -328,17 +306,20 @@ impl CollectorTable {
 
     /// The number of pending requests of an attempt. The worker may send them in any order.
     pub(super) fn requests(&self, attempt: u32) -> usize {
-        self.attempts.get(attempt as usize).map_or(0, Doing::requests)
+        match &self.attempts[attempt as usize] {
+            Doing::Delete(..) | Doing::Orphan(..) => 1,
+            Doing::Release(_, releases) => releases.len(),
+        }
     }
 
-    pub(super) fn request(&self, attempt: u32, which: usize) -> Option<&Request> {
-        self.attempts.get(attempt as usize)?.request(which)
+    pub(super) fn request(&self, attempt: u32, which: usize) -> &Request {
+        self.attempts[attempt as usize].request(which)
     }
 
     pub(super) fn finalizer_to_remove(&self, attempt: u32) -> Option<&'static str> {
         let is_patch =
             |request: &Request| matches!(request, Request::Patch { change: PatchedField::Finalizers, .. });
-        match self.attempts.get(attempt as usize)? {
+        match &self.attempts[attempt as usize] {
             Doing::Delete(_, request) if is_patch(request) => Some(FOREGROUND_FINALIZER),
             Doing::Orphan(_, request) if is_patch(request) => Some(ORPHAN_FINALIZER),
             Doing::Delete(..) | Doing::Orphan(..) | Doing::Release(..) => None,
@@ -348,23 +329,20 @@ impl CollectorTable {
     /// Checks that the graph has the same objects as the server. A virtual node may exist only if all its dependents
     /// are being deleted.
     pub(super) fn check_graph(&self, number: u32, contents: Contents) -> Result<(), Violation> {
-        let graph = self.state(number)?.graph();
-        let complain = |what: String| Err(Violation::new(Check::Graph, what));
+        let graph = self.states[number as usize].0.graph();
         let mut observed = BTreeSet::new();
         for node in graph.nodes() {
             let at = self.server.uids.iter().position(|uid| Uid::new(uid) == node.uid());
             if node.is_virtual() {
                 let bit = self.bit(&node.uid());
-                let is_held =
-                    |content: &super::server::Content| content.names & bit == 0 || content.meta.being_deleted;
+                let is_held = |content: &Content| content.names & bit == 0 || content.meta.being_deleted;
                 if !self.server.present(contents).all(|(_, content)| is_held(content)) {
-                    return Err(Violation::new(Check::VirtualLeft, node.coordinate().to_string()));
+                    return Check::VirtualLeft.fail(node.coordinate().to_string());
                 }
                 continue;
             }
-            let number = at.and_then(|at| contents.get(at)).copied().unwrap_or(GONE);
-            let Some(content) = at.and_then(|at| self.server.content(at, number)) else {
-                return complain(format!("{} is not on the server", node.coordinate()));
+            let Some(content) = at.and_then(|at| self.server.at(contents, at)) else {
+                return Check::Graph.fail(format!("{} is not on the server", node.coordinate()));
             };
             let owners: Vec<(String, bool)> =
                 node.owner_references().map(|r| (r.uid.clone(), r.blocks())).collect();
@@ -377,29 +355,22 @@ impl CollectorTable {
                 || !same_flags
                 || node.version().to_string() != content.meta.resource_version
             {
-                return complain(format!("{} is otherwise on the server", node.coordinate()));
+                return Check::Graph.fail(format!("{} is otherwise on the server", node.coordinate()));
             }
             observed.extend(at);
         }
         match self.server.present(contents).find(|(object, _)| !observed.contains(object)) {
-            Some((object, _)) => complain(format!("{object} is not in the graph")),
+            Some((object, _)) => Check::Graph.fail(format!("{object} is not in the graph")),
             None => Ok(()),
         }
     }
 }
 
 impl Doing {
-    fn requests(&self) -> usize {
+    fn request(&self, which: usize) -> &Request {
         match self {
-            Doing::Delete(..) | Doing::Orphan(..) => 1,
-            Doing::Release(_, releases) => releases.len(),
-        }
-    }
-
-    fn request(&self, which: usize) -> Option<&Request> {
-        match self {
-            Doing::Delete(_, request) | Doing::Orphan(_, request) => Some(request),
-            Doing::Release(_, releases) => releases.get(which).map(|(_, request)| request),
+            Doing::Delete(_, request) | Doing::Orphan(_, request) => request,
+            Doing::Release(_, releases) => &releases[which].1,
         }
     }
 }
@@ -451,7 +422,9 @@ fn release(
     mut attempt: OrphanAttempt,
     mut releases: Vec<(ReleaseAttempt, Request)>,
     which: usize,
-    (state, now, reply): (&mut State, Duration, Reply),
+    state: &mut State,
+    now: Duration,
+    reply: Reply,
 ) -> Ended {
     let (mut release, _) = releases.remove(which);
     match release.step(state, now, Some(reply)) {

@@ -69,11 +69,8 @@ mod server;
 use std::fmt;
 use std::thread;
 
-use gc_core::Options;
-
-use super::kinds::KINDS;
-use super::truth::{Check, Violation};
-pub use bounds::{BOUNDS, LARGE_BOUNDS, MORE_BOUNDS};
+use super::truth::Violation;
+pub use bounds::{BOUNDS, LARGE_BOUNDS, MORE_BOUNDS, bound, reading};
 use search::Search;
 
 /// How virtual time advances between steps.
@@ -147,16 +144,9 @@ impl std::error::Error for Found {}
 ///
 /// The first check that failed, with the shortest sequence of steps to it.
 pub fn explore(bound: &Bound) -> Result<Counts, Box<Found>> {
-    let kind = KINDS.iter().find(|kind| kind.custom == bound.custom && kind.namespaced);
-    let kind = kind.ok_or_else(|| Found {
-        world: String::new(),
-        violation: Violation::new(Check::Panic, "no such kind"),
-        way: Vec::new(),
-    })?;
-    let options = Options { decides_from_graph: !bound.reads, ..Options::default() };
     let mut counts = Counts::default();
     for world in graphs::worlds(bound.objects.min(graphs::OBJECTS_MAX), bound.references_max, bound.holds) {
-        let found = Search::run(&world, bound, kind, options.clone())?;
+        let found = Search::run(&world, bound)?;
         counts.worlds += found.worlds;
         counts.states += found.states;
         counts.steps += found.steps;

@@ -4,10 +4,9 @@ use hashbrown::HashMap;
 
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Options, PatchedField, Request};
 
-use super::super::kinds::Kind;
 use super::super::truth::{Check, Violation};
 use super::graphs::{OBJECTS_MAX, World};
-use super::machine::{Change, CollectorTable, Due, Next, Worked};
+use super::machine::{Change, CollectorTable, Due, Worked};
 use super::server::{Act, Content, Contents, GONE, HOLD, Server};
 use super::{Bound, Counts, Found};
 
@@ -17,7 +16,7 @@ const POLICIES: [&str; 3] = ["Background", "Foreground", "Orphan"];
 const EVENTS_MAX: usize = 10;
 
 /// A state of the world.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Node {
     /// The objects on the server.
     contents: Contents,
@@ -104,15 +103,11 @@ pub(super) struct Search<'w> {
 
 impl<'w> Search<'w> {
     /// Visits every reachable state of `world`, breadth first.
-    pub(super) fn run(
-        world: &'w World,
-        bound: &'w Bound,
-        kind: &'static Kind,
-        options: Options,
-    ) -> Result<Counts, Box<Found>> {
+    pub(super) fn run(world: &'w World, bound: &'w Bound) -> Result<Counts, Box<Found>> {
         let found =
             |violation: Violation| Box::new(Found { world: world.show(), violation, way: Vec::new() });
-        let (server, contents) = Server::new(world, kind).map_err(found)?;
+        let (server, contents) = Server::new(world, bound.custom).map_err(found)?;
+        let options = Options { decides_from_graph: !bound.reads, ..Options::default() };
         let mut search = Search {
             world,
             bound,
@@ -177,7 +172,7 @@ impl<'w> Search<'w> {
                 moves.push(Move::User(Act::RemoveFinalizer(object)));
             }
         }
-        let waits = |object: &usize| node.events.get(*object).is_some_and(|events| events.len > 0);
+        let waits = |object: &usize| node.events[*object].len > 0;
         moves.extend((0..self.world.objects).filter(waits).map(Move::Deliver));
         if self.bound.relists {
             moves.extend((0..self.world.objects).filter(waits).map(Move::Relist));
@@ -210,13 +205,11 @@ impl<'w> Search<'w> {
                 self.write(&mut next, contents)?;
             }
             Move::Deliver(object) => {
-                let Some(events) = next.events.get_mut(object) else { return Ok(next) };
-                let change = events.pop(object);
+                let change = next.events[object].pop(object);
                 self.change(&mut next, change)?;
             }
             Move::Relist(object) => {
-                let Some(events) = next.events.get_mut(object) else { return Ok(next) };
-                let change = events.list(object);
+                let change = next.events[object].list(object);
                 self.change(&mut next, change)?;
             }
             Move::Find(owner) => {
@@ -224,27 +217,26 @@ impl<'w> Search<'w> {
                 self.change(&mut next, Change::Found(owner))?;
             }
             Move::Start { item, is_orphan } => {
-                if is_orphan {
-                    next.orphan &= !bit(item);
-                } else {
-                    next.delete &= !bit(item);
-                }
+                let queue = if is_orphan { &mut next.orphan } else { &mut next.delete };
+                *queue &= !bit(item);
                 let worker = next.workers.iter().position(Option::is_none).unwrap_or_default();
                 let worked = self.machine.start(node.state, item, is_orphan, node.contents)?;
                 let item = u8::try_from(item).unwrap_or(u8::MAX);
-                let waited = self.waiting(node.contents) | self.machine.found_waiting(node.state)?;
+                let waited = self.objects_with(node.contents, Content::is_waiting)
+                    | self.machine.found_waiting(node.state);
                 let job = Job { item, is_orphan, attempt: 0, waited };
                 self.worked(&mut next, worker, job, &worked)?;
             }
             Move::Send { worker, which } => {
-                let Some(job) = node.workers.get(worker).copied().flatten() else { return Ok(next) };
+                let Some(job) = node.workers[worker] else { return Ok(next) };
                 let worked = self.machine.work(node.state, job.attempt, which, node.contents)?;
                 if worked.contents != node.contents {
                     self.judge(node, &job, which, worked.contents)?;
-                    self.note_orphaned(&mut next, worked.contents);
+                    let orphaning = |contents| self.objects_with(contents, Content::is_orphaning);
+                    next.orphaned |= orphaning(node.contents) & !orphaning(worked.contents);
                 }
                 self.write(&mut next, worked.contents)?;
-                let waited = next.workers.get(worker).copied().flatten().map_or(job.waited, |job| job.waited);
+                let waited = next.workers[worker].map_or(job.waited, |job| job.waited);
                 self.worked(&mut next, worker, Job { waited, ..job }, &worked)?;
             }
         }
@@ -262,13 +254,8 @@ impl<'w> Search<'w> {
     fn worked(&self, next: &mut Node, worker: usize, job: Job, worked: &Worked) -> Result<(), Violation> {
         next.state = worked.state;
         next.add(worked.due);
-        let job = match worked.next {
-            Next::Attempt(attempt) => Some(Job { attempt, ..job }),
-            Next::Done => None,
-        };
-        if let Some(place) = next.workers.get_mut(worker) {
-            *place = job;
-        }
+        let job = worked.next.map(|attempt| Job { attempt, ..job });
+        next.workers[worker] = job;
         job.map_or(Ok(()), |job| self.judge_finalizer(next, &job))
     }
 
@@ -277,36 +264,24 @@ impl<'w> Search<'w> {
     fn write(&self, next: &mut Node, contents: Contents) -> Result<(), Violation> {
         let before = std::mem::replace(&mut next.contents, contents);
         for (object, events) in next.events.iter_mut().enumerate() {
-            let (Some(&was), Some(&is)) = (before.get(object), contents.get(object)) else { continue };
+            let (was, is) = (before[object], contents[object]);
             if was != is && !events.push(was, is) {
-                return Err(Violation::new(Check::NoRest, format!("{object} is written to again and again")));
+                return Check::NoRest.fail(format!("{object} is written to again and again"));
             }
         }
-        let waiting = self.waiting(contents);
+        let waiting = self.objects_with(contents, Content::is_waiting);
         next.workers.iter_mut().flatten().for_each(|job| job.waited |= waiting);
         // If a user has switched an owner from the Orphan policy to Foreground, its dependents may be deleted again.
         next.orphaned &= !waiting;
         next.was_waiting |= waiting;
-        let present = self.machine.server.present(contents);
-        next.was_orphaning |= present
-            .filter(|(_, content)| content.is_orphaning())
-            .fold(0, |bits, (object, _)| bits | bit(object));
+        next.was_orphaning |= self.objects_with(contents, Content::is_orphaning);
         Ok(())
     }
 
-    fn waiting(&self, contents: Contents) -> u8 {
+    /// The bit set of the existing objects for which `holds` is true.
+    fn objects_with(&self, contents: Contents, holds: impl Fn(&Content) -> bool) -> u8 {
         let present = self.machine.server.present(contents);
-        present.filter(|(_, content)| content.is_waiting()).fold(0, |bits, (object, _)| bits | bit(object))
-    }
-
-    /// Records the owners whose `orphan` finalizer the collector has just removed.
-    fn note_orphaned(&self, next: &mut Node, after: Contents) {
-        for (object, content) in self.machine.server.present(next.contents) {
-            let stays = after.get(object).and_then(|&number| self.machine.server.content(object, number));
-            if content.is_orphaning() && !stays.is_some_and(Content::is_orphaning) {
-                next.orphaned |= bit(object);
-            }
-        }
+        present.filter(|(_, content)| holds(content)).fold(0, |bits, (object, _)| bits | bit(object))
     }
 }
 
@@ -319,19 +294,7 @@ fn first(contents: Contents) -> Node {
         }
         events
     });
-    Node {
-        contents,
-        state: 0,
-        events,
-        delete: 0,
-        orphan: 0,
-        found: 0,
-        deletions: 0,
-        was_waiting: 0,
-        was_orphaning: 0,
-        orphaned: 0,
-        workers: [None; WORKERS],
-    }
+    Node { contents, events, ..Node::default() }
 }
 
 impl Node {
@@ -356,16 +319,13 @@ impl Events {
     /// Simulates a relist: drops the pending events, and returns only the object's latest state.
     fn list(&mut self, object: usize) -> Change {
         let Events { contents, len, ends } = std::mem::take(self);
-        let last = usize::from(len).checked_sub(1).and_then(|last| contents.get(last)).copied();
-        Change::Listed(object, last.filter(|_| !ends).unwrap_or(GONE))
+        Change::Listed(object, if ends { GONE } else { contents[usize::from(len) - 1] })
     }
 
     fn pop(&mut self, object: usize) -> Change {
         let [first, ..] = self.contents;
         self.contents.copy_within(1.., 0);
-        if let Some(last) = self.contents.last_mut() {
-            *last = 0;
-        }
+        self.contents[EVENTS_MAX - 1] = 0;
         self.len -= 1;
         if self.len == 0 && std::mem::take(&mut self.ends) {
             Change::Gone(object, first)
@@ -386,37 +346,27 @@ fn bits(set: u8) -> impl Iterator<Item = usize> {
 /// Safety: checks the collector's writes, based on the history of the server.
 impl Search<'_> {
     fn judge(&self, node: &Node, job: &Job, which: usize, after: Contents) -> Result<(), Violation> {
-        let Some(request) = self.machine.request(job.attempt, which) else { return Ok(()) };
+        let request = self.machine.request(job.attempt, which);
         let object = self.machine.server.object_of(request).unwrap_or_default();
-        let content = |contents: Contents, at: usize| {
-            contents.get(at).and_then(|&number| self.machine.server.content(at, number))
+        let changed = (0..OBJECTS_MAX).filter(|&at| node.contents[at] != after[at]).collect::<Vec<_>>();
+        let Some(before) = self.machine.server.at(node.contents, object).filter(|_| changed == [object])
+        else {
+            return Check::OtherWrite.fail(format!("{request:?} changed {changed:?}"));
         };
-        let changed =
-            (0..OBJECTS_MAX).filter(|&at| node.contents.get(at) != after.get(at)).collect::<Vec<_>>();
-        let Some(before) = content(node.contents, object).filter(|_| changed == [object]) else {
-            return Err(Violation::new(Check::OtherWrite, format!("{request:?} changed {changed:?}")));
-        };
-        let after = content(after, object);
+        let after = self.machine.server.at(after, object);
         check_finalizers(object, before, after, matches!(request, Request::Delete { .. }))?;
         match request {
-            Request::Read(_) => Err(Violation::new(Check::OtherWrite, "a read wrote")),
+            Request::Read(_) => Check::OtherWrite.fail("a read wrote"),
             Request::Delete { .. } => self.judge_deletion(node, job, object, before),
             Request::Patch { change: PatchedField::Finalizers, .. } => {
                 let same =
                     after.is_none_or(|after| after.meta.owner_references == before.meta.owner_references);
-                if same {
-                    Ok(())
-                } else {
-                    Err(Violation::new(Check::ReferenceRemoved, format!("of {object}")))
-                }
+                if same { Ok(()) } else { Check::ReferenceRemoved.fail(format!("of {object}")) }
             }
             Request::Patch { change: PatchedField::OwnerReferences, .. } => {
                 let (names, blocks) = after.map_or((0, 0), |after| (after.names, after.blocks));
                 if before.blocks & !blocks & names != 0 && before.names & node.was_waiting == 0 {
-                    return Err(Violation::new(
-                        Check::OtherWrite,
-                        format!("{object} does not block any more"),
-                    ));
+                    return Check::OtherWrite.fail(format!("{object} does not block any more"));
                 }
                 self.judge_removal(node, job, object, before.names & !names)
             }
@@ -435,10 +385,10 @@ impl Search<'_> {
     ) -> Result<(), Violation> {
         let live = |owner: usize| self.is_there(node, owner) && job.waited & bit(owner) == 0;
         if before.names == 0 || bits(before.names).any(live) {
-            return Err(Violation::new(Check::LiveOwner, format!("{object} was deleted")));
+            return Check::LiveOwner.fail(format!("{object} was deleted"));
         }
         if before.names & node.orphaned != 0 {
-            return Err(Violation::new(Check::OrphanDeleted, format!("{object} was deleted")));
+            return Check::OrphanDeleted.fail(format!("{object} was deleted"));
         }
         Ok(())
     }
@@ -449,10 +399,7 @@ impl Search<'_> {
         let live =
             |owner: usize| self.is_there(node, owner) && (job.waited | node.was_orphaning) & bit(owner) == 0;
         match bits(gone).find(|&owner| live(owner)) {
-            Some(owner) => Err(Violation::new(
-                Check::ReferenceRemoved,
-                format!("{object} lost its reference to {owner}"),
-            )),
+            Some(owner) => Check::ReferenceRemoved.fail(format!("{object} lost its reference to {owner}")),
             None => Ok(()),
         }
     }
@@ -467,13 +414,13 @@ impl Search<'_> {
         let Some(finalizer) = self.machine.finalizer_to_remove(job.attempt) else { return Ok(()) };
         let owner = 1_u8.checked_shl(job.item.into()).unwrap_or_default();
         for (object, content) in self.machine.server.present(node.contents) {
-            let is_shown = node.events.get(object).is_some_and(|events| events.len == 0);
+            let is_shown = node.events[object].len == 0;
             let what = || format!("{} loses {finalizer} in spite of {object}", job.item);
             if is_shown && finalizer == FOREGROUND_FINALIZER && content.blocks & owner != 0 {
-                return Err(Violation::new(Check::ForegroundTooEarly, what()));
+                return Check::ForegroundTooEarly.fail(what());
             }
             if is_shown && finalizer == ORPHAN_FINALIZER && content.names & owner != 0 {
-                return Err(Violation::new(Check::OrphanedTooEarly, what()));
+                return Check::OrphanedTooEarly.fail(what());
             }
         }
         Ok(())
@@ -490,7 +437,7 @@ fn check_finalizers(
 ) -> Result<(), Violation> {
     let held = after.is_some_and(|after| after.has(HOLD));
     if before.has(HOLD) != held || !is_delete && after.is_none() && !before.meta.being_deleted {
-        return Err(Violation::new(Check::Finalizers, format!("of {object}")));
+        return Check::Finalizers.fail(format!("of {object}"));
     }
     Ok(())
 }
@@ -504,22 +451,13 @@ impl Search<'_> {
                 self.check_deleting(node, object, content)?;
                 continue;
             }
-            let is_solid = |owner: usize| {
-                let number = node.contents.get(owner).copied().unwrap_or(GONE);
-                self.machine
-                    .server
-                    .content(owner, number)
-                    .is_some_and(|o| !o.is_waiting() && !o.is_orphaning())
-            };
-            let solid = bits(content.names).filter(|&owner| is_solid(owner)).count();
+            let solid =
+                content.names & self.objects_with(node.contents, |o| !o.is_waiting() && !o.is_orphaning());
             if content.names != 0 && solid == 0 {
-                return Err(Violation::new(Check::NotCollected, format!("{object} is left")));
+                return Check::NotCollected.fail(format!("{object} is left"));
             }
-            if solid < content.names.count_ones() as usize {
-                return Err(Violation::new(
-                    Check::ReferenceLeft,
-                    format!("{object} has one that it should not"),
-                ));
+            if solid != content.names {
+                return Check::ReferenceLeft.fail(format!("{object} has one that it should not"));
             }
         }
         Ok(())
@@ -527,15 +465,14 @@ impl Search<'_> {
 
     fn check_deleting(&self, node: &Node, object: usize, content: &Content) -> Result<(), Violation> {
         if content.is_orphaning() {
-            return Err(Violation::new(Check::FinalizerLeft, format!("{object} still has orphan")));
+            return Check::FinalizerLeft.fail(format!("{object} still has orphan"));
         }
         if !content.is_waiting() {
             let what = format!("{object} is being deleted and held by nobody");
-            return if content.has(HOLD) { Ok(()) } else { Err(Violation::new(Check::FinalizerLeft, what)) };
+            return if content.has(HOLD) { Ok(()) } else { Check::FinalizerLeft.fail(what) };
         }
-        let held = self.held(node, object);
         let what = format!("{object} waits, and nobody but those that wait for each other holds it");
-        if held { Ok(()) } else { Err(Violation::new(Check::FinalizerLeft, what)) }
+        if self.held(node, object) { Ok(()) } else { Check::FinalizerLeft.fail(what) }
     }
 
     /// Whether `object` is blocked, directly or through other dependents, by a dependent that has a finalizer of
@@ -543,17 +480,14 @@ impl Search<'_> {
     fn held(&self, node: &Node, object: usize) -> bool {
         let mut below = 0;
         loop {
-            let before = below;
-            for (dependent, content) in self.machine.server.present(node.contents) {
-                let blocks = content.blocks & (below | bit(object)) != 0;
-                below |= if blocks && content.meta.being_deleted { bit(dependent) } else { 0 };
+            let blocks =
+                |content: &Content| content.meta.being_deleted && content.blocks & (below | bit(object)) != 0;
+            let found = self.objects_with(node.contents, blocks);
+            if found == below {
+                return below & self.objects_with(node.contents, |content| content.has(HOLD)) != 0;
             }
-            if below == before {
-                break;
-            }
+            below = found;
         }
-        let mut present = self.machine.server.present(node.contents);
-        present.any(|(dependent, content)| content.has(HOLD) && below & bit(dependent) != 0)
     }
 
     /// Checks that the collector can finish its work from every state without an action of a user.
@@ -561,25 +495,16 @@ impl Search<'_> {
         let mut rests = vec![false; self.nodes.len()];
         let mut back: Vec<Vec<u32>> = vec![Vec::new(); self.nodes.len()];
         for &(to, from) in &self.steps_back {
-            if let Some(back) = back.get_mut(to as usize) {
-                back.push(from);
-            }
+            back[to as usize].push(from);
         }
         let mut waiting = self.at_rest.clone();
         while let Some(at) = waiting.pop() {
-            let Some(rests) = rests.get_mut(at as usize) else { continue };
-            if !std::mem::replace(rests, true) {
-                waiting.extend(back.get(at as usize).into_iter().flatten());
+            if !std::mem::replace(&mut rests[at as usize], true) {
+                waiting.extend(&back[at as usize]);
             }
         }
-        match (0..).zip(&rests).find(|(_, rests)| !**rests) {
-            Some((at, _)) => Err(self.found(
-                at,
-                None,
-                Violation::new(Check::NoRest, "the collector never finishes its work"),
-            )),
-            None => Ok(()),
-        }
+        let Some((at, _)) = (0..).zip(&rests).find(|(_, rests)| !**rests) else { return Ok(()) };
+        Err(self.found(at, None, Violation::new(Check::NoRest, "the collector never finishes its work")))
     }
 }
 
@@ -598,12 +523,12 @@ impl Search<'_> {
     }
 
     fn show(&self, from: u32, how: Move) -> String {
-        let Some(node) = self.nodes.get(from as usize) else { return String::new() };
+        let node = &self.nodes[from as usize];
         match how {
             Move::User(Act::Delete(object, policy)) => format!("a user deletes {object} ({policy})"),
             Move::User(Act::RemoveFinalizer(object)) => format!("a user removes the finalizer of {object}"),
             Move::Deliver(object) => {
-                let Some(mut events) = node.events.get(object).copied() else { return String::new() };
+                let mut events = node.events[object];
                 let (text, number) = match events.pop(object) {
                     Change::Seen(_, number) => ("is", number),
                     Change::Gone(_, number) => ("is gone, having been", number),
@@ -613,8 +538,7 @@ impl Search<'_> {
                 format!("graph <- {object} {text} {shown}")
             }
             Move::Relist(object) => {
-                let number = node.contents.get(object).copied().unwrap_or(GONE);
-                let shown = self.machine.server.content(object, number).map(show);
+                let shown = self.machine.server.at(node.contents, object).map(show);
                 let shown = shown.unwrap_or_else(|| "without it".into());
                 format!("graph <- after a lost watch, a list with {object} {shown}")
             }
@@ -623,11 +547,9 @@ impl Search<'_> {
                 format!("a worker takes {item} to {}", if is_orphan { "orphan" } else { "delete" })
             }
             Move::Send { worker, which } => {
-                let job = node.workers.get(worker).copied().flatten();
-                let item = job.map(|job| job.item).unwrap_or_default();
-                let text =
-                    job.and_then(|job| self.machine.text(node.state, job.attempt, which, node.contents));
-                format!("the worker at {item}: {}", text.unwrap_or_default())
+                let Some(job) = node.workers[worker] else { return String::new() };
+                let text = self.machine.text(node.state, job.attempt, which, node.contents);
+                format!("the worker at {}: {text}", job.item)
             }
         }
     }
@@ -639,9 +561,6 @@ fn show(content: &Content) -> String {
         .map(|owner| format!("{owner}{}", if content.blocks & bit(owner) != 0 { "!" } else { "" }))
         .collect();
     let finalizers = content.meta.finalizers.join(" ");
-    format!(
-        "v{}{deleting} owners=[{}] finalizers=[{finalizers}]",
-        content.meta.resource_version,
-        owners.join(" ")
-    )
+    let (version, owners) = (&content.meta.resource_version, owners.join(" "));
+    format!("v{version}{deleting} owners=[{owners}] finalizers=[{finalizers}]")
 }

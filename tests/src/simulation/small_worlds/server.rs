@@ -14,9 +14,9 @@ use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Reply, Request};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::super::kinds::{DEFINITIONS_PATH, Kind};
+use super::super::kinds::{DEFINITIONS_PATH, KINDS, Kind};
 use super::super::link::{reply, to_wire};
-use super::super::truth::{Check, Violation};
+use super::super::truth::{COLLECTOR, Check, Violation};
 use super::super::worker::precondition;
 use super::graphs::{OBJECTS_MAX, World};
 use crate::sim::{self, ApiServer, Snapshot, object_meta};
@@ -79,7 +79,9 @@ pub(super) struct Server {
 
 impl Server {
     /// Creates a server with the objects of a world, and returns it with their initial contents.
-    pub(super) fn new(world: &World, kind: &'static Kind) -> Result<(Server, Contents), Violation> {
+    pub(super) fn new(world: &World, is_custom: bool) -> Result<(Server, Contents), Violation> {
+        // Widgets or ConfigMaps.
+        let kind = if is_custom { &KINDS[4] } else { &KINDS[0] };
         let mut server = Server {
             kind,
             uids: Vec::new(),
@@ -121,11 +123,7 @@ impl Server {
 
     fn must(&mut self, request: &sim::Request) -> Result<(), Violation> {
         let code = self.api.handle(Timestamp::UNIX_EPOCH, request).code;
-        if code < 300 {
-            Ok(())
-        } else {
-            Err(Violation::new(Check::OtherWrite, format!("{code} for {request:?}")))
-        }
+        if code < 300 { Ok(()) } else { Check::OtherWrite.fail(format!("{code} for {request:?}")) }
     }
 
     fn object(&self, number: usize) -> Option<Arc<Value>> {
@@ -140,7 +138,7 @@ impl Server {
             let Some(value) = self.object(object) else { continue };
             let mut meta = object_meta(&value);
             meta.resource_version.clear();
-            let known = before.get(object).and_then(|&number| self.content(object, number));
+            let known = self.at(before, object);
             let is_changed =
                 by_user == Some(object) && known.is_some_and(|known| !is_same(&known.meta, &meta));
             let user_changes = known.map_or(0, |known| known.user_changes) + u8::from(is_changed);
@@ -153,7 +151,7 @@ impl Server {
     }
 
     fn number_of(&mut self, object: usize, mut meta: ObjectMeta, user_changes: u8) -> u8 {
-        let Some(known) = self.contents.get_mut(object) else { return GONE };
+        let known = &mut self.contents[object];
         let same = |content: &Content| content.user_changes == user_changes && is_same(&content.meta, &meta);
         if let Some(at) = known.iter().position(same) {
             return u8::try_from(at).unwrap_or(GONE);
@@ -175,12 +173,14 @@ impl Server {
         self.contents.get(object)?.get(usize::from(number))
     }
 
+    /// The content of `object` in the state `contents`. `None` if the object does not exist.
+    pub(super) fn at(&self, contents: Contents, object: usize) -> Option<&Content> {
+        self.content(object, *contents.get(object)?)
+    }
+
     /// The objects that exist.
     pub(super) fn present(&self, contents: Contents) -> impl Iterator<Item = (usize, &Content)> {
-        contents
-            .into_iter()
-            .enumerate()
-            .filter_map(|(object, number)| Some((object, self.content(object, number)?)))
+        (0..OBJECTS_MAX).filter_map(move |object| Some((object, self.at(contents, object)?)))
     }
 
     /// Applies a user's action to the state `from`, and returns the resulting state. This is `from` again if the action
@@ -189,22 +189,20 @@ impl Server {
         if let Some(&to) = self.acts.get(&(from, act)) {
             return to;
         }
+        let (Act::Delete(object, _) | Act::RemoveFinalizer(object)) = act;
+        let path = self.kind.path(NAMESPACE, &name(object));
         let request = match act {
-            Act::Delete(object, policy) => {
-                let path = self.kind.path(NAMESPACE, &name(object));
-                sim::Request::delete(&format!("{path}?propagationPolicy={policy}"))
-            }
-            Act::RemoveFinalizer(object) => {
-                let content = from.get(object).and_then(|&number| self.content(object, number));
-                let rest: Vec<String> = content
-                    .map(|content| content.meta.finalizers.iter().filter(|f| *f != HOLD).cloned().collect())
-                    .unwrap_or_default();
-                let path = self.kind.path(NAMESPACE, &name(object));
+            Act::Delete(_, policy) => sim::Request::delete(&format!("{path}?propagationPolicy={policy}")),
+            Act::RemoveFinalizer(_) => {
+                let finalizers =
+                    self.at(from, object).into_iter().flat_map(|content| &content.meta.finalizers);
+                let rest: Vec<&String> = finalizers.filter(|f| *f != HOLD).collect();
                 sim::Request::merge_patch(&path, &json!({"metadata": {"finalizers": rest}}))
             }
         };
-        let (Act::Delete(object, _) | Act::RemoveFinalizer(object)) = act;
-        let to = self.handle(from, &request, Some(object)).1;
+        self.api.restore(&self.snapshots[&from]);
+        self.api.handle(Timestamp::UNIX_EPOCH, &request);
+        let to = self.look(from, Some(object));
         self.acts.insert((from, act), to);
         to
     }
@@ -212,7 +210,7 @@ impl Server {
     /// Handles a request of the collector in the state `from`, and returns the reply and the resulting state.
     /// Translates between the synthetic resourceVersions that the collector sees and those of the simulated server.
     pub(super) fn answer(&mut self, from: Contents, request: &Request) -> (Reply, Contents) {
-        self.set_back(from);
+        self.api.restore(&self.snapshots[&from]);
         let object = self.object_of(request);
         let real = object.and_then(|object| self.object(object)).map(|o| object_meta(&o).resource_version);
         let known = object.map(|object| self.version(object, from)).unwrap_or_default();
@@ -220,9 +218,9 @@ impl Server {
             Some(real) if text == known => real.clone(),
             _ => STALE.into(),
         });
-        let (wire, target) = to_wire(&request, None);
-        let (response, to) = self.handle(from, &wire, None);
-        let mut reply = reply(&request, target, &response);
+        let response = self.api.handle(Timestamp::UNIX_EPOCH, &to_wire(&request, COLLECTOR, None));
+        let to = self.look(from, None);
+        let mut reply = reply(&request, &response);
         if let (Reply::Object(live), Some(object)) = (&mut reply, object) {
             live.resource_version = self.version(object, to);
         }
@@ -231,32 +229,12 @@ impl Server {
 
     /// The resourceVersion of `object` in the state `contents`, or an empty string if the object does not exist.
     fn version(&self, object: usize, contents: Contents) -> String {
-        let content = contents.get(object).and_then(|&number| self.content(object, number));
-        content.map(|content| content.meta.resource_version.clone()).unwrap_or_default()
+        self.at(contents, object).map(|content| content.meta.resource_version.clone()).unwrap_or_default()
     }
 
     /// The index of the object that a request targets.
     pub(super) fn object_of(&self, request: &Request) -> Option<usize> {
-        let (Request::Read(target) | Request::Delete { target, .. } | Request::Patch { target, .. }) =
-            request;
-        (0..OBJECTS_MAX).find(|&object| name(object) == target.name)
-    }
-
-    fn set_back(&mut self, to: Contents) {
-        if let Some(snapshot) = self.snapshots.get(&to) {
-            self.api.restore(snapshot);
-        }
-    }
-
-    fn handle(
-        &mut self,
-        from: Contents,
-        request: &sim::Request,
-        by_user: Option<usize>,
-    ) -> (sim::Response, Contents) {
-        self.set_back(from);
-        let response = self.api.handle(Timestamp::UNIX_EPOCH, request);
-        (response, self.look(from, by_user))
+        (0..OBJECTS_MAX).find(|&object| name(object) == request.target().name)
     }
 }
 

@@ -47,6 +47,11 @@ impl Random {
         of.get(self.below(of.len()))
     }
 
+    /// Like [`Random::pick`], for an array, which must not be empty.
+    pub(crate) fn choose<T: Copy, const N: usize>(&mut self, of: &[T; N]) -> T {
+        of[self.below(N)]
+    }
+
     pub(crate) fn millis(&mut self, from: u32, to: u32) -> Duration {
         Duration::from_millis(u64::from(self.within(from, to)))
     }
