@@ -392,7 +392,7 @@ impl State {
             self.watches.begin_epoch();
         }
         // The proofs for other groups stay, because a proof cannot be renewed if the owner's kind is no longer served.
-        self.graph.forget_absent(group, effects);
+        self.graph.forget_proofs_and_versions(group, effects);
     }
 }
 

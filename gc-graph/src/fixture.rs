@@ -26,7 +26,7 @@
 //! relist cm                 a new list begins
 //! listed cm                 the list is complete
 //! unserve cm                the resource is no longer served
-//! forget                    all proofs of absence are discarded
+//! forget                    all proofs of absence and resourceVersions are discarded
 //! ```
 //!
 //! Empty lines and lines that begin with `#` are skipped.
@@ -112,8 +112,8 @@ pub enum Change {
     EndList(SourceId),
     /// See [`Graph::unserve`].
     Unserve(SourceId),
-    /// See [`Graph::forget_absent`].
-    ForgetAbsent,
+    /// See [`Graph::forget_proofs_and_versions`].
+    ForgetProofsAndVersions,
 }
 
 /// An object parsed from the text format. Unlike `Observation`, it owns its data.
@@ -195,7 +195,7 @@ impl Fixture {
             | Change::BeginList(_)
             | Change::EndList(_)
             | Change::Unserve(_)
-            | Change::ForgetAbsent => Err(FixtureError {
+            | Change::ForgetProofsAndVersions => Err(FixtureError {
                 line: step.line,
                 problem: "a change where an object was expected".to_owned(),
             }),
@@ -222,7 +222,7 @@ impl Fixture {
             "relist" => Change::BeginList(self.source_of(rest)?),
             "listed" => Change::EndList(self.source_of(rest)?),
             "unserve" => Change::Unserve(self.source_of(rest)?),
-            _ => Change::ForgetAbsent,
+            _ => Change::ForgetProofsAndVersions,
         })
     }
 
@@ -324,7 +324,7 @@ impl Change {
             Change::BeginList(source) => graph.begin_list(*source),
             Change::EndList(source) => graph.end_list(*source, effects),
             Change::Unserve(source) => graph.unserve(*source, effects),
-            Change::ForgetAbsent => graph.forget_absent(None, effects),
+            Change::ForgetProofsAndVersions => graph.forget_proofs_and_versions(None, effects),
         }
     }
 }

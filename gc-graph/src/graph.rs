@@ -182,7 +182,7 @@ impl Graph {
     /// read from the server: virtual nodes, objects whose owner references do not match the graph, and dependents of
     /// owners in foreground deletion. The restore may have undone a write before any watch reported it. The relist then
     /// returns the object unchanged, so no event would lead to a new decision.
-    pub fn forget_absent(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
+    pub fn forget_proofs_and_versions(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
         let indexes: Vec<u32> = self.store.indexes().collect();
         for &index in &indexes {
             let is_in_group = group.is_none_or(|it| group_of(&self.store.kind(index).api_version) == it);

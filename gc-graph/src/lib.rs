@@ -13,7 +13,7 @@
 //! - [`Graph::begin_list`] and [`Graph::end_list`]: objects that are missing from a new list are removed from the
 //!   graph, so the caller needs no cache of its own to compare the list with.
 //! - [`Graph::unserve`]: a resource is no longer served. This does not prove that its objects are deleted.
-//! - [`Graph::forget_absent`]: the server was restored from a backup.
+//! - [`Graph::forget_proofs_and_versions`]: the server was restored from a backup.
 //!
 //! The same changes always return the same effects in the same order. One change adds an object to a queue at most
 //! once. The terms and rules are those of the garbage collector in kube-controller-manager, with these additions:

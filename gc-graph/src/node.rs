@@ -94,8 +94,8 @@ impl<'g> Node<'g> {
         }
     }
 
-    /// The last observed resourceVersion; 0 for a virtual node, after [`Graph::forget_absent`], or if the server's
-    /// versions are not numbers.
+    /// The last observed resourceVersion; 0 for a virtual node, after [`Graph::forget_proofs_and_versions`], or if the
+    /// server's versions are not numbers.
     pub fn version(self) -> u64 {
         self.graph.store.version(self.index)
     }

@@ -94,7 +94,7 @@ impl Model {
             }
             Change::EndList(source) => self.end_list(*source, &mut effects),
             Change::Unserve(source) => self.unserve(*source, &mut effects),
-            Change::ForgetAbsent => {
+            Change::ForgetProofsAndVersions => {
                 for observed in self.nodes.values_mut().filter_map(|node| node.observed.as_mut()) {
                     observed.object.resource_version = "0".into();
                 }

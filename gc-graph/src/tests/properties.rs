@@ -67,7 +67,7 @@ fn change() -> impl Strategy<Value = Change> {
         1 => source().prop_map(Change::BeginList),
         1 => source().prop_map(Change::EndList),
         1 => source().prop_map(Change::Unserve),
-        1 => Just(Change::ForgetAbsent),
+        1 => Just(Change::ForgetProofsAndVersions),
     ]
 }
 

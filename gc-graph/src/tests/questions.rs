@@ -311,7 +311,7 @@ fn d15_proof_of_absence_has_its_time() {
         assert_eq!(fixture.graph.absent_since(&other), None, "{other}");
     }
 
-    fixture.graph.forget_absent(None, &mut Vec::new());
+    fixture.graph.forget_proofs_and_versions(None, &mut Vec::new());
     fixture.graph.check_invariants().unwrap();
     assert_eq!(since(&fixture.graph), [None; 6]);
 }
