@@ -488,6 +488,10 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 impl<T: Eq + Hash + Clone> State<T> {
     /// Chooses the getter to wake, if any, and marks it as woken. Returns the condition variable to notify.
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
+        // Under load, no getter sleeps. Skip the search for the earliest due time.
+        if self.sleeping_followers == 0 && self.timekeeper.is_none() {
+            return None;
+        }
         let (is_ready, next) = (!self.queue.is_empty(), self.queue.next_waiting());
         let needs_timekeeper = next.is_some() && self.timekeeper.is_none();
         // Wake a follower rather than the timekeeper. If the timekeeper took a ready item, a second thread would have

@@ -47,15 +47,21 @@ impl Timers {
 
     /// Removes the slot's deadline. Returns false if it had none.
     pub(crate) fn remove(&mut self, slot: u32) -> bool {
-        let Some(entry) = self.by_slot.get_mut(slot as usize) else { return false };
+        // Most slots have no deadline. They need no search in the tree.
+        let Some(entry) = self.by_slot.get_mut(slot as usize).filter(|entry| **entry != ABSENT) else {
+            return false;
+        };
         let (at, sequence) = std::mem::replace(entry, ABSENT);
         self.queue.remove(&(at, sequence, slot))
     }
 
     /// If the earliest deadline is at or before `now`, removes it and returns its slot and the deadline.
     pub(crate) fn pop_due(&mut self, now: Nanos) -> Option<(u32, Nanos)> {
-        let (at, _, slot) = *self.queue.first().filter(|(at, ..)| *at <= now)?;
-        self.remove(slot);
+        if now < self.first()? {
+            return None;
+        }
+        let (at, _, slot) = self.queue.pop_first()?;
+        self.by_slot[slot as usize] = ABSENT;
         Some((slot, at))
     }
 

@@ -59,9 +59,8 @@ pub struct WorkQueue<T> {
     free: Vec<u32>,
     ready: Flows,
     waiting: Timers,
-    /// Slots of the items that are being processed, in no particular order. `Entry::processing_at` is an index into
-    /// this vector.
-    processing: Vec<u32>,
+    /// The items that are being processed, in no particular order. `Entry::processing_at` is an index into this vector.
+    processing: Vec<Processing>,
     pending_again: usize,
     remembered: RequeueHistory<T>,
     /// The totals and the histograms. The other metrics are calculated when they are read.
@@ -90,8 +89,6 @@ struct Entry<T> {
     hash: Hash32,
     /// When the item was added or became due. The time spent waiting for a worker is measured from here.
     added_at: Nanos,
-    /// When the item was handed out.
-    started_at: Nanos,
     /// The index in `processing`, or [`NOT_PROCESSING`].
     processing_at: u32,
     flow: u32,
@@ -112,6 +109,13 @@ impl<T> Entry<T> {
     fn forget(&mut self) {
         (self.requeues, self.elapsed_delays) = (0, 0);
     }
+}
+
+/// An item that a worker holds. The start time is not in [`Entry`], because few items need it.
+#[derive(Debug)]
+struct Processing {
+    slot: u32,
+    started_at: Nanos,
 }
 
 /// What to do with an item before it is marked as done.
@@ -365,11 +369,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     pub fn metrics(&mut self, now: Duration) -> Snapshot {
         self.advance(now);
         self.remembered.expire(self.now);
-        let entry = |slot: u32| self.timing.then(|| &self.entries[slot as usize]);
-        let running = self.processing.iter().filter_map(|&slot| entry(slot));
-        let running_ns = running.map(|entry| u128::from(self.now - entry.started_at));
-        let waits_ns =
-            self.ready.fronts().filter_map(entry).map(|entry| u128::from(self.now - entry.added_at));
+        let age_ns = |since: Nanos| if self.timing { u128::from(self.now - since) } else { 0 };
+        let running_ns = self.processing.iter().map(|item| age_ns(item.started_at));
+        let waits_ns = self.ready.fronts().map(|slot| age_ns(self.entries[slot as usize].added_at));
         Snapshot {
             depth: self.ready.len(),
             pending_again: self.pending_again,
@@ -416,10 +418,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         entry.pending = false;
         entry.processing_at = index(self.processing.len());
         if self.timing {
-            entry.started_at = self.now;
             self.counters.queue_duration_seconds.add(self.now - entry.added_at, 1);
         }
-        self.processing.push(slot);
+        self.processing.push(Processing { slot, started_at: self.now });
         Some((slot, item))
     }
 
@@ -434,11 +435,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
         let entry = &mut self.entries[slot as usize];
         let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
-        let (pending, started_at, flow) = (entry.pending, entry.started_at, entry.flow);
+        let (pending, flow) = (entry.pending, entry.flow);
         self.ready.finish(flow);
-        self.processing.swap_remove(place as usize);
-        if let Some(&moved) = self.processing.get(place as usize) {
-            self.entries[moved as usize].processing_at = place;
+        let Processing { started_at, .. } = self.processing.swap_remove(place as usize);
+        if let Some(moved) = self.processing.get(place as usize) {
+            self.entries[moved.slot as usize].processing_at = place;
         }
         if self.timing {
             self.counters.work_duration_seconds.add(self.now - started_at, 1);
@@ -541,7 +542,6 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             item: Some(item),
             hash,
             added_at: 0,
-            started_at: 0,
             processing_at: NOT_PROCESSING,
             pending: false,
             holds_token: false,
