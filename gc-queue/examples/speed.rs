@@ -3,8 +3,6 @@
 //! `cargo run --release -p gc-queue --example speed -- alone` runs only the workload `alone`. With the prefix `bare-`,
 //! the queue records no timing metrics.
 
-#![expect(clippy::cast_precision_loss, reason = "figures for people")]
-
 use std::process::ExitCode;
 use std::time::Instant;
 

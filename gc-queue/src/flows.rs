@@ -60,10 +60,7 @@ impl Flows {
         if key == DEFAULT {
             return 0;
         }
-        let flow = match self.by_key.get(&key) {
-            Some(&flow) => flow,
-            None => self.add_flow(key),
-        };
+        let flow = self.by_key.get(&key).copied().unwrap_or_else(|| self.add_flow(key));
         self.flows[flow as usize].items += 1;
         flow
     }
@@ -189,20 +186,9 @@ impl Flows {
         self.flows[to as usize].processing += 1;
     }
 
-    /// Drops the ready items for which `keep` returns false. The order of the others stays the same.
-    pub(crate) fn retain(&mut self, keep: impl Fn(u32) -> bool) {
-        self.rebuild(|slot| keep(slot).then_some(slot));
-    }
-
-    /// Updates the slots of the ready items after the queue has compacted its entries. `new_slots[old]` is the new slot
-    /// of the item that was in slot `old`.
-    pub(crate) fn renumber(&mut self, new_slots: &[u32]) {
-        self.rebuild(|slot| Some(new_slots[slot as usize]));
-    }
-
     /// Replaces each ready slot with the result of `new_slot`, or drops it if the result is `None`. Keeps the order,
     /// and frees unused memory.
-    fn rebuild(&mut self, new_slot: impl Fn(u32) -> Option<u32>) {
+    pub(crate) fn rebuild(&mut self, new_slot: impl Fn(u32) -> Option<u32>) {
         let ready: Vec<_> = self.flows.iter_mut().map(|flow| std::mem::take(&mut flow.ready)).collect();
         (self.len, self.positions) = (0, Vec::new());
         for flow in std::mem::take(&mut self.turns) {
@@ -265,10 +251,8 @@ mod tests {
         let mut flows = Flows::new(RateLimiter::default());
         let (odd, even) = (flows.join(1), flows.join(2));
         (0..10).for_each(|slot| flows.push(if slot % 2 == 1 { odd } else { even }, slot));
-        flows.retain(|slot| slot > 4);
+        flows.rebuild(|slot| slot.checked_sub(5));
         assert_eq!(flows.len(), 5);
-        let new_slots: Vec<u32> = (0..10_u32).map(|slot| slot.saturating_sub(5)).collect();
-        flows.renumber(&new_slots);
         assert_eq!(pop_all(&mut flows), [1, 0, 3, 2, 4]);
     }
 
@@ -279,7 +263,7 @@ mod tests {
         (0..10).for_each(|slot| flows.push(0, slot));
         assert_eq!([pop(&mut flows), pop(&mut flows)], [Some(0), Some(1)]);
         [3, 9, 7].into_iter().for_each(|slot| flows.remove(0, slot));
-        flows.retain(|slot| slot != 2);
+        flows.rebuild(|slot| (slot != 2).then_some(slot));
         flows.remove(0, 4);
         assert_eq!((flows.len(), pop_all(&mut flows)), (3, vec![8, 6, 5]));
     }

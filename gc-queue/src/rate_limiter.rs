@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::time::{Nanos, to_duration, to_nanos};
+use crate::time::{Nanos, to_nanos};
 
 /// A rule that calculates a delay from the number of an item's requeues.
 ///
@@ -164,10 +164,7 @@ impl RateLimiter {
     /// `now` is the time since any fixed start, which must be the same in all calls.
     pub fn when(&mut self, now: Duration, requeues: u32) -> Duration {
         let delay = self.limit.when(to_nanos(now), requeues).min(self.max_delay);
-        match &mut self.jitter {
-            Some(jitter) => jitter.stretch(delay),
-            None => delay,
-        }
+        self.jitter.as_mut().map_or(delay, |jitter| jitter.stretch(delay))
     }
 
     /// Puts back the token that a call of [`when`](Self::when) took from each bucket. Call this if the delay that
@@ -181,14 +178,9 @@ impl Limit {
     fn when(&mut self, now: Nanos, requeues: u32) -> Duration {
         match self {
             Self::Exponential { base, max } => exponential(*base, *max, requeues),
-            Self::TokenBucket(bucket) => to_duration(bucket.take(now)),
-            Self::FastSlow { fast, slow, max_fast_attempts } => {
-                if requeues < *max_fast_attempts {
-                    *fast
-                } else {
-                    *slow
-                }
-            }
+            Self::TokenBucket(bucket) => Duration::from_nanos(bucket.take(now)),
+            Self::FastSlow { fast, max_fast_attempts, .. } if requeues < *max_fast_attempts => *fast,
+            Self::FastSlow { slow, .. } => *slow,
             Self::MaxOf(limits) => {
                 limits.iter_mut().map(|limit| limit.when(now, requeues)).max().unwrap_or(Duration::ZERO)
             }
@@ -213,7 +205,7 @@ fn exponential(base: Duration, max: Duration, requeues: u32) -> Duration {
     if requeues >= base_ns.leading_zeros() {
         return max;
     }
-    to_duration(base_ns << requeues).min(max)
+    Duration::from_nanos(base_ns << requeues).min(max)
 }
 
 impl TokenBucket {
@@ -240,7 +232,7 @@ impl Jitter {
     fn stretch(&mut self, delay: Duration) -> Duration {
         let part = u128::from(self.next_random() >> 32);
         let extra = (u128::from(to_nanos(delay)) * u128::from(self.max_percent) * part / 100) >> 32;
-        delay.saturating_add(to_duration(Nanos::try_from(extra).unwrap_or(Nanos::MAX)))
+        delay.saturating_add(Duration::from_nanos(Nanos::try_from(extra).unwrap_or(Nanos::MAX)))
     }
 
     /// Returns the next number of the splitmix64 generator. The generator is random enough for jitter, and gives the

@@ -1,8 +1,9 @@
 //! The requeue counts of items that have left the queue without a call of `forget`.
 
-use hashbrown::HashMap;
 use std::hash::Hash;
 use std::time::Duration;
+
+use hashbrown::HashMap;
 
 use crate::time::{Nanos, to_nanos};
 
@@ -64,13 +65,12 @@ impl<T: Eq + Hash> RequeueHistory<T> {
     pub(crate) fn expire(&mut self, now: Nanos) {
         let age = now.saturating_sub(self.young_since);
         let limit = to_nanos(REQUEUE_HISTORY_AGE);
-        if age < limit {
-            return;
-        }
-        if age >= 2 * limit {
+        if age >= limit {
             self.rotate(now);
         }
-        self.rotate(now);
+        if age >= 2 * limit {
+            self.old = HashMap::new();
+        }
     }
 
     fn rotate(&mut self, now: Nanos) {

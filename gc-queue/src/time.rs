@@ -15,10 +15,6 @@ pub(crate) fn to_nanos(duration: Duration) -> Nanos {
     duration.as_secs().saturating_mul(NANOS_PER_SECOND).saturating_add(Nanos::from(duration.subsec_nanos()))
 }
 
-pub(crate) fn to_duration(nanos: Nanos) -> Duration {
-    Duration::from_nanos(nanos)
-}
-
 /// Converts to seconds, the unit of Prometheus.
 #[expect(clippy::cast_precision_loss, reason = "a metric of more than 104 days may be off by a nanosecond")]
 pub(crate) fn to_seconds(nanos: u128) -> f64 {

@@ -9,7 +9,7 @@ use crate::flows::{self, Flows};
 use crate::metrics::Snapshot;
 use crate::rate_limiter::RateLimiter;
 use crate::remembered::RequeueHistory;
-use crate::time::{Nanos, to_duration, to_nanos, to_seconds};
+use crate::time::{Nanos, to_nanos, to_seconds};
 use crate::timers::Timers;
 
 /// The work queue as a pure state machine: no lock, no thread, no clock.
@@ -106,6 +106,10 @@ struct Entry<T> {
 }
 
 impl<T> Entry<T> {
+    fn is_processing(&self) -> bool {
+        self.processing_at != NOT_PROCESSING
+    }
+
     fn forget(&mut self) {
         (self.requeues, self.elapsed_delays) = (0, 0);
     }
@@ -245,7 +249,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     ///
     /// Returns false, and does nothing, if the item was not being processed.
     pub fn done(&mut self, now: Duration, item: &T) -> bool {
-        let Some(slot) = self.find(item).filter(|&slot| self.is_processing(slot)) else { return false };
+        let slot = self.find(item).filter(|&slot| self.entries[slot as usize].is_processing());
+        let Some(slot) = slot else { return false };
         self.done_slot(now, slot, LastStep::Nothing);
         true
     }
@@ -270,13 +275,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Drops the items for which `keep` returns false, except those that are being processed. Use it for items that
     /// have become obsolete.
     pub fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
-        let mut dropped = vec![false; self.entries.len()];
-        for (entry, is_dropped) in self.entries.iter().zip(&mut dropped) {
-            let is_idle = entry.processing_at == NOT_PROCESSING;
-            *is_dropped = is_idle && entry.item.as_ref().is_some_and(|item| !keep(item));
-        }
-        self.ready.retain(|slot| !dropped[slot as usize]);
-        for slot in (0..).zip(dropped).filter(|(_, is_dropped)| *is_dropped).map(|(slot, _)| slot) {
+        let is_dropped =
+            |entry: &Entry<T>| !entry.is_processing() && entry.item.as_ref().is_some_and(|item| !keep(item));
+        let dropped: Vec<bool> = self.entries.iter().map(is_dropped).collect();
+        self.ready.rebuild(|slot| (!dropped[slot as usize]).then_some(slot));
+        for slot in (0..index(dropped.len())).filter(|&slot| dropped[slot as usize]) {
             self.release_token(slot);
             self.waiting.remove(slot);
             self.entries[slot as usize].requeues = 0;
@@ -312,7 +315,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// The latest time that was passed to the queue.
     pub fn now(&self) -> Duration {
-        to_duration(self.now)
+        Duration::from_nanos(self.now)
     }
 
     /// Moves the queue's time forward to `now`, and makes due items ready. The other methods that take `now` do this
@@ -332,10 +335,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// time. Returns `None` if no item is ready or delayed. The caller needs only one timer, set to this time.
     pub fn next_ready(&mut self, now: Duration) -> Option<Duration> {
         self.advance(now);
-        if !self.ready.is_empty() {
-            return Some(self.now());
-        }
-        self.next_waiting()
+        if self.ready.is_empty() { self.next_waiting() } else { Some(self.now()) }
     }
 
     /// Stops the queue. New items are ignored, and delayed items are dropped. Ready items are still handed out, and so
@@ -347,7 +347,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         for slot in self.waiting.drain() {
             let entry = &mut self.entries[slot as usize];
             entry.holds_token = false;
-            if !entry.pending && entry.processing_at == NOT_PROCESSING {
+            if !entry.pending && !entry.is_processing() {
                 // The item will not be retried, so its requeue count is not needed.
                 entry.requeues = 0;
                 self.release(slot);
@@ -404,7 +404,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// The earliest due time of a delayed item.
     pub(crate) fn next_waiting(&self) -> Option<Duration> {
-        self.waiting.first().map(to_duration)
+        self.waiting.first().map(Duration::from_nanos)
     }
 
     pub(crate) fn get_slot(&mut self, now: Duration) -> Option<(u32, T)> {
@@ -466,7 +466,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let held_token = self.release_token(slot);
         let rate_limiter = self.ready.rate_limiter(flow);
         let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
-        let delay = rate_limiter.when(to_duration(self.now), u32::from(counted));
+        let delay = rate_limiter.when(Duration::from_nanos(self.now), u32::from(counted));
         if delay.is_zero() {
             self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
             return self.make_pending(slot, self.now);
@@ -562,7 +562,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let to = self.ready.join(key);
         let entry = &mut self.entries[slot as usize];
         entry.flow = to;
-        if entry.processing_at != NOT_PROCESSING {
+        if entry.is_processing() {
             self.ready.move_processing(from, to);
         } else if entry.pending {
             self.ready.remove(from, slot);
@@ -583,7 +583,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         entry.pending = true;
         entry.added_at = at;
         self.counters.adds_total += 1;
-        if entry.processing_at != NOT_PROCESSING {
+        if entry.is_processing() {
             self.pending_again += 1;
             return false;
         }
@@ -633,7 +633,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
                 entries.push(entry);
             }
         }
-        self.ready.renumber(&new_slots);
+        self.ready.rebuild(|slot| Some(new_slots[slot as usize]));
         self.waiting.renumber(&new_slots, entries.len());
         (self.entries, self.free, self.processing) = (entries, Vec::new(), Vec::new());
     }
@@ -647,10 +647,6 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             place.hash == hash && self.entries[place.slot as usize].item.as_ref() == Some(item)
         };
         self.table.find(hash.spread(), is_item).map(|place| place.slot)
-    }
-
-    fn is_processing(&self, slot: u32) -> bool {
-        self.entries[slot as usize].processing_at != NOT_PROCESSING
     }
 }
 
@@ -693,18 +689,15 @@ mod tests {
     fn pending_items_are_compared_by_value() {
         let hash = Hash32(7);
         let mut queue = WorkQueue::default();
-        assert!(!queue.is_pending(&"a", hash, 0), "nothing is");
+        assert!(!queue.is_pending(&"a", hash, 0), "the queue is empty");
         queue.add_hashed(START, "a", hash, flows::DEFAULT);
         assert!(queue.is_pending(&"a", hash, 0));
-        assert!(!queue.is_pending(&"b", hash, 0), "the hash alone says nothing");
+        assert!(!queue.is_pending(&"b", hash, 0), "another item has this hash");
         queue.add_hashed(START, "b", hash, flows::DEFAULT);
-        assert_eq!(
-            (queue.get(START), queue.is_pending(&"a", hash, 0)),
-            (Some("a"), false),
-            "it is handed out"
-        );
+        assert_eq!(queue.get(START), Some("a"));
+        assert!(!queue.is_pending(&"a", hash, 0), "a worker holds the item");
         queue.add_hashed(START, "a", hash, flows::DEFAULT);
-        assert!(queue.is_pending(&"a", hash, 0), "and again when it is done");
+        assert!(queue.is_pending(&"a", hash, 0), "the item was added again");
     }
 
     #[test]

@@ -1,8 +1,13 @@
 //! Ports of the tests of client-go's work queue. The comment on each test names the original. Tests that need threads
 //! are in `src/queue/tests.rs`, and the tests of the rate limiters are in `src/rate_limiter.rs`.
 
-use crate::script::check;
+use std::rc::Rc;
+use std::time::Duration;
+
 use expect_test::expect;
+use gc_queue::WorkQueue;
+
+use crate::script::check;
 
 /// `TestLen`, `TestCollapse`, `TestReinsert`, `TestCollapseWhileProcessing`.
 #[test]
@@ -111,11 +116,8 @@ fn q1_rate_limited_adds_are_counted_until_forgotten() {
 /// `TestGarbageCollection`: the queue keeps no copy of an item that is done, or that the shutdown has dropped.
 #[test]
 fn q1_finished_items_are_dropped() {
-    use std::rc::Rc;
-    use std::time::Duration;
-
     let item = Rc::new("hello");
-    let mut queue = gc_queue::WorkQueue::default();
+    let mut queue = WorkQueue::default();
     queue.add(Duration::ZERO, Rc::clone(&item));
     let gotten = queue.get(Duration::ZERO).unwrap();
     queue.done(Duration::ZERO, &gotten);
@@ -130,9 +132,7 @@ fn q1_finished_items_are_dropped() {
 /// `TestMetrics`. Unlike in client-go, the depth excludes items that were added again while being processed.
 #[test]
 fn q3_metrics_follow_an_item() {
-    use std::time::Duration;
-
-    let mut queue = gc_queue::WorkQueue::default();
+    let mut queue = WorkQueue::default();
     let us = Duration::from_micros;
     queue.add(us(0), "foo");
     let metrics = queue.metrics(us(0));

@@ -73,6 +73,15 @@ impl Model {
         self.items.entry(item).or_default()
     }
 
+    /// Calls `add` unless the queue is shut down. Returns whether an item has become ready.
+    fn admit(&mut self, add: impl FnOnce(&mut Self)) -> bool {
+        let ready_before = self.ready.len();
+        if !self.shut_down {
+            add(self);
+        }
+        self.ready.len() > ready_before
+    }
+
     fn add(&mut self, item: u8) {
         if let Some((.., true)) = self.item(item).waiting.take() {
             self.limiter.give_back();
@@ -174,32 +183,18 @@ impl Model {
 /// Applies the step to the queue and to the model, and compares their results.
 fn take(queue: &mut WorkQueue<u8>, model: &mut Model, step: &Step) -> Result<(), TestCaseError> {
     let now = model.now;
-    let ready_before = model.ready.len();
-    let mut became_ready = None;
     match *step {
-        Step::Add(item) => {
-            became_ready = Some(queue.add(now, item));
-            if !model.shut_down {
-                model.add(item);
-            }
-        }
+        Step::Add(item) => prop_assert_eq!(queue.add(now, item), model.admit(|it| it.add(item))),
         Step::AddAfter(item, delay) => {
-            became_ready = Some(queue.add_after(now, item, delay));
-            if !model.shut_down {
-                model.wait(item, delay, false, false);
-            }
+            let expected = model.admit(|it| it.wait(item, delay, false, false));
+            prop_assert_eq!(queue.add_after(now, item, delay), expected);
         }
         Step::AddRateLimited(item) => {
-            became_ready = Some(queue.add_rate_limited(now, item));
-            if !model.shut_down {
-                model.add_rate_limited(item);
-            }
+            prop_assert_eq!(queue.add_rate_limited(now, item), model.admit(|it| it.add_rate_limited(item)));
         }
         Step::RescheduleAfter(item, delay) => {
-            became_ready = Some(queue.reschedule_after(now, item, delay));
-            if !model.shut_down {
-                model.wait(item, delay, true, false);
-            }
+            let expected = model.admit(|it| it.wait(item, delay, true, false));
+            prop_assert_eq!(queue.reschedule_after(now, item, delay), expected);
         }
         Step::Get => prop_assert_eq!(queue.get(now), model.get()),
         Step::Done(item) => prop_assert_eq!(queue.done(now, &item), model.done(item)),
@@ -215,9 +210,6 @@ fn take(queue: &mut WorkQueue<u8>, model: &mut Model, step: &Step) -> Result<(),
             queue.shut_down();
             model.shut_down();
         }
-    }
-    if let Some(became_ready) = became_ready {
-        prop_assert_eq!(became_ready, model.ready.len() > ready_before);
     }
     Ok(())
 }

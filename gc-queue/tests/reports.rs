@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::script::{check, with};
+use crate::script::{check, check_with};
 use expect_test::expect;
 use gc_queue::{Limit, MAX_REMEMBERED_ITEMS, RateLimiter, TokenBucket, WorkQueue};
 
@@ -115,7 +115,7 @@ fn controller_runtime_1594_frequent_adds_do_not_use_up_tokens() {
 /// delay, the token was wasted (see also kubernetes#112325).
 #[test]
 fn controller_runtime_1594_cancelled_delay_returns_its_token() {
-    with(bucket(1, 1)).check(&expect![[r#"
+    let script = expect![[r#"
         0ns      limited other                         r1 w0 p0 next 0ns
         0ns      add foo                               r2 w0 p0 next 0ns
         0ns      get                  other            r1 w0 p1 next 0ns
@@ -133,7 +133,8 @@ fn controller_runtime_1594_cancelled_delay_returns_its_token() {
         0ns      done foo                              r0 w1 p0 next 1s
         0ns      limited new                           r0 w2 p0 next 1s
         1s       +1s                                   r1 w1 p0 next 1s
-    "#]]);
+    "#]];
+    check_with(bucket(1, 1), &script);
 }
 
 /// `forget` resets the back-off, so the next rate-limited add makes the waiting item due sooner. The item must then
@@ -144,7 +145,7 @@ fn failure_after_forget_shortens_the_delay() {
         Limit::Exponential { base: Duration::from_millis(100), max: Duration::from_secs(1000) },
         Limit::TokenBucket(TokenBucket::per_second(1, 2)),
     ]));
-    with(limiter).check(&expect![[r#"
+    let script = expect![[r#"
         0ns      limited foo                           r0 w1 p0 next 100ms
         100ms    +100ms                                r1 w0 p0 next 100ms
         100ms    get                  foo              r0 w0 p1 next never
@@ -155,16 +156,18 @@ fn failure_after_forget_shortens_the_delay() {
         100ms    limited bar                           r0 w2 p0 next 200ms
         200ms    +100ms                                r1 w1 p0 next 200ms
         200ms    get                  foo              r0 w1 p1 next 1s
-    "#]]);
+    "#]];
+    check_with(limiter, &script);
 }
 
 /// Even the first rate-limited add of an item is delayed, by the base delay of the back-off. `add` is never delayed.
 #[test]
 fn kubernetes_108343_first_rate_limited_add_has_the_base_delay() {
-    with(RateLimiter::default()).check(&expect![[r#"
+    let script = expect![[r#"
         0ns      limited foo                           r0 w1 p0 next 5ms
         0ns      add bar                               r1 w1 p0 next 0ns
-    "#]]);
+    "#]];
+    check_with(RateLimiter::default(), &script);
 }
 
 /// Upstream bug: two queues with the same rate limiter shared their failure counts.
@@ -331,13 +334,13 @@ fn controller_runtime_1594_item_due_earlier_takes_no_token() {
 fn q3_every_delayed_add_counts_as_retry() {
     let second = Duration::from_secs(1);
     let mut queue = WorkQueue::default();
-    queue.add_rate_limited(Duration::ZERO, "a");
-    queue.add_after(Duration::ZERO, "b", second);
-    queue.add_after(Duration::ZERO, "b", 2 * second);
-    queue.reschedule_after(Duration::ZERO, "b", 3 * second);
-    queue.add(Duration::ZERO, "a");
-    queue.add_rate_limited(Duration::ZERO, "a");
-    let metrics = queue.metrics(Duration::ZERO);
+    queue.add_rate_limited(START, "a");
+    queue.add_after(START, "b", second);
+    queue.add_after(START, "b", 2 * second);
+    queue.reschedule_after(START, "b", 3 * second);
+    queue.add(START, "a");
+    queue.add_rate_limited(START, "a");
+    let metrics = queue.metrics(START);
     assert_eq!((metrics.adds_total, metrics.retries_total), (1, 5));
 }
 

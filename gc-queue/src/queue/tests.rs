@@ -18,10 +18,6 @@ fn manual<T: Eq + Hash + Clone>() -> Queue<T> {
     Queue::new(Config { clock: Clock::Manual, ..Config::default() })
 }
 
-fn without_delay<T: Eq + Hash + Clone>() -> Queue<T> {
-    Queue::new(Config { rate_limiter: RateLimiter::new(Limit::MaxOf(vec![])), ..Config::default() })
-}
-
 /// Yields until the queue's state meets the condition.
 fn wait_until<T: Eq + Hash + Clone>(queue: &Queue<T>, condition: impl Fn(&State<T>) -> bool) {
     while !condition(&queue.lock()) {
@@ -58,28 +54,24 @@ fn stress(queue: &Queue<usize>, retry_one_in: usize) {
             if turn % retry_one_in == retry_one_in - 1 {
                 retried.fetch_add(1, Ordering::SeqCst);
                 guard.retry();
-                continue;
+            } else {
+                guard.finish_ok();
             }
-            guard.finish_ok();
+        }
+    };
+    let produce = |producer: usize| {
+        for turn in 0..2000 {
+            let item = (producer * 7 + turn * 13) % ITEMS;
+            versions[item].fetch_add(1, Ordering::SeqCst);
+            match turn % 5 {
+                0 => queue.add_after(item, Duration::from_micros(turn as u64 % 300)),
+                _ => queue.add(item),
+            }
         }
     };
     thread::scope(|scope| {
-        let workers: Vec<_> = (0..10).map(|_| scope.spawn(work)).collect();
-        let producers: Vec<_> = (0..8)
-            .map(|producer| {
-                let versions = &versions;
-                scope.spawn(move || {
-                    for turn in 0..2000 {
-                        let item = (producer * 7 + turn * 13) % ITEMS;
-                        versions[item].fetch_add(1, Ordering::SeqCst);
-                        match turn % 5 {
-                            0 => queue.add_after(item, Duration::from_micros(turn as u64 % 300)),
-                            _ => queue.add(item),
-                        }
-                    }
-                })
-            })
-            .collect();
+        (0..10).for_each(|_| _ = scope.spawn(work));
+        let producers: Vec<_> = (0..8).map(|producer| scope.spawn(move || produce(producer))).collect();
         producers.into_iter().for_each(|producer| producer.join().unwrap());
         // The shutdown drops delayed items, so wait until all of them are due.
         while queue.metrics().waiting > 0 {
@@ -87,7 +79,6 @@ fn stress(queue: &Queue<usize>, retry_one_in: usize) {
         }
         assert_eq!(queue.shut_down_with_drain_timeout(DEADLINE), Drain::Complete);
         queue.add(usize::MAX); // Ignored; a worker would index out of bounds.
-        workers.into_iter().for_each(|worker| worker.join().unwrap());
     });
     for item in 0..ITEMS {
         let (last, found) = (versions[item].load(Ordering::SeqCst), found[item].load(Ordering::SeqCst));
@@ -105,7 +96,8 @@ fn q1_many_threads_process_each_item_once() {
 
 #[test]
 fn q1_many_threads_lose_no_failed_item() {
-    stress(&without_delay(), 5);
+    let no_delay = RateLimiter::new(Limit::MaxOf(vec![]));
+    stress(&Queue::new(Config { rate_limiter: no_delay, ..Config::default() }), 5);
 }
 
 /// client-go: `TestCollapseWhileProcessing`.
@@ -168,9 +160,7 @@ fn q1_follower_replaces_the_leaving_timekeeper() {
     let both_handed_out = Barrier::new(3);
     thread::scope(|scope| {
         for _ in 0..2 {
-            let sender = sender.clone();
-            let (queue, both_handed_out) = (&queue, &both_handed_out);
-            scope.spawn(move || {
+            scope.spawn(|| {
                 let guard = queue.get().unwrap();
                 sender.send(*guard).unwrap();
                 // Keep the guard, because dropping it calls `done`, which could wake the other getter. The `get` above

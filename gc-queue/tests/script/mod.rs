@@ -2,7 +2,7 @@
 //!
 //! Each line has one operation: `add ITEM`, `after ITEM TIME`, `limited ITEM`, `reschedule ITEM TIME`, `get`,
 //! `done ITEM`, `forget ITEM`, `requeues ITEM`, `shut down`, and `+TIME`, which lets time pass. A TIME is a number with
-//! the unit `us`, `ms`, `s`, `m` or `h`.
+//! the unit `ms`, `s` or `h`.
 //!
 //! Each line also contains the expected trace: the time after the operation, the operation's result, and the state of
 //! the queue. `r`, `w` and `p` count the items that are ready, waiting and being processed, and `next` is the time at
@@ -19,34 +19,21 @@ use gc_queue::{Limit, RateLimiter, WorkQueue};
 /// one in the script.
 pub fn check(expected: &Expect) {
     let limit = Limit::Exponential { base: Duration::from_millis(1), max: Duration::from_secs(1) };
-    with(RateLimiter::new(limit)).check(expected);
+    check_with(RateLimiter::new(limit), expected);
 }
 
-/// Creates a script runner for a queue with this rate limiter.
-pub fn with(rate_limiter: RateLimiter) -> Scripted {
-    Scripted(WorkQueue::new(rate_limiter))
-}
-
-pub struct Scripted(WorkQueue<String>);
-
-impl Scripted {
-    pub fn check(self, expected: &Expect) {
-        compare(self.0, expected);
-    }
-}
-
-fn compare(mut queue: WorkQueue<String>, expected: &Expect) {
+/// Like [`check`], for a queue with this rate limiter.
+pub fn check_with(rate_limiter: RateLimiter, expected: &Expect) {
+    let mut queue = WorkQueue::new(rate_limiter);
     let mut now = Duration::ZERO;
     let mut trace = String::new();
     for line in expected.data().lines().map(str::trim).filter(|line| !line.is_empty()) {
         // The operation follows the time column, which is eight characters wide.
         let line = line.get(8..).unwrap_or(line).trim_start().split("  ").next().unwrap_or_default();
         let answer = run(&mut queue, &mut now, line);
-        queue.advance(now);
-        let counts = [queue.len(), queue.waiting_len(), queue.processing_len()];
         let next = queue.next_ready(now).map_or("never".to_owned(), |next| format!("{next:?}"));
-        let [ready, waiting, processing] = counts;
-        let state = format!("r{ready} w{waiting} p{processing} next {next}");
+        let state =
+            format!("r{} w{} p{} next {next}", queue.len(), queue.waiting_len(), queue.processing_len());
         writeln!(trace, "{:<8} {line:<20} {answer:<16} {state}", format!("{now:?}")).unwrap();
     }
     expected.assert_eq(&trace);
@@ -79,10 +66,8 @@ fn time(text: &str) -> Duration {
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let number: u64 = text[..digits].parse().unwrap_or_else(|_| panic!("not a time: {text}"));
     match &text[digits..] {
-        "us" => Duration::from_micros(number),
         "ms" => Duration::from_millis(number),
         "s" => Duration::from_secs(number),
-        "m" => Duration::from_secs(60 * number),
         "h" => Duration::from_secs(3600 * number),
         _ => panic!("not a time: {text}"),
     }
