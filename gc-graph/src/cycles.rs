@@ -33,10 +33,10 @@ pub(crate) fn strong_components(store: &Store) -> Vec<Vec<u32>> {
     // The second pass reuses `entered`: true now means that the node has no component yet.
     let mut components = Vec::new();
     for &root in post_order.iter().rev() {
-        let mut component = Vec::new();
-        if std::mem::take(&mut entered[root as usize]) {
-            component.push(root);
+        if !std::mem::take(&mut entered[root as usize]) {
+            continue;
         }
+        let mut component = vec![root];
         let mut at = 0;
         while let Some(&index) = component.get(at) {
             let dependents = store.dependents(index).map(|edge| store.edge(edge).dependent);
@@ -45,7 +45,7 @@ pub(crate) fn strong_components(store: &Store) -> Vec<Vec<u32>> {
             at += 1;
         }
         let owns_itself = || store.references(root).any(|edge| store.edge(edge).owner == root);
-        if component.len() > 1 || (component.len() == 1 && owns_itself()) {
+        if component.len() > 1 || owns_itself() {
             components.push(component);
         }
     }

@@ -174,12 +174,16 @@ impl Fixture {
     /// Parses the changes of a text without applying them.
     pub fn parse(&mut self, text: &str) -> Result<Vec<Step>, FixtureError> {
         let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-        for line in lines() {
-            self.remember_uid(line).map_err(|problem| FixtureError { line: line.to_owned(), problem })?;
+        let error = |line: &str, problem| FixtureError { line: line.to_owned(), problem };
+        // A line may refer to an object whose UID is on a later line.
+        for line in lines().filter(|line| line.contains(" uid=")) {
+            if let ("observe" | "delete", rest) = split_verb(line) {
+                let object = self.object(rest).map_err(|problem| error(line, problem))?;
+                self.uids.push(object.coordinate);
+            }
         }
         let parse = |line: &str| {
-            let change =
-                self.change(line).map_err(|problem| FixtureError { line: line.to_owned(), problem })?;
+            let change = self.change(line).map_err(|problem| error(line, problem))?;
             Ok(Step { line: line.to_owned(), change })
         };
         lines().map(parse).collect()
@@ -189,27 +193,12 @@ impl Fixture {
     pub fn objects(&mut self, text: &str) -> Result<Vec<Object>, FixtureError> {
         let object = |step: Step| match step.change {
             Change::Observe(object) => Ok(object),
-            Change::Delete(_)
-            | Change::VirtualDelete(_)
-            | Change::ChooseCoordinate(_)
-            | Change::BeginList(_)
-            | Change::EndList(_)
-            | Change::Unserve(_)
-            | Change::ForgetProofsAndVersions => Err(FixtureError {
+            _ => Err(FixtureError {
                 line: step.line,
                 problem: "a change where an object was expected".to_owned(),
             }),
         };
         self.parse(text)?.into_iter().map(object).collect()
-    }
-
-    fn remember_uid(&mut self, line: &str) -> Result<(), String> {
-        let (verb, rest) = split_verb(line);
-        if matches!(verb, "observe" | "delete") && rest.contains(" uid=") {
-            let object = self.object(rest)?;
-            self.uids.push(object.coordinate);
-        }
-        Ok(())
     }
 
     fn change(&mut self, line: &str) -> Result<Change, String> {
@@ -242,11 +231,10 @@ impl Fixture {
 
     fn object(&mut self, text: &str) -> Result<Object, String> {
         let mut words = split_words(text)?.into_iter();
-        let (api_version, kind, name) = parse_named(words.next().unwrap_or_default())?;
-        let source = self.source(&api_version, &kind);
+        let coordinate = parse_named(words.next().unwrap_or_default())?;
         let mut object = Object {
-            coordinate: Coordinate { kind, api_version, name, ..Coordinate::default() },
-            source,
+            source: self.source(&coordinate.api_version, &coordinate.kind),
+            coordinate,
             resource_version: "1".to_owned(),
             being_deleted: false,
             finalizers: Vec::new(),
@@ -275,26 +263,18 @@ impl Fixture {
                 return Err(format!("unknown attribute {word:?}"));
             }
         }
-        object.coordinate.uid = match uid {
-            Some(text) => Uid::new(text),
-            None => self.uid_of(&object.coordinate),
-        };
-        let namespace = object.coordinate.namespace.clone();
-        object.owner_references =
-            items(owners).map(|owner| self.owner(owner, &namespace)).collect::<Result<_, _>>()?;
+        object.coordinate.uid = uid.map_or_else(|| self.uid_of(&object.coordinate), Uid::new);
+        for owner in items(owners) {
+            object.owner_references.push(self.owner(owner, &object.coordinate.namespace)?);
+        }
         Ok(object)
     }
 
     fn owner(&self, text: &str, namespace: &str) -> Result<OwnerReference, String> {
-        let (text, uid) = match text.split_once('#') {
-            Some((text, uid)) => (text, Some(uid)),
-            None => (text, None),
-        };
+        let (text, uid) = text.split_once('#').map_or((text, None), |(text, uid)| (text, Some(uid)));
         let bare = text.trim_end_matches(['!', '*']);
         let marks = &text[bare.len()..];
-        let (api_version, kind, name) = parse_named(bare)?;
-        let named =
-            Coordinate { kind, api_version, namespace: namespace.to_owned(), name, uid: Uid::default() };
+        let named = Coordinate { namespace: namespace.to_owned(), ..parse_named(bare)? };
         Ok(OwnerReference {
             uid: uid.map_or_else(|| self.uid_of(&named).to_string(), str::to_owned),
             controller: marks.contains('*').then_some(true),
@@ -330,13 +310,13 @@ impl Change {
 }
 
 impl Object {
-    /// Calls `use_it` with an `Observation` that borrows from this object.
-    pub fn observed<T>(&self, use_it: impl FnOnce(&Observation<'_>) -> T) -> T {
+    /// Calls `callback` with an `Observation` that borrows from this object.
+    pub fn observed<T>(&self, callback: impl FnOnce(&Observation<'_>) -> T) -> T {
         let owners: Vec<OwnerReferenceRef<'_>> =
             self.owner_references.iter().map(OwnerReference::as_ref).collect();
         let Coordinate { kind, api_version, namespace, name, uid } = &self.coordinate;
         let has = |finalizer: &str| self.finalizers.iter().any(|held| held == finalizer);
-        use_it(&Observation {
+        callback(&Observation {
             source: self.source,
             api_version,
             kind,
@@ -375,8 +355,7 @@ fn print_node(node: Node<'_>) -> String {
         line += &format!(" rv={}", node.version());
     }
     for (flag, _) in flags.iter().filter(|(_, is)| *is) {
-        line += " ";
-        line += flag;
+        line += &format!(" {flag}");
     }
     let owners: Vec<String> = node.owner_states().map(print_owner).collect();
     if !owners.is_empty() {
@@ -389,21 +368,17 @@ fn print_owner((reference, state): (OwnerReference, OwnerState<'_>)) -> String {
     let mut text = reference.uid.clone();
     text += if reference.controller == Some(true) { "*" } else { "" };
     text += if reference.blocks() { "!" } else { "" };
-    let as_written = |owner: Node<'_>| {
-        let same = owner.kind() == reference.kind
-            && owner.api_version() == reference.api_version
-            && owner.name() == reference.name;
-        if same {
-            String::new()
-        } else {
-            format!(" as {}.{} {}", reference.kind, reference.api_version, reference.name)
+    let OwnerReference { api_version, kind, name, .. } = &reference;
+    match state {
+        OwnerState::Observed(owner) | OwnerState::Virtual(owner) => {
+            if [owner.api_version(), owner.kind(), owner.name()] != [api_version, kind, name] {
+                text += &format!(" as {kind}.{api_version} {name}");
+            }
         }
-    };
-    text + &match state {
-        OwnerState::Observed(owner) | OwnerState::Virtual(owner) => as_written(owner),
-        OwnerState::Absent => " absent".to_owned(),
-        OwnerState::Unknown => " unknown".to_owned(),
+        OwnerState::Absent => text += " absent",
+        OwnerState::Unknown => text += " unknown",
     }
+    text
 }
 
 fn split_verb(line: &str) -> (&str, &str) {
@@ -441,10 +416,10 @@ fn finalizer(text: &str) -> String {
 }
 
 /// Parses `cm/name`, `deployment.extensions/v1beta1/name` or `secret/v1/name`.
-fn parse_named(text: &str) -> Result<(String, String, String), String> {
+fn parse_named(text: &str) -> Result<Coordinate, String> {
     let (kind, name) = text.rsplit_once('/').ok_or_else(|| format!("no name in {text:?}"))?;
     let (api_version, kind) = parse_kind(kind)?;
-    Ok((api_version, kind, name.to_owned()))
+    Ok(Coordinate { kind, api_version, name: name.to_owned(), ..Coordinate::default() })
 }
 
 fn parse_kind(text: &str) -> Result<(String, String), String> {

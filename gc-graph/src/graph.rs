@@ -122,7 +122,7 @@ impl Graph {
             return;
         };
         let is_gone = if self.store.is(index, VIRTUAL) {
-            self.store.references_to(index).all(|edge| self.names(edge, absent))
+            self.store.references_to(index).all(|edge| self.points_to(edge, absent))
         } else {
             self.store.is_at(index, absent.typed_name(), &absent.namespace)
         };
@@ -421,19 +421,19 @@ impl Graph {
         effects: &mut Vec<Effect>,
     ) -> bool {
         let old: Vec<u32> = self.store.references(index).collect();
-        let mut known = Known::default();
+        let mut before = OldReferences::default();
         for &edge in &old {
             let Edge { owner, .. } = *self.store.edge(edge);
-            known.owners.insert(owner);
+            before.owners.insert(owner);
             if !moved {
-                known.references.insert((owner, self.store.edge(edge).alias()));
+                before.references.insert((owner, self.store.edge(edge).alias()));
             }
             if owner != NONE {
                 self.store.unlink(edge);
             }
         }
         self.store.node_mut(index).first_reference = NONE;
-        let check = self.add_references(index, references, &known, effects);
+        let check = self.add_references(index, references, &before, effects);
         if !old.is_empty() {
             self.remove_old_references(index, &old, effects);
         }
@@ -468,12 +468,12 @@ impl Graph {
         &mut self,
         index: u32,
         references: &[OwnerReferenceRef<'_>],
-        known: &Known,
+        before: &OldReferences,
         effects: &mut Vec<Effect>,
     ) -> bool {
         let (mut check, mut reported, mut previous) = (false, false, NONE);
         for reference in references {
-            let (owner, is_new) = self.owner_of(index, reference, known);
+            let (owner, is_new) = self.owner_of(index, reference, before);
             let edge = self.store.insert_edge(index, previous, owner, reference);
             previous = edge;
             if owner == NONE {
@@ -489,7 +489,7 @@ impl Graph {
                 // When an owner enters foreground deletion, its known dependents are queued. A dependent that is
                 // observed later must be queued too, because the order of observations must not matter.
                 check |= owner != index && self.store.is(owner, IN_FOREGROUND_DELETION);
-                check |= if known.references.contains(&(owner, self.store.edge(edge).alias())) {
+                check |= if before.references.contains(&(owner, self.store.edge(edge).alias())) {
                     // The reference is unchanged, but needs another check if it does not match its owner. The last
                     // attempt may never have checked it, because an attempt can stop at an earlier reference in the
                     // list. This update may have removed that earlier reference.
@@ -508,14 +508,19 @@ impl Graph {
     ///
     /// A reference without a UID has no owner. No object has an empty UID, and a shared node for all such references
     /// would connect unrelated objects.
-    fn owner_of(&mut self, index: u32, reference: &OwnerReferenceRef<'_>, known: &Known) -> (u32, bool) {
+    fn owner_of(
+        &mut self,
+        index: u32,
+        reference: &OwnerReferenceRef<'_>,
+        before: &OldReferences,
+    ) -> (u32, bool) {
         if reference.uid.is_empty() {
             return (NONE, false);
         }
         let uid = UidRef::new(reference.uid);
         let namespace = self.store.node(index).namespace;
         match self.store.find(uid) {
-            Some(owner) if self.store.is(owner, ABSENT) && !known.owners.contains(&owner) => {
+            Some(owner) if self.store.is(owner, ABSENT) && !before.owners.contains(&owner) => {
                 let namespace = self.store.namespaces.get(namespace).clone();
                 self.store.set_coordinate(owner, reference.typed_name(), &namespace);
                 // Unless its coordinate has changed, the node keeps its proof of absence. If the owner's kind is no
@@ -624,7 +629,7 @@ impl Graph {
     }
 
     /// Whether the owner reference `edge` points to the coordinate `absent`.
-    fn names(&self, edge: u32, absent: &Coordinate) -> bool {
+    fn points_to(&self, edge: u32, absent: &Coordinate) -> bool {
         let namespace = self.store.namespace(self.store.edge(edge).dependent);
         let is_in_reach = absent.namespace.is_empty() || absent.namespace == namespace;
         is_in_reach && self.store.owner_in_reference(edge) == absent.typed_name()
@@ -633,8 +638,9 @@ impl Graph {
     /// Reports that no object exists at the coordinate `absent`, and queues the dependents whose references use this
     /// coordinate. The node `index` stays in the graph.
     fn report_absent(&mut self, index: u32, absent: &Coordinate, effects: &mut Vec<Effect>) {
-        let names_absent = |first: &u32| self.store.group(*first).any(|edge| self.names(edge, absent));
-        let matching: Vec<u32> = self.store.dependents(index).filter(names_absent).collect();
+        let points_to_absent =
+            |first: &u32| self.store.group(*first).any(|edge| self.points_to(edge, absent));
+        let matching: Vec<u32> = self.store.dependents(index).filter(points_to_absent).collect();
         if !matching.is_empty() {
             effects.push(Effect::Absent(Box::new(absent.clone())));
         }
@@ -646,7 +652,7 @@ impl Graph {
 
 /// The owner references that a node had before a change.
 #[derive(Default)]
-struct Known {
+struct OldReferences {
     owners: HashSet<u32>,
     /// The owner's index and the alias ID of each reference.
     references: HashSet<(u32, u32)>,
@@ -669,9 +675,9 @@ impl Graph {
         // If the previous list was interrupted, some nodes are marked as seen and some are not, so flipping the parity
         // is not enough. Only this case needs a scan of all nodes.
         if std::mem::replace(&mut state.listing, true) {
-            self.nodes_of(source)
-                .into_iter()
-                .for_each(|index| self.store.change_flags(index, PARITY, unseen));
+            for index in self.nodes_of(source) {
+                self.store.change_flags(index, PARITY, unseen);
+            }
         }
     }
 

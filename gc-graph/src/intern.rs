@@ -51,9 +51,8 @@ impl<T: Default> Interner<T> {
             self.last = id;
             return id;
         }
-        let entry = Entry { hash: hash(), count: 1, value: make() };
-        let hash = entry.hash;
-        let id = self.entries.insert(entry);
+        let hash = hash();
+        let id = self.entries.insert(Entry { hash, count: 1, value: make() });
         let entries = &self.entries.slots;
         self.table.insert_unique(hash, id, |&id| entries[id as usize].hash);
         self.last = id;
@@ -71,8 +70,7 @@ impl<T: Default> Interner<T> {
         if entry.count > 0 {
             return None;
         }
-        let hash = entry.hash;
-        if let Ok(found) = self.table.find_entry(hash, |&other| other == id) {
+        if let Ok(found) = self.table.find_entry(entry.hash, |&other| other == id) {
             found.remove();
         }
         self.entries.free.push(id);

@@ -5,6 +5,7 @@ use std::fmt;
 use hashbrown::HashSet;
 
 use crate::change::{Coordinate, Unobserved, group_of};
+use crate::cycles::strong_components;
 use crate::graph::Graph;
 use crate::node::Node;
 use crate::store::{ABSENT, IN_FOREGROUND_DELETION, MALFORMED, NEVER_OBSERVED, NONE, ORPHANING, VIRTUAL};
@@ -151,9 +152,8 @@ impl Graph {
         let Some(stuck) = self.get(uid) else {
             return chain;
         };
-        let mut visited: HashSet<u32> = [stuck.index()].into_iter().collect();
-        let step = BlockingStep { node: stuck, holds: None, is_end: true, is_repeated: false };
-        chain.steps.push(step);
+        let mut visited: HashSet<u32> = HashSet::from([stuck.index()]);
+        chain.steps.push(BlockingStep { node: stuck, holds: None, is_end: true, is_repeated: false });
         let mut at = 0;
         while let Some(&BlockingStep { node, is_repeated, .. }) = chain.steps.get(at) {
             let waits = node.is_in_foreground_deletion() && !is_repeated;
@@ -293,8 +293,7 @@ impl Graph {
             uids.sort();
             uids
         };
-        let mut cycles: Vec<Vec<Uid>> =
-            crate::cycles::strong_components(&self.store).into_iter().map(uids).collect();
+        let mut cycles: Vec<Vec<Uid>> = strong_components(&self.store).into_iter().map(uids).collect();
         cycles.sort();
         cycles
     }

@@ -69,7 +69,7 @@ pub(crate) const CONTROLLER: u32 = 1;
 pub(crate) const BLOCKS: u32 = 1 << 1;
 const FLAG_BITS: u32 = 2;
 /// The alias ID of a reference that needs no `Alias`, because its apiVersion, kind and name match the owner's node.
-pub(crate) const NO_ALIAS: u32 = NONE >> FLAG_BITS;
+const NO_ALIAS: u32 = NONE >> FLAG_BITS;
 
 /// An owner reference (24 bytes).
 #[derive(Clone, Copy, Debug, Default)]
@@ -100,7 +100,7 @@ impl Edge {
         self.alias() == NO_ALIAS
     }
 
-    pub(crate) fn set_alias(&mut self, alias: u32) {
+    fn set_alias(&mut self, alias: u32) {
         let flags = self.alias_and_flags & ((1 << FLAG_BITS) - 1);
         self.alias_and_flags = alias << FLAG_BITS | flags;
     }
@@ -142,18 +142,16 @@ pub(crate) struct ReferenceCounts {
 }
 
 impl ReferenceCounts {
-    /// Returns the counters `references`, `blocking` and `idle`. Each is paired with a flag that says whether a
-    /// reference with the given properties counts towards it.
-    fn of(&mut self, blocks: bool, is_idle: bool) -> [(&mut u32, bool); 3] {
-        [(&mut self.references, true), (&mut self.blocking, blocks), (&mut self.idle, blocks && is_idle)]
-    }
-
     fn add(&mut self, blocks: bool, is_idle: bool) {
-        self.of(blocks, is_idle).into_iter().for_each(|(count, counts)| *count += u32::from(counts));
+        self.references += 1;
+        self.blocking += u32::from(blocks);
+        self.idle += u32::from(blocks && is_idle);
     }
 
     fn remove(&mut self, blocks: bool, is_idle: bool) {
-        self.of(blocks, is_idle).into_iter().for_each(|(count, counts)| *count -= u32::from(counts));
+        self.references -= 1;
+        self.blocking -= u32::from(blocks);
+        self.idle -= u32::from(blocks && is_idle);
     }
 }
 
@@ -265,7 +263,7 @@ impl Default for Store {
         let mut store = Store {
             nodes: Slab::default(),
             edges: Slab::default(),
-            texts: Texts::new(),
+            texts: Texts::with_capacity_bytes(0),
             kinds: Interner::default(),
             namespaces: Interner::default(),
             aliases: Interner::default(),
@@ -299,7 +297,7 @@ impl Store {
         &self.edges.slots[edge as usize]
     }
 
-    pub(crate) fn edge_mut(&mut self, edge: u32) -> &mut Edge {
+    fn edge_mut(&mut self, edge: u32) -> &mut Edge {
         &mut self.edges.slots[edge as usize]
     }
 
@@ -394,7 +392,8 @@ impl Store {
     }
 
     pub(crate) fn name(&self, index: u32) -> &str {
-        self.texts.get_str(self.node(index).name)
+        // The conversion cannot fail, because only valid UTF-8 is stored.
+        std::str::from_utf8(self.texts.get(self.node(index).name)).unwrap_or_default()
     }
 
     /// Faster than a comparison with [`Store::name`], which validates the name as UTF-8.
@@ -524,8 +523,9 @@ impl Store {
         self.malformed_len = update(self.malformed_len, MALFORMED);
     }
 
+    /// Stores a resourceVersion as a number. Stores 0 unless the number would be printed as the same string.
     pub(crate) fn set_version(&mut self, index: u32, version: &str) {
-        let number = canonical_number(version).unwrap_or(0);
+        let number: u64 = if version.starts_with(['0', '+']) { 0 } else { version.parse().unwrap_or(0) };
         #[expect(clippy::cast_possible_truncation, reason = "the halves of the number are what is wanted")]
         let halves = [number as u32, (number >> 32) as u32];
         self.node_mut(index).version = halves;
@@ -687,6 +687,7 @@ impl Store {
         self.edge_mut(edge).previous_dependent = last;
     }
 
+    /// Removes an edge from its owner's list of dependents. The edge must have an owner.
     pub(crate) fn unlink(&mut self, edge: u32) {
         let Edge { owner, next_dependent: next, previous_dependent: previous, .. } = *self.edge(edge);
         let first = self.node(owner).first_dependent;
@@ -820,13 +821,7 @@ fn text_of_uid(bytes: &[u8; 16]) -> TextRef {
     TextRef { at: u32::from_ne_bytes([a, b, c, d]), len: u32::from_ne_bytes([e, f, g, h]) }
 }
 
-/// Parses a resourceVersion as a number. Returns `None` unless the number round-trips to the same string.
-fn canonical_number(text: &str) -> Option<u64> {
-    let digits = text.bytes().all(|byte| byte.is_ascii_digit());
-    let canonical = digits && (text == "0" || !text.starts_with('0'));
-    if canonical { text.parse().ok() } else { None }
-}
-
+/// Memory use and compaction.
 impl Store {
     pub(crate) fn memory_bytes(&self) -> usize {
         self.nodes.memory_bytes()
@@ -847,11 +842,8 @@ impl Store {
         let held = self.nodes.slots.capacity() * node
             + self.edges.slots.capacity() * edge
             + self.texts.capacity_bytes();
-        if held < SMALL_BYTES {
-            return;
-        }
         let used = self.nodes.len() * node + self.edges.len() * edge + self.texts.used_bytes();
-        if used < held / 2 {
+        if SMALL_BYTES <= held && used < held / 2 {
             self.rebuild();
         }
     }

@@ -1,5 +1,7 @@
 //! A single buffer for the names of all nodes, and for UIDs that are not in canonical form.
 
+use crate::store::{NONE, reserve_one_eighth};
+
 /// The position of a text in [`Texts`]. `at` is in units of [`UNIT`] bytes, `len` in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct TextRef {
@@ -15,7 +17,6 @@ pub(crate) const UNIT: usize = 8;
 const EXACT_CLASSES: usize = 32;
 /// The number of size classes. With 32-bit lengths, there are 24 powers of two above the exact classes.
 const CLASSES: usize = EXACT_CLASSES + 8 * 24;
-const NONE: u32 = u32::MAX;
 
 /// A buffer of texts with a free list for each size class. Each free block stores the position of the next one. If
 /// objects are created and deleted at the same rate, the buffer neither grows nor needs compaction.
@@ -27,18 +28,13 @@ pub(crate) struct Texts {
 }
 
 impl Texts {
-    pub(crate) fn new() -> Texts {
-        Texts { bytes: Vec::new(), free: [NONE; CLASSES], used_units: 0 }
+    pub(crate) fn with_capacity_bytes(capacity: usize) -> Texts {
+        Texts { bytes: Vec::with_capacity(capacity), free: [NONE; CLASSES], used_units: 0 }
     }
 
     pub(crate) fn get(&self, text: TextRef) -> &[u8] {
         let start = text.at as usize * UNIT;
         &self.bytes[start..start + text.len as usize]
-    }
-
-    pub(crate) fn get_str(&self, text: TextRef) -> &str {
-        // The conversion cannot fail, because only valid UTF-8 is stored.
-        std::str::from_utf8(self.get(text)).unwrap_or_default()
     }
 
     /// Stores a text. The caller must check with [`Texts::units`] and [`Texts::units_max`] that there is room.
@@ -52,7 +48,7 @@ impl Texts {
         let head = self.free[class];
         let at = if head == NONE {
             let at = self.units();
-            crate::store::reserve_one_eighth(&mut self.bytes, units * UNIT);
+            reserve_one_eighth(&mut self.bytes, units * UNIT);
             self.bytes.resize(self.bytes.len() + units * UNIT, 0);
             u32::try_from(at).unwrap_or(u32::MAX)
         } else {
@@ -95,10 +91,6 @@ impl Texts {
     pub(crate) fn capacity_bytes(&self) -> usize {
         self.bytes.capacity()
     }
-
-    pub(crate) fn with_capacity_bytes(capacity: usize) -> Texts {
-        Texts { bytes: Vec::with_capacity(capacity), ..Texts::new() }
-    }
 }
 
 /// The size class of a text with `len` bytes, and the number of units in a block of this class. `len` must not be 0.
@@ -120,7 +112,7 @@ mod tests {
 
     #[test]
     fn freed_places_are_reused() {
-        let mut texts = Texts::new();
+        let mut texts = Texts::with_capacity_bytes(0);
         let mut place = texts.insert(b"pod-0000000000");
         let units = texts.units();
         for i in 0..1_000 {
@@ -139,7 +131,7 @@ mod tests {
             (1..=41).chain([64, 65, 72, 73, 128, 129]).map(|units| units * UNIT).collect();
         for &first in &lengths {
             for &second in &lengths {
-                let mut texts = Texts::new();
+                let mut texts = Texts::with_capacity_bytes(0);
                 let place = texts.insert("a".repeat(first).as_bytes());
                 let neighbour = texts.insert(b"neighbour");
                 texts.remove(place);
@@ -163,7 +155,7 @@ mod tests {
     proptest! {
         #[test]
         fn texts_keep_their_content(steps in prop::collection::vec((any::<bool>(), ".{0,20}|.{250,600}"), 0..60)) {
-            let mut texts = Texts::new();
+            let mut texts = Texts::with_capacity_bytes(0);
             let mut held: Vec<(TextRef, String)> = Vec::new();
             for (remove, text) in steps {
                 if remove && !held.is_empty() {
@@ -175,7 +167,7 @@ mod tests {
                     prop_assert!(texts.units() - before <= Texts::units_max(1, text.len()));
                 }
                 for (place, text) in &held {
-                    prop_assert_eq!(texts.get_str(*place), text);
+                    prop_assert_eq!(texts.get(*place), text.as_bytes());
                 }
             }
         }

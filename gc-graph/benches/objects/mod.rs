@@ -1,13 +1,12 @@
 //! Objects like those of a large cluster: groups of an owner and 19 dependents, such as a ReplicaSet and its Pods, with
 //! random UIDs and names of 24 characters.
 
-#![allow(dead_code, reason = "each program that includes this uses its part")]
-#![allow(clippy::unwrap_used, reason = "the input of benchmarks and tests")]
+#![allow(clippy::unwrap_used, reason = "the input of a benchmark")]
 
 use gc_graph::{Effect, Graph, Observation, OwnerReferenceRef, SourceId};
 
 /// The number of objects in each group: an owner and its dependents.
-pub const GROUP: usize = 20;
+const GROUP: usize = 20;
 const OBJECTS_PER_NAMESPACE: usize = 100;
 
 /// The metadata of one object. An `Observation` borrows from it.

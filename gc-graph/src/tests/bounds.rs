@@ -1,49 +1,44 @@
 //! The exact limits of the graph, and the memory use that the crate's documentation states.
 
+use super::{apply, world};
 use crate::Graph;
 use crate::fixture::Fixture;
-use crate::store::{Limits, reserve_one_eighth};
+use crate::store::{Edge, Limits, NodeSlot, reserve_one_eighth};
 
 /// Adds `objects` in order to a graph with `limits`. Returns whether the last object was accepted.
 #[track_caller]
 fn fits(limits: Limits, objects: &str) -> bool {
     let mut fixture = Fixture::new();
     fixture.graph.store.limits = limits;
-    fixture.run(objects).unwrap();
-    fixture.graph.check_invariants().unwrap();
+    apply(&mut fixture, objects);
     let refused = fixture.graph.refused();
-    let lines = objects.lines().filter(|line| !line.trim().is_empty()).count();
-    assert!(refused <= 1, "only the last of {lines} may be refused");
+    assert!(refused <= 1, "only the last object may be refused");
     refused == 0
 }
 
 #[test]
 fn g2_nodes_fit_up_to_the_limit() {
-    let (full, one_more) =
-        ("cm/a @ns\ncm/b @ns owners=[cm/x, cm/y]", "cm/a @ns\ncm/b @ns owners=[cm/x, cm/y, cm/z]");
     let limits = Limits { nodes: 4, ..Limits::MAX };
-    assert!(fits(limits, full) && !fits(limits, one_more));
+    assert!(fits(limits, "cm/a @ns\ncm/b @ns owners=[cm/x, cm/y]"));
+    assert!(!fits(limits, "cm/a @ns\ncm/b @ns owners=[cm/x, cm/y, cm/z]"));
 }
 
 #[test]
 fn g2_references_fit_up_to_the_limit() {
-    let (full, one_more) = (
-        "cm/a @ns owners=[cm/x]\ncm/b @ns owners=[cm/x, cm/y]",
-        "cm/a @ns owners=[cm/x]\ncm/b @ns owners=[cm/x, cm/y, cm/z]",
-    );
     let limits = Limits { edges: 3, ..Limits::MAX };
-    assert!(fits(limits, full) && !fits(limits, one_more));
+    assert!(fits(limits, "cm/a @ns owners=[cm/x]\ncm/b @ns owners=[cm/x, cm/y]"));
+    assert!(!fits(limits, "cm/a @ns owners=[cm/x]\ncm/b @ns owners=[cm/x, cm/y, cm/z]"));
 }
 
 /// `Store::fits` reserves two aliases per reference: one for the reference itself, and one in case the reference
 /// changes the coordinates of the owner's node.
 #[test]
 fn g2_written_coordinates_fit_up_to_the_limit() {
-    let world = "cm/owner @ns\ncm/a @ns owners=[cm/wrong#owner]\n";
-    let (full, one_more) =
-        ("cm/b @ns owners=[cm/p#owner, cm/q#owner]", "cm/b @ns owners=[cm/p#owner, cm/q#owner, cm/r#owner]");
+    let script =
+        |owners| format!("cm/owner @ns\ncm/a @ns owners=[cm/wrong#owner]\ncm/b @ns owners=[{owners}]");
     let limits = Limits { aliases: 7, ..Limits::MAX };
-    assert!(fits(limits, &format!("{world}{full}")) && !fits(limits, &format!("{world}{one_more}")));
+    assert!(fits(limits, &script("cm/p#owner, cm/q#owner")));
+    assert!(!fits(limits, &script("cm/p#owner, cm/q#owner, cm/r#owner")));
 }
 
 #[test]
@@ -65,10 +60,9 @@ fn g2_texts_fit_up_to_the_limit() {
 /// The crate's documentation states 116 bytes for an object with one owner and a name of 24 characters.
 #[test]
 fn g12_object_size_matches_the_documentation() {
-    let with = |objects: usize, namespaces: usize, aliases: usize| {
-        let mut fixture = Fixture::new();
+    let bytes_per_object = |namespaces: usize, aliases: usize| {
         let mut script = "cm/owner @ns uid=00000000-0000-4000-8000-000000000000\n".to_owned();
-        for i in 0..objects {
+        for i in 0..20_000 {
             let (namespace, owner) = (i % namespaces, i % aliases);
             let owner = if owner == 0 { "owner".into() } else { format!("wrong-{owner}") };
             script += &format!(
@@ -77,15 +71,14 @@ fn g12_object_size_matches_the_documentation() {
                 i + 1
             );
         }
-        fixture.run(&script).unwrap();
-        fixture.graph.memory_bytes()
+        world(&script).memory_bytes() as f64 / 20_000.0
     };
-    let object = with(20_000, 1, 1) as f64 / 20_000.0;
+    let object = bytes_per_object(1, 1);
     assert!((114.0..124.0).contains(&object), "{object} bytes an object");
     // `memory_bytes` also counts namespaces and aliases (coordinates in references that differ from the owner's).
-    let namespace = (with(20_000, 20_000, 1) - with(20_000, 1, 1)) as f64 / 20_000.0;
+    let namespace = bytes_per_object(20_000, 1) - object;
     assert!((35.0..55.0).contains(&namespace), "{namespace} bytes a namespace");
-    let alias = (with(20_000, 1, 20_000) - with(20_000, 1, 1)) as f64 / 20_000.0;
+    let alias = bytes_per_object(1, 20_000) - object;
     assert!((45.0..65.0).contains(&alias), "{alias} bytes for each alias");
 }
 
@@ -125,11 +118,35 @@ fn g12_every_kind_of_memory_is_freed() {
         fixture.run(&full).unwrap();
         let held = fixture.graph.memory_bytes();
         // The objects stay, but their references are removed.
-        fixture.run(&all(2_000, &|_| String::new())).unwrap();
+        apply(&mut fixture, &all(2_000, &|_| String::new()));
         let left = fixture.graph.memory_bytes();
-        fixture.graph.check_invariants().unwrap();
         assert!(left < 512 << 10 && left < held / 2, "{what}: {held} bytes, then {left}");
     }
+}
+
+#[test]
+fn g12_node_and_edge_have_fixed_sizes() {
+    assert_eq!((size_of::<NodeSlot>(), size_of::<Edge>()), (52, 24));
+}
+
+#[test]
+fn g12_mass_deletion_frees_memory() {
+    let mut fixture = Fixture::new();
+    apply(&mut fixture, "cm/owner @ns");
+    let empty = fixture.graph.memory_bytes();
+    let mut bytes_after = |verb: &str, numbers: std::ops::Range<usize>| {
+        let line = |i: usize| {
+            let attributes = format!("@namespace-{} uid={i:08x}-0000-4000-8000-000000000000", i / 10);
+            format!("{verb} cm/a-name-of-usual-length-{i} {attributes} owners=[cm/owner!#owner]\n")
+        };
+        apply(&mut fixture, &numbers.map(line).collect::<String>());
+        fixture.graph.memory_bytes()
+    };
+    let full = bytes_after("observe", 0..50_000);
+    let few = bytes_after("delete", 0..49_000);
+    assert!(full > 5_500_000 && few < full / 12, "{full} bytes for 50,000 objects, {few} for 1,000");
+    let last = bytes_after("delete", 49_000..50_000);
+    assert!(last < empty + (512 << 10), "{empty} bytes at first, {last} at last");
 }
 
 #[test]
@@ -152,12 +169,9 @@ fn g12_graph_is_rebuilt_below_half_use() {
 /// Small graphs are never rebuilt, because it would save almost nothing.
 #[test]
 fn g12_a_small_graph_keeps_its_memory() {
-    let mut fixture = Fixture::new();
     let all: String = (0..1_500).map(|i| format!("cm/a-name-of-usual-length-{i} @ns\n")).collect();
-    fixture.run(&all).unwrap();
     let gone: String = (0..1_499).map(|i| format!("delete cm/a-name-of-usual-length-{i} @ns\n")).collect();
-    fixture.run(&gone).unwrap();
-    assert_eq!(fixture.graph.store.nodes.slots.len(), 1_500);
+    assert_eq!(world(&(all + &gone)).store.nodes.slots.len(), 1_500);
 }
 
 #[test]
@@ -188,9 +202,6 @@ fn f2_policy_changes_queue_many_dependents_only_once() {
         let waits = "cm/o @ns finalizers=[hold, foregroundDeletion] deleting";
         fixture.run(&format!("cm/o @ns\n{script}{waits}\ncm/o @ns finalizers=[hold] deleting")).unwrap();
         fixture.run("cm/late @ns owners=[cm/o!]").unwrap();
-        let mut effects = Vec::new();
-        fixture.parse(waits).unwrap()[0].change.apply(&mut fixture.graph, &mut effects);
-        assert_eq!(effects.len(), effects_len);
-        fixture.graph.check_invariants().unwrap();
+        assert_eq!(apply(&mut fixture, waits).len(), effects_len);
     }
 }

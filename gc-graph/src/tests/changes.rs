@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 
-use super::check;
+use super::{apply, check};
 use crate::Effect;
 use crate::fixture::Fixture;
 
@@ -193,10 +193,7 @@ fn g6_one_blocking_reference_blocks_the_owner() {
 fn g7_f2_changes_of_a_large_owner_cause_few_attempts() {
     let mut fixture = Fixture::new();
     let mut attempts = |script: &str| {
-        let mut effects = Vec::new();
-        for step in fixture.parse(script).unwrap() {
-            step.change.apply(&mut fixture.graph, &mut effects);
-        }
+        let effects = apply(&mut fixture, script);
         effects.iter().filter(|effect| **effect == Effect::AttemptToDelete("owner".into())).count()
     };
     let dependents: String = (0..80).map(|i| format!("cm/{i} @ns owners=[cm/owner!]\n")).collect();

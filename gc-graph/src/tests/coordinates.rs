@@ -2,9 +2,8 @@
 
 use expect_test::expect;
 
-use super::check;
-use crate::fixture::Fixture;
-use crate::{Coordinate, Node, Uid};
+use super::{check, world};
+use crate::{Coordinate, Graph, Node, Uid};
 
 /// A server can serve one object in two API groups, as it did for `Ingress` in `extensions` and `networking.k8s.io`.
 #[test]
@@ -17,45 +16,54 @@ fn g5b_object_in_two_groups_keeps_its_group() {
     "#]]);
 }
 
+/// From `TestConflictingData` in kube-controller-manager's garbagecollector_test.go. `changes.rs` has related cases.
+#[test]
+fn g9_reference_bad_child_then_good_child() {
+    check(expect![[r#"
+        pod/bad @ns1 owners=[secret/s#d]  => attempt-to-delete d
+        pod/good @ns1 owners=[deploy/d]  => attempt-to-delete good
+        vdelete secret/s @ns1 uid=d  => absent Secret.v1 ns1/s (d); attempt-to-delete bad
+        deploy/d @ns1  => attempt-to-delete bad
+        delete pod/bad @ns1
+        ---
+        as observed: d, good
+    "#]]);
+}
+
 #[test]
 fn g9_virtual_node_with_only_absent_coordinates_is_deleted() {
-    let mut fixture = Fixture::new();
-    fixture.run("cm/a @ns owners=[cm/x#o]\ncm/b @ns owners=[cm/y#o]\ncm/seen @ns").unwrap();
+    let mut graph = world("cm/a @ns owners=[cm/x#o]\ncm/b @ns owners=[cm/y#o]\ncm/seen @ns");
     let mut effects = Vec::new();
     for uid in ["o", "seen", "nobody"] {
-        fixture.graph.virtual_delete_all(&Uid::new(uid), &mut effects);
-        fixture.graph.check_invariants().unwrap();
+        graph.virtual_delete_all(&Uid::new(uid), &mut effects);
+        graph.check_invariants().unwrap();
     }
     let effects: Vec<String> = effects.iter().map(ToString::to_string).collect();
     assert_eq!(effects, ["absent ConfigMap.v1 ns/x (o)", "attempt-to-delete a", "attempt-to-delete b"]);
-    assert_eq!((fixture.graph.len(), fixture.graph.virtual_len()), (3, 0), "what is seen stays");
+    assert_eq!((graph.len(), graph.virtual_len()), (3, 0), "what is seen stays");
 }
 
 #[test]
 fn g11_virtual_node_has_no_resource_version() {
-    let mut fixture = Fixture::new();
-    fixture.run("cm/a @ns rv=7 owners=[cm/x#o]\ncm/b @ns owners=[cm/y#o]").unwrap();
-    let version = |uid: &str| fixture.graph.get(&Uid::new(uid)).unwrap().version();
+    let graph = world("cm/a @ns rv=7 owners=[cm/x#o]\ncm/b @ns owners=[cm/y#o]");
+    let version = |uid: &str| graph.get(&Uid::new(uid)).unwrap().version();
     assert_eq!((version("a"), version("o")), (7, 0));
 }
 
 #[test]
 fn g11_nodes_are_compared_by_identity() {
-    let mut fixture = Fixture::new();
-    assert!(fixture.graph.is_empty());
-    fixture.run("cm/a @ns owners=[cm/o]\ncm/o @ns").unwrap();
-    assert!(!fixture.graph.is_empty());
-    let node = |uid: &str| fixture.graph.get(&Uid::new(uid)).unwrap();
+    let graph = world("cm/a @ns owners=[cm/o]\ncm/o @ns");
+    assert!(Graph::new().is_empty() && !graph.is_empty());
+    let node = |uid: &str| graph.get(&Uid::new(uid)).unwrap();
     let owner = node("a").owners().next();
     assert!(owner == Some(node("o")) && owner != Some(node("a")));
-    assert_eq!([node("a"), node("o")].map(|node: Node<'_>| node.has_dependents()), [false, true]);
+    assert_eq!([node("a"), node("o")].map(Node::has_dependents), [false, true]);
 }
 
 #[test]
 fn g10_same_object_differs_only_in_its_version() {
-    let mut fixture = Fixture::new();
-    fixture.run("ingress.extensions/v1/i @ns uid=u").unwrap();
-    let known = fixture.graph.get(&Uid::new("u")).unwrap().coordinate();
+    let graph = world("ingress.extensions/v1/i @ns uid=u");
+    let known = graph.get(&Uid::new("u")).unwrap().coordinate();
     let others = [
         Coordinate { api_version: "extensions/v2".into(), ..known.clone() },
         Coordinate { api_version: "apps/v1".into(), ..known.clone() },
@@ -69,9 +77,6 @@ fn g10_same_object_differs_only_in_its_version() {
 
 #[test]
 fn g3_owner_is_unobserved_until_its_first_event() {
-    let mut fixture = Fixture::new();
-    fixture.run("cm/a @ns owners=[cm/o]").unwrap();
-    assert!(fixture.graph.was_never_observed(&Uid::new("o")));
-    fixture.run("cm/o @ns").unwrap();
-    assert!(!fixture.graph.was_never_observed(&Uid::new("o")));
+    assert!(world("cm/a @ns owners=[cm/o]").was_never_observed(&Uid::new("o")));
+    assert!(!world("cm/a @ns owners=[cm/o]\ncm/o @ns").was_never_observed(&Uid::new("o")));
 }

@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 
-use super::check;
+use super::{apply, check, world};
 use crate::fixture::Fixture;
 use crate::store::{Limits, edges_read};
 use crate::{Effect, Graph, Observation, OwnerReferenceRef, SourceId, Uid};
@@ -26,18 +26,10 @@ fn s9_a_malformed_object_blocks_its_owner_until_repaired() {
 /// cross-namespace reference with a 1 MB name.
 #[test]
 fn f3_reports_of_invalid_references_are_short() {
-    let mut fixture = Fixture::new();
     let script = format!("cm/owner @ns\ncm/a @other owners=[cm/{}#owner]", "n".repeat(1 << 20));
-    for step in fixture.parse(&script).unwrap() {
-        let mut effects = Vec::new();
-        step.change.apply(&mut fixture.graph, &mut effects);
-        for effect in effects {
-            let Effect::InvalidOwnerReference(invalid) = effect else { continue };
-            assert_eq!(invalid.reference.name.len(), 253);
-            return;
-        }
-    }
-    panic!("the reference was not reported");
+    let effects = apply(&mut Fixture::new(), &script);
+    let Effect::InvalidOwnerReference(invalid) = &effects[0] else { panic!("not reported: {effects:?}") };
+    assert_eq!(invalid.reference.name.len(), 253);
 }
 
 #[test]
@@ -56,13 +48,9 @@ fn uids_are_case_sensitive() {
 
 #[test]
 fn only_numeric_resource_versions_are_stored() {
-    let version = |text: &str| {
-        let mut fixture = Fixture::new();
-        fixture.run(&format!("cm/a @ns rv=5\ncm/a @ns rv={text}")).unwrap();
-        fixture.graph.get(&Uid::new("a")).unwrap().version()
-    };
+    let version = |text| world(&format!("cm/a rv=5\ncm/a rv={text}")).get(&"a".into()).unwrap().version();
     assert_eq!(["7", "18446744073709551615"].map(version), [7, u64::MAX]);
-    assert_eq!(["", "007", "+1", "opaque", "18446744073709551616"].map(version), [0; 5]);
+    assert_eq!(["", "007", "+1", "-1", "opaque", "18446744073709551616"].map(version), [0; 6]);
 }
 
 /// Updates of an object with 50,000 references must take linear time, or this test does not finish. The references
@@ -71,21 +59,12 @@ fn only_numeric_resource_versions_are_stored() {
 fn many_references_in_one_object_take_linear_time() {
     let count = 50_000;
     let different: Vec<String> = (0..count).map(|i| format!("cm/o#{i}")).collect();
-    let same = vec!["cm/o!#0"; count].join(",");
-    let script = format!(
-        "cm/a @ns owners=[{0}]\ncm/a @ns owners=[{same}]\ncm/a @ns owners=[{0}]\ndelete cm/a @ns",
-        different.join(",")
-    );
+    let different = format!("cm/a @ns owners=[{}]", different.join(","));
+    let same = format!("cm/a @ns owners=[{}]", vec!["cm/o!#0"; count].join(","));
     let mut fixture = Fixture::new();
-    let steps = fixture.parse(&script).unwrap();
-    let mut counts = Vec::new();
-    for step in steps {
-        let mut effects = Vec::new();
-        step.change.apply(&mut fixture.graph, &mut effects);
-        counts.push((effects.len(), fixture.graph.len()));
-    }
+    let changes = [&different, &same, &different, "delete cm/a @ns"];
+    let counts = changes.map(|change| (apply(&mut fixture, change).len(), fixture.graph.len()));
     assert_eq!(counts, [(count, count + 1), (0, 2), (count - 1, count + 1), (0, 0)]);
-    fixture.graph.check_invariants().unwrap();
 }
 
 /// The object has two references to each owner: same UID, different names. A query for one owner must not scan all of
@@ -94,14 +73,10 @@ fn many_references_in_one_object_take_linear_time() {
 fn f2_repeated_references_are_found_in_constant_time() {
     let count = 10_000;
     let owners = |name| (0..count).map(|i| format!("cm/{name}#{i}")).collect::<Vec<_>>().join(",");
-    let mut fixture = Fixture::new();
-    for step in fixture.parse(&format!("cm/a @ns owners=[{},{}]", owners("x"), owners("y"))).unwrap() {
-        step.change.apply(&mut fixture.graph, &mut Vec::new());
-    }
-    fixture.graph.check_invariants().unwrap();
+    let graph = world(&format!("cm/a @ns owners=[{},{}]", owners("x"), owners("y")));
     let before = edges_read();
     for i in 0..count {
-        let owner = fixture.graph.get(&Uid::new(&i.to_string())).unwrap();
+        let owner = graph.get(&Uid::new(&i.to_string())).unwrap();
         assert_eq!(owner.coordinates().map(|it| it.name).collect::<Vec<_>>(), ["x", "y"]);
     }
     assert!(edges_read() - before < 20 * count);

@@ -2,8 +2,9 @@
 
 use expect_test::expect;
 
-use super::check;
-use crate::{Graph, Observation, SourceId};
+use super::{apply, check};
+use crate::fixture::Fixture;
+use crate::{Graph, SourceId};
 
 /// prometheus-operator#6298: an owner that is missing from a relist becomes absent at its last known coordinate. A
 /// dependent that is missing from the same relist is not queued.
@@ -44,30 +45,11 @@ fn s2_unserved_resource_proves_no_absence() {
 
 #[test]
 fn s11_partial_list_deletes_only_in_listed_namespaces() {
-    let (mut graph, source, effects) = (Graph::new(), SourceId(0), &mut Vec::new());
-    let object = |namespace, uid| Observation {
-        source,
-        namespace,
-        uid,
-        name: uid,
-        api_version: "v1",
-        kind: "ConfigMap",
-        resource_version: "1",
-        being_deleted: false,
-        has_foreground_finalizer: false,
-        has_orphan_finalizer: false,
-        owner_references: &[],
-        is_malformed: false,
-    };
-    for seen in [object("listed", "kept"), object("listed", "gone"), object("failed", "unknown")] {
-        graph.observe(&seen, effects);
-    }
     let left = |graph: &Graph| ["kept", "gone", "unknown"].map(|uid| graph.get(&uid.into()).is_some());
-    graph.begin_list(source);
-    graph.observe(&object("listed", "kept"), effects);
-    graph.delete_unlisted(source, |namespace| namespace == "listed", effects);
-    assert_eq!(left(&graph), [true, false, true]);
-    graph.begin_list(source);
-    graph.end_list(source, effects);
-    assert_eq!(left(&graph), [false; 3]);
+    let mut fixture = Fixture::new();
+    apply(&mut fixture, "cm/kept @listed\ncm/gone @listed\ncm/unknown @failed\nrelist cm\ncm/kept @listed");
+    fixture.graph.delete_unlisted(SourceId(0), |namespace| namespace == "listed", &mut Vec::new());
+    assert_eq!(left(&fixture.graph), [true, false, true]);
+    apply(&mut fixture, "relist cm\nlisted cm");
+    assert_eq!(left(&fixture.graph), [false; 3]);
 }

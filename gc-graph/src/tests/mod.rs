@@ -8,14 +8,32 @@ mod lists;
 mod model;
 mod properties;
 mod questions;
-mod reference;
-
-use expect_test::Expect;
 
 use std::collections::BTreeMap;
 
+use expect_test::Expect;
+
 use crate::fixture::{Change, Fixture, Object, print};
-use crate::{Effect, OwnerReference};
+use crate::{Effect, Graph, OwnerReference};
+
+/// Applies the changes in `text`, checks the graph's invariants, and returns the effects.
+#[track_caller]
+fn apply(fixture: &mut Fixture, text: &str) -> Vec<Effect> {
+    let mut effects = Vec::new();
+    for step in fixture.parse(text).unwrap() {
+        step.change.apply(&mut fixture.graph, &mut effects);
+    }
+    fixture.graph.check_invariants().unwrap();
+    effects
+}
+
+/// The graph that results from the changes in `text`.
+#[track_caller]
+fn world(text: &str) -> Graph {
+    let mut fixture = Fixture::new();
+    apply(&mut fixture, text);
+    fixture.graph
+}
 
 /// Runs the script of changes in `expect`, and compares the results with the same text. To add a test, write only the
 /// changes and let `UPDATE_EXPECT=1 cargo test` fill in the rest.

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::fixture::{Change, Object};
-use crate::{Coordinate, Effect, InvalidOwnerReference, OwnerReference, SourceId, Uid};
+use crate::{Coordinate, Effect, InvalidOwnerReference, OwnerReference, SourceId, Uid, group_of};
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(super) struct Model {
     nodes: BTreeMap<Uid, ModelNode>,
     /// Absent owners that are named by a reference.
@@ -13,8 +13,6 @@ pub(super) struct Model {
     listing: BTreeSet<SourceId>,
     /// Owners that were in foreground deletion before the last change, with the number of references to each.
     waited: BTreeMap<Uid, usize>,
-    /// Owners that the last change should queue, but that the graph may defer until more dependents have been removed.
-    deferred: BTreeSet<Uid>,
 }
 
 /// The graph may defer queueing an owner only if the owner has at least this many references. The model counts the
@@ -35,12 +33,24 @@ struct Observed {
 }
 
 impl ModelNode {
+    fn object(&self) -> Option<&Object> {
+        self.observed.as_ref().map(|observed| &observed.object)
+    }
+
     fn references(&self) -> &[OwnerReference] {
-        self.observed.as_ref().map_or(&[], |observed| &observed.object.owner_references)
+        self.object().map_or(&[], |object| &object.owner_references)
+    }
+
+    fn references_to(&self, owner: &Uid) -> impl Iterator<Item = &OwnerReference> {
+        self.references().iter().filter(move |reference| Uid::new(&reference.uid) == *owner)
+    }
+
+    fn owners(&self) -> impl Iterator<Item = Uid> {
+        self.references().iter().map(|reference| Uid::new(&reference.uid))
     }
 
     fn is_in_foreground_deletion(&self) -> bool {
-        self.observed.as_ref().is_some_and(|observed| is_in_foreground_deletion(&observed.object))
+        self.object().is_some_and(is_in_foreground_deletion)
     }
 }
 
@@ -52,8 +62,8 @@ fn is_in_foreground_deletion(object: &Object) -> bool {
     has(object, "foregroundDeletion") && !has(object, "orphan")
 }
 
-fn group(api_version: &str) -> &str {
-    api_version.split_once('/').map_or("", |(group, _)| group)
+fn is_another_kind(one: &Coordinate, other: &Coordinate) -> bool {
+    one.kind != other.kind || group_of(&one.api_version) != group_of(&other.api_version)
 }
 
 /// Whether `reference`, in a dependent in `namespace`, points to `coordinate`.
@@ -62,21 +72,25 @@ fn names(reference: &OwnerReference, namespace: &str, coordinate: &Coordinate) -
     reference.coordinate_in(seen_from) == *coordinate
 }
 
-/// The effects of one change, and the owners that the graph may queue later (see `Model::deferred`).
+/// The effects of one change.
 #[derive(Default)]
-struct Effects(Vec<Effect>, BTreeSet<Uid>);
+pub(super) struct Effects {
+    pub(super) required: Vec<Effect>,
+    /// Owners that the graph may queue now, or only after more dependents have been removed.
+    pub(super) deferrable: BTreeSet<Uid>,
+}
 
 impl Effects {
     fn queue(&mut self, uid: &Uid) {
         let effect = Effect::AttemptToDelete(uid.clone());
-        if !self.0.contains(&effect) {
-            self.0.push(effect);
+        if !self.required.contains(&effect) {
+            self.required.push(effect);
         }
     }
 }
 
 impl Model {
-    pub(super) fn apply(&mut self, change: &Change) -> Vec<Effect> {
+    pub(super) fn apply(&mut self, change: &Change) -> Effects {
         let waiting = self.nodes.iter().filter(|(_, node)| node.is_in_foreground_deletion());
         self.waited = waiting.map(|(uid, _)| (uid.clone(), self.references_to(uid))).collect();
         let mut effects = Effects::default();
@@ -88,8 +102,8 @@ impl Model {
             Change::ChooseCoordinate(coordinate) => self.choose_coordinate(coordinate, &mut effects),
             Change::BeginList(source) => {
                 self.listing.insert(*source);
-                for observed in self.observed_of(*source) {
-                    observed.seen = false;
+                for observed in self.nodes.values_mut().filter_map(|node| node.observed.as_mut()) {
+                    observed.seen &= observed.object.source != *source;
                 }
             }
             Change::EndList(source) => self.end_list(*source, &mut effects),
@@ -102,43 +116,34 @@ impl Model {
                     self.nodes.insert(uid, ModelNode { coordinate, observed: None });
                 }
                 for node in self.nodes.values() {
-                    let is_undecided = node.observed.is_none()
-                        || self.is_named_differently(node)
-                        || self.has_waiting_owner(node);
-                    if is_undecided {
+                    let is_mismatched = |it| self.is_mismatched(it, &node.coordinate.namespace);
+                    if node.observed.is_none()
+                        || node.references().iter().any(is_mismatched)
+                        || node.owners().any(|owner| self.is_waiting(&owner))
+                    {
                         effects.queue(&node.coordinate.uid);
                     }
                 }
             }
         }
         self.remove_unreferenced();
-        let Effects(mut effects, mut deferred) = effects;
-        deferred.retain(|uid| !effects.contains(&Effect::AttemptToDelete(uid.clone())));
-        effects.extend(deferred.iter().cloned().map(Effect::AttemptToDelete));
-        self.deferred = deferred;
         effects
     }
 
-    /// The effects of the last change that the graph may omit, because it may queue these owners later.
-    pub(super) fn deferred(&self) -> impl Iterator<Item = Effect> + '_ {
-        self.deferred.iter().cloned().map(Effect::AttemptToDelete)
-    }
-
     fn references_to(&self, owner: &Uid) -> usize {
-        self.nodes
-            .values()
-            .flat_map(ModelNode::references)
-            .filter(|reference| Uid::new(&reference.uid) == *owner)
-            .count()
+        self.nodes.values().flat_map(|node| node.references_to(owner)).count()
     }
 
     /// Queues an owner in foreground deletion after it was updated, or after a dependent was removed or stopped
     /// blocking it. The graph may defer this if the owner has many references and a blocking dependent is not being
     /// deleted yet.
-    fn queue_owner(&self, owner: &Uid, effects: &mut Effects) {
+    fn queue_if_waiting(&self, owner: &Uid, effects: &mut Effects) {
+        if !self.is_waiting(owner) {
+            return;
+        }
         let references = self.waited.get(owner).map(|before| before + self.references_to(owner));
         if self.waits_for_idle(owner) && references.is_some_and(|references| REFERENCES_MIN <= references) {
-            effects.1.insert(owner.clone());
+            effects.deferrable.insert(owner.clone());
         } else {
             effects.queue(owner);
         }
@@ -146,70 +151,46 @@ impl Model {
 
     /// Whether a dependent that is not being deleted blocks this owner.
     fn waits_for_idle(&self, owner: &Uid) -> bool {
-        let is_idle = |node: &ModelNode| !node.observed.as_ref().is_some_and(|it| it.object.being_deleted);
-        let blocks = |reference: &OwnerReference| Uid::new(&reference.uid) == *owner && reference.blocks();
-        self.nodes.values().any(|node| is_idle(node) && node.references().iter().any(blocks))
+        let mut idle = self.nodes.values().filter(|node| !node.object().is_some_and(|it| it.being_deleted));
+        idle.any(|node| node.references_to(owner).any(OwnerReference::blocks))
     }
 
-    fn has_waiting_owner(&self, node: &ModelNode) -> bool {
-        let owners = || node.references().iter().filter_map(|r| self.nodes.get(&Uid::new(&r.uid)));
-        owners().any(ModelNode::is_in_foreground_deletion)
+    fn is_waiting(&self, uid: &Uid) -> bool {
+        self.nodes.get(uid).is_some_and(ModelNode::is_in_foreground_deletion)
     }
 
-    fn is_named_differently(&self, node: &ModelNode) -> bool {
-        let namespace = &node.coordinate.namespace;
-        node.references().iter().filter_map(|r| Some((r, self.nodes.get(&Uid::new(&r.uid))?))).any(
-            |(reference, owner)| {
-                let at = &owner.coordinate;
-                let elsewhere = at.namespace != *namespace;
-                let may_be_elsewhere = at.namespace.is_empty() && owner.observed.is_some();
-                elsewhere && !may_be_elsewhere
-                    || reference.coordinate_in("") != Coordinate { namespace: String::new(), ..at.clone() }
-            },
-        )
-    }
-
-    fn observed_of(&mut self, source: SourceId) -> impl Iterator<Item = &mut Observed> {
-        self.nodes
-            .values_mut()
-            .filter_map(|node| node.observed.as_mut())
-            .filter(move |it| it.object.source == source)
+    /// Whether `reference`, in a dependent in `namespace`, differs from the coordinate of its owner's node.
+    fn is_mismatched(&self, reference: &OwnerReference, namespace: &str) -> bool {
+        self.nodes.get(&Uid::new(&reference.uid)).is_some_and(|owner| {
+            let is_virtual_elsewhere = owner.observed.is_none() && owner.coordinate.namespace != namespace;
+            is_virtual_elsewhere || !names(reference, namespace, &owner.coordinate)
+        })
     }
 
     /// The nodes that name this UID as an owner. The owner itself need not be in the graph.
     fn dependents(&self, uid: &Uid) -> Vec<ModelNode> {
-        let names =
-            |node: &&ModelNode| node.references().iter().any(|reference| Uid::new(&reference.uid) == *uid);
-        self.nodes.values().filter(names).cloned().collect()
-    }
-
-    fn is_unreferenced(&self, uid: &Uid) -> bool {
-        self.nodes.get(uid).is_some_and(|node| node.observed.is_none()) && self.dependents(uid).is_empty()
+        self.nodes.values().filter(|node| node.references_to(uid).next().is_some()).cloned().collect()
     }
 
     fn remove_unreferenced(&mut self) {
-        let uids: Vec<Uid> = self.nodes.keys().filter(|uid| self.is_unreferenced(uid)).cloned().collect();
-        self.nodes.retain(|uid, _| !uids.contains(uid));
-        let unnamed: Vec<Uid> =
-            self.absent.keys().filter(|uid| self.dependents(uid).is_empty()).cloned().collect();
-        self.absent.retain(|uid, _| !unnamed.contains(uid));
+        let owners: BTreeSet<Uid> = self.nodes.values().flat_map(ModelNode::owners).collect();
+        self.nodes.retain(|uid, node| node.observed.is_some() || owners.contains(uid));
+        self.absent.retain(|uid, _| owners.contains(uid));
     }
 
     fn observe(&mut self, object: &Object, effects: &mut Effects) {
         let uid = &object.coordinate.uid;
         let before = self.nodes.get(uid).cloned();
         let mut object = object.clone();
-        let known = before.as_ref().and_then(|node| node.observed.as_ref()).map(|observed| &observed.object);
+        let known = before.as_ref().and_then(ModelNode::object);
         let was_absent = self.absent.remove(uid).is_some();
         let mut seen = true;
         if let Some(known) = known {
-            let (old, new) = (&known.coordinate, &object.coordinate);
-            let another_kind = old.kind != new.kind || group(&old.api_version) != group(&new.api_version);
-            if known.source != object.source && another_kind {
+            if known.source != object.source && is_another_kind(&known.coordinate, &object.coordinate) {
                 // The node stays with the watch that reported it first.
                 seen = before.as_ref().and_then(|node| node.observed.as_ref()).is_some_and(|it| it.seen);
                 (object.coordinate, object.source) = (known.coordinate.clone(), known.source);
-            } else if another_kind || old.name != new.name || old.namespace != new.namespace {
+            } else if !known.coordinate.is_same_object(&object.coordinate) {
                 self.check_dependents(&object.coordinate, effects);
             }
         } else if before.is_some() || was_absent {
@@ -232,11 +213,11 @@ impl Model {
         }
         if check || needs_new_check || started {
             effects.queue(uid);
-        } else if is_in_foreground_deletion(&object) {
-            self.queue_owner(uid, effects);
+        } else {
+            self.queue_if_waiting(uid, effects);
         }
         if has(&object, "orphan") {
-            effects.0.push(Effect::AttemptToOrphan(uid.clone()));
+            effects.required.push(Effect::AttemptToOrphan(uid.clone()));
         }
     }
 
@@ -265,26 +246,20 @@ impl Model {
             check |= owner.is_in_foreground_deletion() && owner.coordinate.uid != object.coordinate.uid;
             let is_new = moved || !old.iter().any(|other| same(&other));
             let at = &owner.coordinate;
-            if !at.namespace.is_empty() && at.namespace != *namespace {
-                if owner.observed.is_some() && is_new && !reported {
-                    effects.0.push(invalid(object, reference, &at.namespace));
-                    reported = true;
-                }
-                check = true;
-            } else {
-                let elsewhere = owner.observed.is_none() && at.namespace != *namespace;
-                check |= elsewhere || !names(reference, namespace, at);
+            let is_invalid =
+                owner.observed.is_some() && !at.namespace.is_empty() && at.namespace != *namespace;
+            if is_invalid && is_new && !reported {
+                effects.required.push(invalid(&object.coordinate, reference, &at.namespace));
+                reported = true;
             }
+            check |= self.is_mismatched(reference, namespace);
         }
         self.remove_unreferenced();
         for freed in old.iter().filter(|reference| reference.blocks()) {
             let blocks = |new: &OwnerReference| new.uid == freed.uid && new.blocks();
-            let owner = self.nodes.get(&Uid::new(&freed.uid));
-            let owner = owner.filter(|owner| owner.coordinate.uid != object.coordinate.uid);
-            if owner.is_some_and(ModelNode::is_in_foreground_deletion)
-                && !object.owner_references.iter().any(blocks)
-            {
-                self.queue_owner(&Uid::new(&freed.uid), effects);
+            let owner = Uid::new(&freed.uid);
+            if owner != object.coordinate.uid && !object.owner_references.iter().any(blocks) {
+                self.queue_if_waiting(&owner, effects);
             }
         }
         check
@@ -296,15 +271,10 @@ impl Model {
             // has the new one.
             let is_owner = dependent.coordinate.uid == owner.uid;
             let namespace = if is_owner { &owner.namespace } else { &dependent.coordinate.namespace };
-            let Some(observed) = &dependent.observed else {
-                continue;
-            };
-            let mut references =
-                dependent.references().iter().filter(|reference| Uid::new(&reference.uid) == owner.uid);
+            let mut references = dependent.references_to(&owner.uid);
             if !owner.namespace.is_empty() && owner.namespace != *namespace {
-                effects.0.extend(
-                    references.next().map(|first| invalid(&observed.object, first, &owner.namespace)),
-                );
+                let report = |first| invalid(&dependent.coordinate, first, &owner.namespace);
+                effects.required.extend(references.next().map(report));
                 effects.queue(&dependent.coordinate.uid);
             } else if references.any(|reference| !names(reference, namespace, owner)) {
                 effects.queue(&dependent.coordinate.uid);
@@ -313,94 +283,61 @@ impl Model {
     }
 
     fn delete(&mut self, object: &Object, effects: &mut Effects) {
-        let uid = &object.coordinate.uid;
-        let Some(node) = self.nodes.get(uid) else {
-            return;
-        };
-        let old = node.coordinate.clone();
         let new = &object.coordinate;
-        let another_kind = old.kind != new.kind || group(&old.api_version) != group(&new.api_version);
-        match &node.observed {
-            None => self.check_dependents(new, effects),
-            Some(known) if known.object.source != object.source && another_kind => {}
-            Some(_) if another_kind || old.name != new.name || old.namespace != new.namespace => {
-                self.check_dependents(new, effects);
-            }
-            Some(_) => {}
+        let Some(node) = self.nodes.get(&new.uid) else { return };
+        let is_known = node.object().is_some_and(|known| {
+            let has_two_kinds = known.source != object.source && is_another_kind(&known.coordinate, new);
+            has_two_kinds || known.coordinate.is_same_object(new)
+        });
+        if !is_known {
+            self.check_dependents(new, effects);
         }
-        self.remove_deleted(&[(uid.clone(), new.clone())], effects);
+        self.remove_deleted(std::slice::from_ref(new), effects);
     }
 
-    fn remove_deleted(&mut self, going: &[(Uid, Coordinate)], effects: &mut Effects) {
-        let mut owners = Vec::new();
-        for (uid, _) in going {
-            let node = self.nodes.remove(uid);
-            owners.extend(
-                node.iter().flat_map(|node| node.references()).map(|reference| Uid::new(&reference.uid)),
-            );
-        }
-        for (uid, coordinate) in going {
-            let dependents = self.dependents(uid);
+    fn remove_deleted(&mut self, deleted: &[Coordinate], effects: &mut Effects) {
+        let nodes: Vec<ModelNode> = deleted.iter().filter_map(|it| self.nodes.remove(&it.uid)).collect();
+        for coordinate in deleted {
+            let dependents = self.dependents(&coordinate.uid);
             if !dependents.is_empty() {
-                effects.0.push(Effect::Absent(Box::new(coordinate.clone())));
-                self.absent.insert(uid.clone(), coordinate.clone());
+                effects.required.push(Effect::Absent(Box::new(coordinate.clone())));
+                self.absent.insert(coordinate.uid.clone(), coordinate.clone());
             }
             dependents.iter().for_each(|dependent| effects.queue(&dependent.coordinate.uid));
         }
-        self.queue_waiting(&owners, effects);
-    }
-
-    fn queue_waiting(&self, owners: &[Uid], effects: &mut Effects) {
-        for owner in owners {
-            if self.nodes.get(owner).is_some_and(ModelNode::is_in_foreground_deletion) {
-                self.queue_owner(owner, effects);
-            }
-        }
+        nodes.iter().flat_map(ModelNode::owners).for_each(|owner| self.queue_if_waiting(&owner, effects));
     }
 
     fn end_list(&mut self, source: SourceId, effects: &mut Effects) {
-        if !self.listing.remove(&source) {
-            return;
-        }
-        let is_gone = |node: &&ModelNode| {
-            node.observed.as_ref().is_some_and(|observed| observed.object.source == source && !observed.seen)
-        };
-        let going: Vec<_> = self.nodes.values().filter(is_gone).map(|node| node.coordinate.clone()).collect();
-        let going: Vec<_> =
-            going.into_iter().map(|coordinate| (coordinate.uid.clone(), coordinate)).collect();
-        self.remove_deleted(&going, effects);
-        for observed in self.observed_of(source) {
-            observed.seen = true;
+        if self.listing.remove(&source) {
+            let observed = self.nodes.values().filter_map(|node| node.observed.as_ref());
+            let unseen = observed.filter(|it| it.object.source == source && !it.seen);
+            let deleted: Vec<Coordinate> = unseen.map(|it| it.object.coordinate.clone()).collect();
+            self.remove_deleted(&deleted, effects);
         }
     }
 
     fn unserve(&mut self, source: SourceId, effects: &mut Effects) {
         self.listing.remove(&source);
-        let is_of = |node: &&ModelNode| node.observed.as_ref().is_some_and(|it| it.object.source == source);
-        let going: Vec<ModelNode> = self.nodes.values().filter(is_of).cloned().collect();
-        let mut owners = Vec::new();
-        for node in &going {
-            owners.extend(node.references().iter().map(|reference| Uid::new(&reference.uid)));
-            let node = ModelNode { observed: None, ..node.clone() };
-            self.nodes.insert(node.coordinate.uid.clone(), node);
-        }
-        for ModelNode { coordinate, .. } in &going {
-            if !self.dependents(&coordinate.uid).is_empty() {
-                effects.queue(&coordinate.uid);
+        let (mut unserved, mut owners) = (Vec::new(), Vec::new());
+        for (uid, node) in &mut self.nodes {
+            if node.object().is_some_and(|object| object.source == source) {
+                unserved.push(uid.clone());
+                owners.extend(node.owners());
+                node.observed = None;
             }
         }
-        self.queue_waiting(&owners, effects);
+        unserved.iter().filter(|uid| 0 < self.references_to(uid)).for_each(|uid| effects.queue(uid));
+        owners.iter().for_each(|owner| self.queue_if_waiting(owner, effects));
     }
 
     fn virtual_delete(&mut self, absent: &Coordinate, effects: &mut Effects) {
-        let Some(node) = self.nodes.get(&absent.uid).cloned() else {
-            return;
-        };
+        let Some(node) = self.nodes.get(&absent.uid) else { return };
         let dependents = self.dependents(&absent.uid);
         let mut matching = Vec::new();
         let mut all_match = true;
         for dependent in &dependents {
-            for reference in dependent.references().iter().filter(|it| Uid::new(&it.uid) == absent.uid) {
+            for reference in dependent.references_to(&absent.uid) {
                 if names(reference, &dependent.coordinate.namespace, absent) {
                     matching.push(dependent);
                 } else {
@@ -410,11 +347,11 @@ impl Model {
         }
         let is_gone = if node.observed.is_some() { node.coordinate == *absent } else { all_match };
         if is_gone {
-            self.remove_deleted(&[(absent.uid.clone(), absent.clone())], effects);
+            self.remove_deleted(std::slice::from_ref(absent), effects);
             return;
         }
         if !matching.is_empty() {
-            effects.0.push(Effect::Absent(Box::new(absent.clone())));
+            effects.required.push(Effect::Absent(Box::new(absent.clone())));
         }
         matching.iter().for_each(|dependent| effects.queue(&dependent.coordinate.uid));
     }
@@ -423,7 +360,7 @@ impl Model {
         let node = self.nodes.get_mut(&coordinate.uid).filter(|node| node.observed.is_none());
         if let Some(node) = node {
             node.coordinate = coordinate.clone();
-            effects.0.push(Effect::AttemptToDeleteRateLimited(coordinate.uid.clone()));
+            effects.required.push(Effect::AttemptToDeleteRateLimited(coordinate.uid.clone()));
         }
     }
 
@@ -434,9 +371,7 @@ impl Model {
 
     fn print_node(&self, node: &ModelNode) -> String {
         let mut line = node.coordinate.to_string();
-        let Some(Observed { object, .. }) = &node.observed else {
-            return line + " virtual";
-        };
+        let Some(object) = node.object() else { return line + " virtual" };
         line += &format!(" rv={}", object.resource_version);
         line += if object.being_deleted { " being-deleted" } else { "" };
         line += if is_in_foreground_deletion(object) { " deleting-dependents" } else { "" };
@@ -466,9 +401,9 @@ impl Model {
     }
 }
 
-fn invalid(object: &Object, reference: &OwnerReference, owner_namespace: &str) -> Effect {
+fn invalid(dependent: &Coordinate, reference: &OwnerReference, owner_namespace: &str) -> Effect {
     Effect::InvalidOwnerReference(Box::new(InvalidOwnerReference {
-        dependent: object.coordinate.clone(),
+        dependent: dependent.clone(),
         reference: reference.clone(),
         owner_namespace: owner_namespace.to_owned(),
     }))

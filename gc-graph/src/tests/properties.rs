@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
-use super::model::Model;
-use crate::fixture::{Change, Fixture, Object, print};
+use super::model::{Effects, Model};
+use crate::fixture::{Change, Object, print};
 use crate::{Coordinate, Effect, Graph, Node, OwnerReference, SourceId, Uid};
 
 const CANONICAL: &str = "00000000-0000-4000-8000-00000000000";
@@ -86,23 +86,15 @@ fn sorted(effects: &[Effect]) -> Vec<String> {
     printed
 }
 
+/// The results of the queries, as text.
 fn answers(graph: &Graph) -> String {
-    let mut answers = print(graph);
-    for uid in graph.cycles().concat() {
-        answers += &format!("cycle {uid}\n");
+    let mut answers = format!("{}{}{:?}\n", print(graph), graph.dot(&[]), graph.cycles());
+    for node in graph.nodes() {
+        let all: Vec<Node<'_>> = node.dependents().collect();
+        let blocking: Vec<Node<'_>> = node.blocking_dependents().collect();
+        answers += &format!("{node:?} <- {all:?} / {blocking:?}\n");
     }
-    let mut uids: Vec<Uid> = graph.nodes().map(Node::uid).collect();
-    uids.sort();
-    for node in uids.iter().filter_map(|uid| graph.get(uid)) {
-        let list = |nodes: Vec<Node<'_>>| {
-            let mut uids: Vec<String> = nodes.into_iter().map(|node| node.uid().to_string()).collect();
-            uids.sort();
-            uids.join(" ")
-        };
-        let (all, blocking) = (list(node.dependents().collect()), list(node.blocking_dependents().collect()));
-        answers += &format!("{} <- {all} / {blocking}\n", node.uid());
-    }
-    answers + &graph.dot(&[])
+    answers
 }
 
 proptest! {
@@ -115,9 +107,12 @@ proptest! {
             let change = with_existing_coordinate(&change, &graph);
             let mut effects = Vec::new();
             change.apply(&mut graph, &mut effects);
-            let mut expected = model.apply(&change);
-            let deferred: Vec<Effect> = model.deferred().filter(|look| !effects.contains(look)).collect();
-            expected.retain(|effect| !deferred.contains(effect));
+            let Effects { required: mut expected, deferrable } = model.apply(&change);
+            for attempt in deferrable.into_iter().map(Effect::AttemptToDelete) {
+                if effects.contains(&attempt) && !expected.contains(&attempt) {
+                    expected.push(attempt);
+                }
+            }
             prop_assert_eq!(sorted(&effects), sorted(&expected), "{:?}", change);
             prop_assert_eq!(print(&graph), model.print(), "{:?}", change);
             prop_assert_eq!(graph.check_invariants(), Ok(()), "{:?}", change);
@@ -160,49 +155,4 @@ proptest! {
         prop_assert_eq!((graph.store.kinds.len(), graph.store.namespaces.len()), (0, 1));
         prop_assert_eq!(graph.store.aliases.len(), 0);
     }
-
-}
-
-#[test]
-fn g12_mass_deletion_frees_memory() {
-    let mut fixture = Fixture::new();
-    let mut effects = Vec::new();
-    let [owner, child] = &fixture.objects("cm/owner @ns\ncm/child @ns owners=[cm/owner!]").unwrap()[..]
-    else {
-        panic!("two objects");
-    };
-    let mut graph = Graph::new();
-    let nth = |number: usize| {
-        let mut object = child.clone();
-        object.coordinate.uid = Uid::new(&format!("{number:08x}-0000-4000-8000-000000000000"));
-        object.coordinate.name = format!("a-name-of-usual-length-{number}");
-        object.coordinate.namespace = format!("namespace-{}", number / 10);
-        object
-    };
-    Change::Observe(owner.clone()).apply(&mut graph, &mut effects);
-    let empty = graph.memory_bytes();
-    for number in 0..50_000 {
-        Change::Observe(nth(number)).apply(&mut graph, &mut effects);
-        effects.clear();
-    }
-    let full = graph.memory_bytes();
-    for number in 0..49_000 {
-        Change::Delete(nth(number)).apply(&mut graph, &mut effects);
-    }
-    let few = graph.memory_bytes();
-    for number in 49_000..50_000 {
-        Change::Delete(nth(number)).apply(&mut graph, &mut effects);
-    }
-    graph.check_invariants().unwrap();
-    assert!(full > 5_500_000 && few < full / 12, "{full} bytes for 50,000 objects, {few} for 1,000");
-    assert!(
-        graph.memory_bytes() < empty + (512 << 10),
-        "{empty} bytes at first, {} at last",
-        graph.memory_bytes()
-    );
-}
-
-#[test]
-fn g12_node_and_edge_have_fixed_sizes() {
-    assert_eq!((size_of::<crate::store::NodeSlot>(), size_of::<crate::store::Edge>()), (52, 24));
 }

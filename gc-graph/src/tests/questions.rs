@@ -1,9 +1,10 @@
 //! Queries of the graph (G11).
 
-use expect_test::{Expect, expect};
+use expect_test::expect;
 
+use super::{apply, world};
 use crate::fixture::Fixture;
-use crate::{Coordinate, Graph, Node, Uid};
+use crate::{Coordinate, Effect, Graph, Node, Uid};
 
 const WORLD: &str = "
     deploy/d @ns finalizers=[foreground] deleting
@@ -14,27 +15,12 @@ const WORLD: &str = "
     cm/dangling @ns owners=[cm/gone]
     cm/alone @ns";
 
-fn world(text: &str) -> Graph {
-    let mut fixture = Fixture::new();
-    fixture.run(text).unwrap();
-    fixture.graph.check_invariants().unwrap();
-    fixture.graph
-}
-
 fn names<'g>(nodes: impl Iterator<Item = Node<'g>>) -> String {
     nodes.map(|node| node.name()).collect::<Vec<_>>().join(" ")
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "expect![] stands in the argument list without a sigil")]
-fn check_cycles(text: &str, expect: Expect) {
-    let join = |uids: Vec<Uid>| uids.iter().map(Uid::to_string).collect::<Vec<_>>().join(" ") + "\n";
-    expect.assert_eq(&world(text).cycles().into_iter().map(join).collect::<String>());
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "expect![] stands in the argument list without a sigil")]
-fn check_chain(text: &str, uid: &str, expect: Expect) {
-    let graph = world(text);
-    expect.assert_eq(&graph.blocking_chain(&uid.into()).to_string());
+fn chain(text: &str, uid: &str) -> String {
+    world(text).blocking_chain(&uid.into()).to_string()
 }
 
 #[test]
@@ -71,46 +57,35 @@ fn g11_node_returns_the_observed_values() {
 
 #[test]
 fn g11_blocking_chain_ends_at_unblocked_objects() {
-    check_chain(
-        WORLD,
-        "d",
-        expect![[r#"
-            Deployment.apps/v1 ns/d (d)
-            ReplicaSet.apps/v1 ns/r (r) blocks Deployment d
-            Pod.v1 ns/p1 (p1) blocks ReplicaSet r, and nothing blocks it
-            Pod.v1 ns/p2 (p2) blocks ReplicaSet r, and nothing blocks it
-        "#]],
-    );
+    expect![[r#"
+        Deployment.apps/v1 ns/d (d)
+        ReplicaSet.apps/v1 ns/r (r) blocks Deployment d
+        Pod.v1 ns/p1 (p1) blocks ReplicaSet r, and nothing blocks it
+        Pod.v1 ns/p2 (p2) blocks ReplicaSet r, and nothing blocks it
+    "#]]
+    .assert_eq(&chain(WORLD, "d"));
 }
 
 #[test]
 fn g11_blocking_chain_of_unblocked_object_is_itself() {
-    check_chain(
-        WORLD,
-        "p2",
-        expect![[r#"
-            Pod.v1 ns/p2 (p2), and nothing blocks it
-        "#]],
-    );
-    check_chain(WORLD, "not there", expect![[""]]);
+    assert_eq!(chain(WORLD, "p2"), "Pod.v1 ns/p2 (p2), and nothing blocks it\n");
+    assert_eq!(chain(WORLD, "not there"), "");
 }
 
 /// kubernetes#50047: objects in a cycle of blocking references block each other.
 #[test]
 fn g11_blocking_chain_visits_a_cycle_once() {
-    check_chain(
-        "cm/a @ns owners=[cm/c!] finalizers=[foreground] deleting
+    let cycle = "cm/a @ns owners=[cm/c!] finalizers=[foreground] deleting
         cm/b @ns owners=[cm/a!, cm/b!] finalizers=[foreground] deleting
-        cm/c @ns owners=[cm/b!, cm/a] finalizers=[foreground] deleting",
-        "a",
-        expect![[r#"
-            ConfigMap.v1 ns/a (a)
-            ConfigMap.v1 ns/b (b) blocks ConfigMap a
-            ConfigMap.v1 ns/b (b) blocks ConfigMap b
-            ConfigMap.v1 ns/c (c) blocks ConfigMap b
-            ConfigMap.v1 ns/a (a) blocks ConfigMap c
-        "#]],
-    );
+        cm/c @ns owners=[cm/b!, cm/a] finalizers=[foreground] deleting";
+    expect![[r#"
+        ConfigMap.v1 ns/a (a)
+        ConfigMap.v1 ns/b (b) blocks ConfigMap a
+        ConfigMap.v1 ns/b (b) blocks ConfigMap b
+        ConfigMap.v1 ns/c (c) blocks ConfigMap b
+        ConfigMap.v1 ns/a (a) blocks ConfigMap c
+    "#]]
+    .assert_eq(&chain(cycle, "a"));
 }
 
 #[test]
@@ -144,7 +119,7 @@ fn r5_g11_cascade_excludes_objects_with_other_owners() {
 
 #[test]
 fn g11_cycles_are_found_once() {
-    check_cycles(
+    let graph = world(
         "cm/z @ns owners=[cm/a]
         cm/b @ns owners=[cm/z, cm/outside]
         cm/a @ns owners=[cm/b]
@@ -154,13 +129,10 @@ fn g11_cycles_are_found_once() {
         cm/y @ns owners=[cm/x, cm/w]
         cm/w @ns owners=[cm/x]
         cm/outside @ns",
-        expect![[r#"
-            a b z
-            self
-            w x y
-        "#]],
     );
-    check_cycles(WORLD, expect![[""]]);
+    let expected = ["a b z", "self", "w x y"].map(|cycle| cycle.split(' ').map(Uid::new).collect::<Vec<_>>());
+    assert_eq!(graph.cycles(), expected);
+    assert!(world(WORLD).cycles().is_empty());
 }
 
 #[test]
@@ -213,11 +185,8 @@ fn g11_partial_drawing_follows_owners_and_dependents() {
         world("pod/a @ns owners=[pod/b, pod/c, pod/c]\npod/d @ns owners=[pod/f]\npod/f @ns owners=[pod/g]");
     let nodes = |around: &[Uid]| {
         let dot = graph.dot(around);
-        dot.lines()
-            .map(str::trim)
-            .filter(|line| line.ends_with('[') || line.contains("->"))
-            .collect::<Vec<_>>()
-            .join("\n")
+        let lines = dot.lines().map(str::trim).filter(|line| line.ends_with('[') || line.contains("->"));
+        lines.collect::<Vec<_>>().join("\n")
     };
     expect![[r#"
           "d" [
@@ -282,9 +251,8 @@ fn g11_drawing_escapes_names() {
 #[test]
 fn d15_proof_of_absence_has_its_time() {
     let mut fixture = Fixture::new();
-    fixture
-        .run("cm/a @ns owners=[cm/early cm/late cm/read cm/never]\ncm/early @ns\ncm/late @ns\ncm/read @ns")
-        .unwrap();
+    apply(&mut fixture, "cm/a @ns owners=[cm/early cm/late cm/read cm/never]");
+    apply(&mut fixture, "cm/early @ns\ncm/late @ns\ncm/read @ns");
     fixture.graph.set_proof_time(7);
     fixture.run("delete cm/early @ns").unwrap();
     fixture.graph.set_proof_time(8);
@@ -311,8 +279,7 @@ fn d15_proof_of_absence_has_its_time() {
         assert_eq!(fixture.graph.absent_since(&other), None, "{other}");
     }
 
-    fixture.graph.forget_proofs_and_versions(None, &mut Vec::new());
-    fixture.graph.check_invariants().unwrap();
+    apply(&mut fixture, "forget");
     assert_eq!(since(&fixture.graph), [None; 6]);
 }
 
@@ -321,10 +288,8 @@ fn d10_policy_finalizer_is_reported_before_deletion() {
     let has_flag = |object: &str| world(object).get(&"a".into()).unwrap().has_policy_finalizer();
     assert!(has_flag("cm/a finalizers=[orphan]") && has_flag("cm/a finalizers=[x foreground]"));
     assert!(!has_flag("cm/a finalizers=[x]") && !has_flag("cm/a finalizers=[orphan] deleting"));
-    assert!(
-        !has_flag("cm/a finalizers=[orphan]\ncm/a")
-            && !has_flag("cm/a finalizers=[orphan]\nunserve cm\ncm/a")
-    );
+    assert!(!has_flag("cm/a finalizers=[orphan]\ncm/a"));
+    assert!(!has_flag("cm/a finalizers=[orphan]\nunserve cm\ncm/a"));
 }
 
 #[test]
@@ -384,21 +349,16 @@ fn g9_g11_coordinates_of_a_virtual_node() {
 /// deletion. The snapshot has one character per deletion: `r` if it queues the owner.
 #[test]
 fn g11_waiting_owner_is_queued_after_each_eighth() {
-    let looks_for = |of_64: &str| {
-        let mut world = "rs/r @ns finalizers=[foreground] deleting\n".to_owned();
-        for n in 0..64 {
-            world += &format!("pod/p{n} @ns owners=[rs/r!] {of_64}\n");
-        }
+    let pattern = |attributes: &str| -> String {
         let mut fixture = Fixture::new();
-        fixture.run(&world).unwrap();
-        let mut looks = String::new();
+        apply(&mut fixture, "rs/r @ns finalizers=[foreground] deleting");
         for n in 0..64 {
-            let effects = fixture.run(&format!("delete pod/p{n} @ns")).unwrap();
-            fixture.graph.check_invariants().unwrap();
-            looks.push(if effects.contains("attempt-to-delete r\n") { 'r' } else { '.' });
+            apply(&mut fixture, &format!("pod/p{n} @ns owners=[rs/r!] {attributes}"));
         }
-        looks
+        let deletions = (0..64).map(|n| apply(&mut fixture, &format!("delete pod/p{n} @ns")));
+        let queue_owner = Effect::AttemptToDelete("r".into());
+        deletions.map(|effects| if effects.contains(&queue_owner) { 'r' } else { '.' }).collect()
     };
-    expect![".......r......r.....r....r....r...r...r..r..r..r.r.r.r.rrrrrrrrr"].assert_eq(&looks_for(""));
-    assert_eq!(looks_for("finalizers=[x] deleting"), "r".repeat(64));
+    expect![".......r......r.....r....r....r...r...r..r..r..r.r.r.r.rrrrrrrrr"].assert_eq(&pattern(""));
+    assert_eq!(pattern("finalizers=[x] deleting"), "r".repeat(64));
 }
