@@ -8,7 +8,7 @@ use std::process::{Command, ExitStatus, Stdio};
 use serde_json::Value;
 
 use crate::dirs;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result, ensure};
 
 /// A cargo command that runs in the workspace root, with the same cargo binary that started xtask.
 pub fn cargo(arguments: &[&str]) -> Command {
@@ -30,7 +30,7 @@ pub fn without_package_variables(program: impl AsRef<OsStr>) -> Command {
 }
 
 /// Runs a cargo command to completion.
-pub fn run(mut command: Command) -> Result<ExitStatus, Failure> {
+pub fn run(mut command: Command) -> Result<ExitStatus> {
     command.status().doing(|| "cannot start cargo".into())
 }
 
@@ -46,40 +46,38 @@ pub fn run_optimized() -> Failure {
 ///
 /// The profile is `dev`, because it builds much faster and detects integer overflows. No end-to-end test measures
 /// speed.
-pub fn build_daemon() -> Result<PathBuf, Failure> {
+pub fn build_daemon() -> Result<PathBuf> {
     build("dev", "gc-daemon", "--bin", "gc-daemon")
 }
 
 /// Builds kubectl-gc for tests and returns the path of the binary.
-pub fn build_cli() -> Result<PathBuf, Failure> {
+pub fn build_cli() -> Result<PathBuf> {
     build("dev", "gc-cli", "--bin", "kubectl-gc")
 }
 
 /// Builds gc-daemon in release mode and returns the path of the binary.
-pub fn build_release_daemon() -> Result<PathBuf, Failure> {
+pub fn build_release_daemon() -> Result<PathBuf> {
     build("release", "gc-daemon", "--bin", "gc-daemon")
 }
 
 /// Builds kubectl-gc in release mode and returns the path of the binary.
-pub fn build_release_cli() -> Result<PathBuf, Failure> {
+pub fn build_release_cli() -> Result<PathBuf> {
     build("release", "gc-cli", "--bin", "kubectl-gc")
 }
 
 /// Builds the example program that measures gc-queue, and returns the path of the binary.
-pub fn build_queue_example() -> Result<PathBuf, Failure> {
+pub fn build_queue_example() -> Result<PathBuf> {
     build("release", "gc-queue", "--example", "speed")
 }
 
-fn build(profile: &str, package: &str, kind: &str, name: &str) -> Result<PathBuf, Failure> {
+fn build(profile: &str, package: &str, kind: &str, name: &str) -> Result<PathBuf> {
     eprintln!("building {package} ({profile})");
     let mut command = cargo(&["build", "--quiet", "--package", package, kind, name, "--profile", profile]);
     command.args(["--message-format", "json-render-diagnostics"]);
     // `output` reads standard output to its end, so the pipe cannot fill up. Diagnostics go directly to the terminal.
     let output = command.stdin(Stdio::null()).stderr(Stdio::inherit()).output();
     let output = output.doing(|| "cannot start cargo".into())?;
-    if !output.status.success() {
-        return Err(Failure::new(format!("{package} does not build ({})", output.status)));
-    }
+    ensure(output.status.success(), || format!("{package} does not build ({})", output.status))?;
     // Cargo prints one JSON message per line. Only the message for the requested binary has an `executable` path.
     let messages = String::from_utf8_lossy(&output.stdout).into_owned();
     let mut messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());

@@ -8,11 +8,11 @@ use std::time::Duration;
 use gc_client::Config;
 
 use crate::api::Api;
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::kubeconfig;
+use crate::net;
 use crate::poll::{Poll, eventually, eventually_to};
 use crate::process::{Process, tied};
-use crate::rig::free_ports;
 
 /// How long a collector may take to become ready. It waits up to 30 s for its initial lists (S4), and the rest is a
 /// margin for slow machines.
@@ -23,20 +23,32 @@ const READY_PRECISION: Duration = Duration::from_millis(10);
 /// The value of `--concurrent-gc-syncs`, unless a test sets another one. Both programs have this default.
 pub const WORKERS: u32 = 20;
 
-/// Starts collectors with the same settings.
+/// Starts collectors.
 pub struct Launcher {
     program: Program,
-    kubeconfig: PathBuf,
+    pub kubeconfig: PathBuf,
     dir: PathBuf,
-    flags: Vec<String>,
-    duty: Duty,
-    /// Options for the shell's `ulimit`, applied whenever gc-daemon is started. If empty, the limits of this process
-    /// apply.
-    ulimit: String,
-    /// The flag `-v` of gc-daemon.
-    verbosity: u8,
-    workers: u32,
+    pub settings: Settings,
     started: u32,
+}
+
+/// How a collector is started.
+#[derive(Clone)]
+pub struct Settings {
+    pub duty: Duty,
+    /// Additional command-line flags, which the program must support.
+    pub flags: Vec<String>,
+    /// Options for the shell's `ulimit`, for example `-n 256` to limit open files. Only for gc-daemon.
+    pub ulimit: Option<&'static str>,
+    /// The flag `-v` of gc-daemon. kube-controller-manager always runs with `-v 2`.
+    pub verbosity: u8,
+    pub workers: u32,
+}
+
+impl Settings {
+    pub fn add_flags(&mut self, flags: &[&str]) {
+        self.flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
+    }
 }
 
 /// Which controllers a collector runs.
@@ -56,7 +68,6 @@ pub enum Duty {
 impl Duty {
     const GARBAGE: &str = "garbage-collector-controller";
     const TTL: &str = "ttl-after-finished-controller";
-    const VOLCANO: &str = "volcano-gc-controller";
     const NAMESPACE: &str = "namespace-controller";
 
     /// The value of kube-controller-manager's flag `--controllers`.
@@ -71,12 +82,10 @@ impl Duty {
 
     /// The gc-daemon flags that enable and configure these controllers.
     fn of_daemon(&self) -> Vec<OsString> {
-        let controllers = match self {
-            Duty::Garbage => Duty::GARBAGE.into(),
-            Duty::Ttl => Duty::TTL.into(),
-            Duty::Both(_) => [Duty::GARBAGE, Duty::TTL, Duty::VOLCANO].join(","),
-            Duty::Namespaces => [Duty::GARBAGE, Duty::NAMESPACE].join(","),
-        };
+        let mut controllers = self.of_reference();
+        if let Duty::Both(_) = self {
+            controllers += ",volcano-gc-controller";
+        }
         let mut flags = vec!["--controllers".into(), controllers.into()];
         if let Duty::Both(Some(config)) = self {
             flags.extend(["--ttl-config".into(), config.into()]);
@@ -129,7 +138,7 @@ pub struct Reference {
 pub struct Collector {
     is_reference: bool,
     duty: Duty,
-    process: Process,
+    pub process: Process,
     api: Api,
     /// The base URL of the collector's HTTP server.
     pub url: String,
@@ -138,103 +147,56 @@ pub struct Collector {
 impl Launcher {
     /// Creates a launcher. Collectors connect with `kubeconfig` and write their logs to `dir`.
     pub fn new(program: Program, kubeconfig: PathBuf, dir: &Path) -> Launcher {
-        Launcher {
-            program,
-            kubeconfig,
-            dir: dir.into(),
-            flags: Vec::new(),
-            duty: Duty::Garbage,
-            ulimit: String::new(),
-            verbosity: 3,
-            workers: WORKERS,
-            started: 0,
-        }
-    }
-
-    /// Chooses which controllers run. The default is only the garbage collector.
-    pub fn for_duty(mut self, duty: Duty) -> Launcher {
-        self.duty = duty;
-        self
-    }
-
-    /// Chooses which controllers run from the next start on, and returns the previous choice.
-    pub fn set_duty(&mut self, duty: Duty) -> Duty {
-        std::mem::replace(&mut self.duty, duty)
-    }
-
-    /// Adds command-line flags, which the launched program must support.
-    pub fn with_flags(mut self, flags: &[&str]) -> Launcher {
-        self.flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
-        self
-    }
-
-    /// Runs gc-daemon with `-v 2`, the verbosity used for kube-controller-manager.
-    pub fn logging_like_the_reference(mut self) -> Launcher {
-        self.verbosity = 2;
-        self
-    }
-
-    /// Sets the `ulimit` options for later starts of gc-daemon, for example `-n 256` to limit open files.
-    pub fn set_ulimit(&mut self, ulimit: &str) {
-        self.ulimit = ulimit.to_owned();
-    }
-
-    /// Sets the number of workers for collectors that are started from now on.
-    pub fn set_workers(&mut self, workers: u32) {
-        self.workers = workers;
+        let settings =
+            Settings { duty: Duty::Garbage, flags: Vec::new(), ulimit: None, verbosity: 3, workers: WORKERS };
+        Launcher { program, kubeconfig, dir: dir.into(), settings, started: 0 }
     }
 
     /// Starts a collector and waits until it is ready.
-    pub fn start(&mut self) -> Result<Collector, Failure> {
-        let mut collector = self.spawn()?;
+    pub fn start(&mut self) -> Result<Collector> {
+        self.start_with(|_| {})
+    }
+
+    /// Like [`Launcher::start`]. `change` applies only to this collector.
+    pub fn start_with(&mut self, change: impl FnOnce(&mut Settings)) -> Result<Collector> {
+        let mut collector = self.spawn_with(change)?;
         collector.wait_until_ready()?;
         Ok(collector)
     }
 
-    /// Like [`Launcher::start`], with additional flags.
-    pub fn start_with(&mut self, flags: &[&str]) -> Result<Collector, Failure> {
-        let kept = self.flags.len();
-        self.flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
-        let started = self.start();
-        self.flags.truncate(kept);
-        started
-    }
-
-    /// Starts a collector without waiting until it is ready, for example because its API server is down.
-    pub fn spawn(&mut self) -> Result<Collector, Failure> {
+    /// Like [`Launcher::start_with`], but does not wait until the collector is ready.
+    pub fn spawn_with(&mut self, change: impl FnOnce(&mut Settings)) -> Result<Collector> {
+        let mut settings = self.settings.clone();
+        change(&mut settings);
         self.started += 1;
-        let [port] = free_ports::<1>()?;
+        let [port] = net::free_ports()?;
         let (mut command, config) = match &self.program {
-            Program::Daemon(binary) => daemon(binary, port, self.verbosity, &self.duty, &self.ulimit),
+            Program::Daemon(binary) => daemon(binary, port, &settings),
             Program::Reference(reference) => {
                 let own_kubeconfig = self.dir.join(format!("collector-{}.kubeconfig", self.started));
-                reference.prepare(port, &own_kubeconfig, &self.duty)?
+                reference.prepare(port, &own_kubeconfig, &settings.duty)?
             }
         };
-        command.args(["--leader-elect=false", "--concurrent-gc-syncs", &self.workers.to_string()]);
-        command.args(&self.flags).arg("--kubeconfig").arg(&self.kubeconfig);
+        command.args(["--leader-elect=false", "--concurrent-gc-syncs", &settings.workers.to_string()]);
+        command.args(&settings.flags).arg("--kubeconfig").arg(&self.kubeconfig);
         let log = self.dir.join(format!("collector-{}.log", self.started));
         let process = Process::start("the collector", command, &log)?;
         let is_reference = matches!(self.program, Program::Reference(_));
-        Ok(Collector {
-            is_reference,
-            duty: self.duty.clone(),
-            process,
-            api: Api::connect(&config)?,
-            url: config.server().to_owned(),
-        })
+        let (api, url) = (Api::connect(&config)?, config.server().to_owned());
+        Ok(Collector { is_reference, duty: settings.duty, process, api, url })
     }
 }
 
 /// Returns the command that starts gc-daemon, and a client configuration for its metrics endpoint.
-fn daemon(binary: &Path, port: u16, verbosity: u8, duty: &Duty, ulimit: &str) -> (Command, Config) {
+fn daemon(binary: &Path, port: u16, settings: &Settings) -> (Command, Config) {
+    let Settings { duty, ulimit, verbosity, .. } = settings;
     let address = format!("127.0.0.1:{port}");
-    let mut command = if ulimit.is_empty() {
-        tied(binary)
-    } else {
+    let mut command = if let Some(ulimit) = ulimit {
         let mut shell = tied("sh");
         shell.args(["-c", &format!("ulimit {ulimit} && exec \"$0\" \"$@\"")]).arg(binary);
         shell
+    } else {
+        tied(binary)
     };
     command.args(["--metrics-bind-address", &address, "-v", &verbosity.to_string()]).args(duty.of_daemon());
     (command, Config::plain(&format!("http://{address}")))
@@ -243,7 +205,7 @@ fn daemon(binary: &Path, port: u16, verbosity: u8, duty: &Duty, ulimit: &str) ->
 impl Reference {
     /// Returns the command that starts kube-controller-manager, and a client configuration for its metrics endpoint.
     /// Writes that configuration to `own_kubeconfig`.
-    fn prepare(&self, port: u16, own_kubeconfig: &Path, duty: &Duty) -> Result<(Command, Config), Failure> {
+    fn prepare(&self, port: u16, own_kubeconfig: &Path, duty: &Duty) -> Result<(Command, Config)> {
         let mut command = tied(&self.binary);
         command.args(["--controllers", &duty.of_reference(), "-v", "2"]);
         command.args(["--bind-address", "127.0.0.1", "--secure-port", &port.to_string()]);
@@ -259,29 +221,18 @@ impl Reference {
 }
 
 impl Collector {
-    fn wait_until_ready(&mut self) -> Result<(), Failure> {
+    fn wait_until_ready(&mut self) -> Result<()> {
         let path = if self.is_reference { "/healthz" } else { "/readyz" };
-        let (process, api, is_reference, duty) =
-            (&mut self.process, &self.api, self.is_reference, &self.duty);
+        let Collector { process, api, is_reference, duty, .. } = self;
         let ready = eventually_to(READY_PRECISION, "the collector is ready", READY_DEADLINE, || {
             process.check_alive()?;
             Ok(match api.text(path) {
-                Ok(_) if !is_reference || duty.is_begun(&process.whole_log()) => Poll::Done(()),
+                Ok(_) if !*is_reference || duty.is_begun(&process.whole_log()) => Poll::Done(()),
                 Ok(_) => Poll::NotYet("healthy, but not at work".into()),
                 Err(failure) => Poll::NotYet(failure.to_string()),
             })
         });
-        ready.map_err(|failure| Failure::new(format!("{failure}\n{}", self.process.log_tail())))
-    }
-
-    /// Returns an error if the collector has exited.
-    pub fn check_alive(&mut self) -> Result<(), Failure> {
-        self.process.check_alive()
-    }
-
-    /// The process, to send signals and to read its memory and CPU time.
-    pub fn process(&self) -> &Process {
-        &self.process
+        ready.map_err(|failure| failure.with_log(&self.process.log_tail()))
     }
 
     /// Sends SIGKILL.
@@ -290,24 +241,23 @@ impl Collector {
     }
 
     /// Sends SIGTERM, and waits until the collector has exited.
-    pub fn terminate(mut self, deadline: Duration) -> Result<(), Failure> {
-        self.process.terminate()?;
-        self.process.wait(deadline).map(drop)
+    pub fn terminate(mut self, deadline: Duration) -> Result<()> {
+        self.process.terminate(deadline)
     }
 
     /// Fetches `path` from the collector's HTTP server.
-    pub fn page(&self, path: &str) -> Result<String, Failure> {
+    pub fn page(&self, path: &str) -> Result<String> {
         self.api.text(path)
     }
 
     /// Sums the samples of the metric `name` that have `label`, such as `code="429"`. Returns 0 if there are none.
-    pub fn metric(&self, name: &str, label: &str) -> Result<f64, Failure> {
+    pub fn metric(&self, name: &str, label: &str) -> Result<f64> {
         Ok(sum_of_samples(&self.api.text("/metrics")?, name, label))
     }
 
     /// Returns a string that changes whenever the set of watched resources changes. For gc-daemon, the string lists the
     /// synced resources. For kube-controller-manager, it counts how often the garbage collector has synced its watches.
-    pub fn watched(&self) -> Result<String, Failure> {
+    pub fn watched(&self) -> Result<String> {
         if self.is_reference {
             return Ok(self.process.whole_log().matches("synced garbage collector").count().to_string());
         }
@@ -316,24 +266,58 @@ impl Collector {
             metrics.lines().filter(|line| line.starts_with("gc_kind_synced") && line.ends_with(" 1"));
         Ok(listed.collect())
     }
-
-    /// The path of the log and its last lines.
-    pub fn log_tail(&self) -> String {
-        self.process.log_tail()
-    }
 }
 
-/// Polls until `look` returns `Done`. Fails if the collector exits or the deadline passes first.
-pub fn eventually_while_running<T>(
-    collector: &mut Option<Collector>,
-    what: &str,
-    deadline: Duration,
-    mut look: impl FnMut() -> Result<Poll<T>, Failure>,
-) -> Result<T, Failure> {
-    eventually(what, deadline, || {
-        collector.as_mut().map_or(Ok(()), Collector::check_alive)?;
-        look()
-    })
+/// Holds the collector of a test, which may kill it and start it again.
+pub struct Supervisor {
+    pub collector: Option<Collector>,
+    pub launcher: Launcher,
+}
+
+impl Supervisor {
+    pub fn new(launcher: Launcher) -> Supervisor {
+        Supervisor { collector: None, launcher }
+    }
+
+    /// Starts the collector and waits until it is ready.
+    pub fn start(&mut self) -> Result<()> {
+        self.collector = Some(self.launcher.start()?);
+        Ok(())
+    }
+
+    /// Kills the collector and starts a new one. Does not wait until it is ready, because its API server may be down.
+    pub fn respawn(&mut self) -> Result<()> {
+        self.kill();
+        self.collector = Some(self.launcher.spawn_with(|_| {})?);
+        Ok(())
+    }
+
+    /// Kills the collector with SIGKILL, if one runs.
+    pub fn kill(&mut self) {
+        self.collector = None;
+    }
+
+    pub fn running(&mut self) -> Result<&mut Collector> {
+        self.collector.as_mut().ok_or_else(|| Failure::new("no collector runs"))
+    }
+
+    /// Polls until `look` returns `Done`. Fails if the collector exits or the deadline passes first.
+    pub fn eventually<T>(
+        &mut self,
+        what: &str,
+        deadline: Duration,
+        mut look: impl FnMut() -> Result<Poll<T>>,
+    ) -> Result<T> {
+        eventually(what, deadline, || {
+            self.collector.as_mut().map_or(Ok(()), |collector| collector.process.check_alive())?;
+            look()
+        })
+    }
+
+    /// The path of the collector's log and its last lines. Empty if no collector runs.
+    pub fn log_tail(&self) -> String {
+        self.collector.as_ref().map(|collector| collector.process.log_tail()).unwrap_or_default()
+    }
 }
 
 pub fn sum_of_samples(metrics: &str, name: &str, label: &str) -> f64 {

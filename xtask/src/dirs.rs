@@ -4,7 +4,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 
 static IS_KEPT: AtomicBool = AtomicBool::new(false);
 
@@ -26,7 +26,7 @@ pub struct RunDir(PathBuf);
 impl RunDir {
     /// Creates a directory in the system's directory for temporary files. Only its owner can read it, because it will
     /// contain tokens.
-    pub fn new(name: &str) -> Result<RunDir, Failure> {
+    pub fn new(name: &str) -> Result<RunDir> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed);
         let path = std::env::temp_dir().join(format!("{name}-{}-{count}", std::process::id()));
@@ -43,8 +43,15 @@ impl RunDir {
         self.0.join(name)
     }
 
+    /// Writes a file into the directory, and returns its path.
+    pub fn write(&self, name: &str, text: &str) -> Result<PathBuf> {
+        let path = self.file(name);
+        std::fs::write(&path, text).doing(|| format!("cannot write {}", path.display()))?;
+        Ok(path)
+    }
+
     /// Creates a subdirectory.
-    pub fn subdirectory(&self, name: &str) -> Result<PathBuf, Failure> {
+    pub fn subdirectory(&self, name: &str) -> Result<PathBuf> {
         let path = self.file(name);
         std::fs::create_dir(&path).doing(|| format!("cannot create {}", path.display()))?;
         Ok(path)

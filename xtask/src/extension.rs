@@ -1,7 +1,7 @@
 //! A small HTTPS server that kube-apiserver calls as an aggregated API or as a webhook.
 
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -12,8 +12,9 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 
 use crate::api::Api;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 use crate::kinds;
+use crate::net;
 
 /// The verbs that a garbage collector needs.
 pub const ALL_VERBS: &[&str] = &["get", "list", "watch", "delete", "patch"];
@@ -45,41 +46,33 @@ impl Response {
 
 /// Starts an HTTPS server that answers each request with `handle` and runs until the process ends. Returns its port,
 /// and its certificate in PEM format.
-pub fn listen(
-    handle: impl Fn(&Request<'_>) -> Response + Send + Sync + 'static,
-) -> Result<(u16, String), Failure> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).doing(|| "no port for an extension".into())?;
-    let port = listener.local_addr().doing(|| "no port for an extension".into())?.port();
+pub fn listen(handle: impl Fn(&Request<'_>) -> Response + Send + Sync + 'static) -> Result<(u16, String)> {
     let (config, certificate) = tls()?;
-    let (config, handle) = (Arc::new(config), Arc::new(handle));
-    let accept = move || {
-        for client in listener.incoming().map_while(Result::ok) {
-            let (config, handle) = (Arc::clone(&config), Arc::clone(&handle));
-            let answer = move || answer(client, config, &*handle).ok();
-            // If the thread cannot be spawned, the connection is dropped and the request fails.
-            thread::Builder::new().name("extension".into()).spawn(answer).ok();
-        }
-    };
-    thread::Builder::new().name("extension".into()).spawn(accept).doing(|| "no thread".into())?;
-    Ok((port, certificate))
+    let config = Arc::new(config);
+    let address = net::serve("extension", move |client| answer(client, Arc::clone(&config), &handle))?;
+    Ok((address.port(), certificate))
 }
 
 /// Creates a Service in `namespace` and an APIService, so that the server at `port` serves the version `v1` of `group`.
 /// Returns the path of the APIService.
-pub fn register(api: &Api, group: &str, namespace: &str, port: u16) -> Result<String, Failure> {
-    let (service, name) = (group.replace('.', "-"), format!("v1.{group}"));
+pub fn register(api: &Api, group: &str, namespace: &str, port: u16) -> Result<String> {
+    let name = group.replace('.', "-");
     let spec = json!({ "type": "ExternalName", "externalName": "localhost" });
-    api.create(
-        &kinds::service().path(namespace, ""),
-        &json!({ "metadata": { "name": service }, "spec": spec }),
-    )?;
+    let service = json!({ "metadata": { "name": name }, "spec": spec });
+    api.create(&kinds::service().path(namespace, ""), &service)?;
+    create_api_service(api, group, &json!({ "namespace": namespace, "name": name, "port": port }))
+}
+
+/// Creates an APIService that sends requests for the version `v1` of `group` to `service`, and returns its path.
+pub fn create_api_service(api: &Api, group: &str, service: &Value) -> Result<String> {
+    let name = format!("v1.{group}");
     let spec = json!({
         "group": group,
         "version": "v1",
         "groupPriorityMinimum": 100,
         "versionPriority": 100,
         "insecureSkipTLSVerify": true,
-        "service": { "namespace": namespace, "name": service, "port": port },
+        "service": service,
     });
     api.create(&kinds::api_service().path("", ""), &json!({ "metadata": { "name": name }, "spec": spec }))?;
     Ok(kinds::api_service().path("", &name))
@@ -96,7 +89,7 @@ pub fn discovery(resource: &ApiResource, resources: &[(&str, &[&str])]) -> Respo
     Response::new(200, &list)
 }
 
-fn tls() -> Result<(ServerConfig, String), Failure> {
+fn tls() -> Result<(ServerConfig, String)> {
     let cannot = || "cannot make a certificate".to_owned();
     let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).doing(cannot)?;
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(own.signing_key.serialize_der()));

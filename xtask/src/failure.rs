@@ -6,6 +6,14 @@ use std::fmt;
 #[derive(Debug)]
 pub struct Failure(String);
 
+/// The result of most functions in this package.
+pub type Result<T, E = Failure> = std::result::Result<T, E>;
+
+/// Fails with the message from `otherwise` if `condition` is false.
+pub fn ensure(condition: bool, otherwise: impl FnOnce() -> String) -> Result<()> {
+    if condition { Ok(()) } else { Err(Failure::new(otherwise())) }
+}
+
 impl Failure {
     /// Creates a failure from a message, which should not end with a period.
     pub fn new(words: impl Into<String>) -> Failure {
@@ -15,6 +23,11 @@ impl Failure {
     /// Whether the message reports a 409 Conflict from the API server.
     pub fn is_conflict(&self) -> bool {
         self.0.contains(": 409: ")
+    }
+
+    /// Appends the last lines of a log to the message.
+    pub fn with_log(self, tail: &str) -> Failure {
+        Failure(format!("{}\n{tail}", self.0))
     }
 
     /// Prefixes the message with the operation that failed.
@@ -45,11 +58,11 @@ impl From<gc_client::ConfigError> for Failure {
 pub trait Doing<T> {
     /// Converts the error into a [`Failure`], and prefixes its message with the text that `words` returns. That text
     /// should say what failed.
-    fn doing(self, words: impl FnOnce() -> String) -> Result<T, Failure>;
+    fn doing(self, words: impl FnOnce() -> String) -> Result<T>;
 }
 
 impl<T, E: fmt::Display> Doing<T> for Result<T, E> {
-    fn doing(self, words: impl FnOnce() -> String) -> Result<T, Failure> {
+    fn doing(self, words: impl FnOnce() -> String) -> Result<T> {
         self.map_err(|error| Failure(format!("{}: {error}", words())))
     }
 }

@@ -6,7 +6,7 @@
 use gc_tests::fuzz::TARGETS;
 
 use crate::cargo::{self, cargo};
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::flags::Fuzz;
 use crate::interrupt;
 use crate::random::Random;
@@ -17,7 +17,7 @@ const CLIENT: &[&str] = &["--package", "gc-tests", "--test", "suite", "fuzz::"];
 const DAEMON: &[&str] = &["--package", "gc-daemon", "--lib", "fuzz::"];
 
 /// Runs the fuzz tests.
-pub fn run(flags: &Fuzz) -> Result<bool, Failure> {
+pub fn run(flags: &Fuzz) -> Result<bool> {
     let seed = flags.seed.unwrap_or_else(Random::fresh_seed);
     eprintln!("fuzz: --seed {seed}");
     let mut settings = match flags.cases {

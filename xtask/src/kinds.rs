@@ -1,15 +1,19 @@
 //! The Kubernetes resources that xtask uses, and builders for owner references and CustomResourceDefinitions.
 
+use crate::json::Fields;
+
 use gc_client::ApiResource;
 use serde_json::{Value, json};
 
 /// Defines one function per row, which returns an `ApiResource` with the version `v1`. A row contains the function's
-/// name, and the resource's scope, group, plural name and kind.
+/// name, and the resource's scope, group, plural name and kind. `ALL` lists the functions.
 macro_rules! resources {
     ($($name:ident: $scope:ident $group:literal $resource:literal $kind:literal,)*) => {
         $(pub fn $name() -> ApiResource {
             $scope($group, "v1", $resource, $kind)
         })*
+
+        const ALL: &[fn() -> ApiResource] = &[$($name),*];
     };
 }
 
@@ -23,12 +27,14 @@ resources! {
     event: namespaced "" "events" "Event",
     flow_schema: cluster_scoped "flowcontrol.apiserver.k8s.io" "flowschemas" "FlowSchema",
     job: namespaced "batch" "jobs" "Job",
+    lease: namespaced "coordination.k8s.io" "leases" "Lease",
     namespace: cluster_scoped "" "namespaces" "Namespace",
     pod: namespaced "" "pods" "Pod",
     pod_disruption_budget: namespaced "policy" "poddisruptionbudgets" "PodDisruptionBudget",
     replica_set: namespaced "apps" "replicasets" "ReplicaSet",
     role: namespaced "rbac.authorization.k8s.io" "roles" "Role",
     role_binding: namespaced "rbac.authorization.k8s.io" "rolebindings" "RoleBinding",
+    secret: namespaced "" "secrets" "Secret",
     service: namespaced "" "services" "Service",
     service_account: namespaced "" "serviceaccounts" "ServiceAccount",
     validating_webhook_configuration: cluster_scoped "admissionregistration.k8s.io" "validatingwebhookconfigurations" "ValidatingWebhookConfiguration",
@@ -53,21 +59,10 @@ pub fn cluster_scoped(group: &str, version: &str, resource: &str, kind: &str) ->
     ApiResource { namespaced: false, ..namespaced(group, version, resource, kind) }
 }
 
-/// Finds the resource for an object in a manifest. Supports only the kinds that the tests and `deploy/` need.
+/// Finds the resource for an object in a manifest. Supports only the kinds above.
 pub fn of_manifest(api_version: &str, kind: &str) -> Option<ApiResource> {
-    let all = [
-        namespace(),
-        service_account(),
-        role(),
-        role_binding(),
-        cluster_role(),
-        cluster_role_binding(),
-        deployment(),
-        pod_disruption_budget(),
-        pod(),
-        flow_schema(),
-    ];
-    all.into_iter().find(|resource| resource.api_version() == api_version && resource.kind == kind)
+    let mut all = ALL.iter().map(|resource| resource());
+    all.find(|resource| resource.api_version() == api_version && resource.kind == kind)
 }
 
 pub fn owner_reference(resource: &ApiResource, name: &str, uid: &str, blocks: bool) -> Value {
@@ -82,8 +77,7 @@ pub fn owner_reference(resource: &ApiResource, name: &str, uid: &str, blocks: bo
 
 /// An owner reference to `owner`, which is an object as the API server returned it.
 pub fn reference_to(resource: &ApiResource, owner: &Value, blocks: bool) -> Value {
-    let text = |field: &str| owner["metadata"][field].as_str().unwrap_or_default();
-    owner_reference(resource, text("name"), text("uid"), blocks)
+    owner_reference(resource, owner.meta("name"), owner.meta("uid"), blocks)
 }
 
 /// The URL path of a resource's CustomResourceDefinition.

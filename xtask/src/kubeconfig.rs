@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 
 /// Writes a kubeconfig with one cluster, one user and one context. Without a CA, TLS verification is turned off.
 pub fn write(
@@ -14,7 +14,7 @@ pub fn write(
     server: &str,
     certificate_authority: Option<&Path>,
     token: Option<&str>,
-) -> Result<(), Failure> {
+) -> Result<()> {
     let cluster = match certificate_authority {
         Some(file) => json!({ "server": server, "certificate-authority": file }),
         None => json!({ "server": server, "insecure-skip-tls-verify": server.starts_with("https:") }),
@@ -33,14 +33,14 @@ pub fn write(
 
 /// Copies the kubeconfig `from` to `to`, and applies `change` to the copy. `from` must be JSON, as written by
 /// [`write()`].
-pub fn change(from: &Path, to: &Path, change: impl FnOnce(&mut Value)) -> Result<(), Failure> {
+pub fn change(from: &Path, to: &Path, change: impl FnOnce(&mut Value)) -> Result<()> {
     let usual = fs::read_to_string(from).doing(|| format!("cannot read {}", from.display()))?;
     let mut kubeconfig = serde_json::from_str(&usual).doing(|| from.display().to_string())?;
     change(&mut kubeconfig);
     fs::write(to, kubeconfig.to_string()).doing(|| format!("cannot write {}", to.display()))
 }
 
-/// Changes the address of the API server, for example to that of a proxy.
-pub fn set_server(kubeconfig: &mut Value, address: SocketAddr) {
-    kubeconfig["clusters"][0]["cluster"]["server"] = json!(format!("https://{address}"));
+/// Copies the kubeconfig `from` to `to`, with the address of a proxy in place of that of the API server.
+pub fn redirect(from: &Path, to: &Path, proxy: SocketAddr) -> Result<()> {
+    change(from, to, |it| it["clusters"][0]["cluster"]["server"] = json!(format!("https://{proxy}")))
 }

@@ -17,10 +17,12 @@ mod failure;
 mod flags;
 mod fuzz;
 mod interrupt;
+mod json;
 mod kinds;
 mod kubeconfig;
 mod mistakes;
 mod mutants;
+mod net;
 mod poll;
 mod process;
 mod random;
@@ -37,7 +39,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::flags::{Command, Xtask};
 
 fn main() -> ExitCode {
@@ -56,7 +58,7 @@ fn main() -> ExitCode {
 }
 
 /// Runs a command. Returns whether everything that it tests has passed.
-fn run(command: &Command) -> Result<bool, Failure> {
+fn run(command: &Command) -> Result<bool> {
     interrupt::install()?;
     match command {
         Command::Rig(flags) => rig_command::run(flags),

@@ -6,24 +6,23 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread::available_parallelism;
 
 use gc_tests::simulation::{KNOWN, VARIABLE, edited};
 
 use crate::cargo::{self, cargo};
 use crate::dirs;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result, ensure};
 use crate::interrupt;
+use crate::threads;
 
 /// Tests all known mistakes in parallel, with one process per CPU. Returns whether all were detected.
-pub fn run() -> Result<bool, Failure> {
+pub fn run() -> Result<bool> {
     let program = build()?;
     let (next, missed) = (AtomicUsize::new(0), AtomicUsize::new(0));
-    let look = || {
+    threads::on_each_cpu(|| {
         while let Some(known) = KNOWN.get(next.fetch_add(1, Ordering::Relaxed))
             && !interrupt::is_set()
         {
@@ -32,12 +31,6 @@ pub fn run() -> Result<bool, Failure> {
                 missed.fetch_add(1, Ordering::Relaxed);
             }
         }
-    };
-    std::thread::scope(|scope| {
-        for _ in 1..available_parallelism().map_or(1, NonZero::get) {
-            scope.spawn(look);
-        }
-        look();
     });
     interrupt::check()?;
     Ok(missed.load(Ordering::Relaxed) == 0)
@@ -45,7 +38,7 @@ pub fn run() -> Result<bool, Failure> {
 
 /// Builds `find-mistake` from a copy of the workspace with all mistakes injected. The copy shares the workspace's
 /// target directory, so that dependencies are built only once.
-fn build() -> Result<PathBuf, Failure> {
+fn build() -> Result<PathBuf> {
     let root = dirs::workspace();
     let read = |file: &str| fs::read_to_string(root.join(file)).map_err(|error| format!("{file}: {error}"));
     let files = edited(read).map_err(Failure::new)?;
@@ -57,15 +50,13 @@ fn build() -> Result<PathBuf, Failure> {
     let mut command =
         cargo(&["build", "--quiet", "--locked", "--profile", "simulation", "--package", "gc-tests"]);
     command.args(["--example", "find-mistake", "--target-dir"]).arg(&target).current_dir(&copy);
-    if !cargo::run(command)?.success() {
-        return Err(Failure::new(format!("the copy in {} does not build", copy.display())));
-    }
+    ensure(cargo::run(command)?.success(), || format!("the copy in {} does not build", copy.display()))?;
     Ok(target.join("simulation/examples/find-mistake"))
 }
 
 /// Mirrors the directory `from` to `to`. Files that have an entry in `edited` get the contents of that entry.
 /// Up-to-date files are not rewritten, so that cargo rebuilds only what has changed.
-fn copy_tree(from: &Path, to: &Path, edited: &BTreeMap<PathBuf, Vec<u8>>) -> Result<(), Failure> {
+fn copy_tree(from: &Path, to: &Path, edited: &BTreeMap<PathBuf, Vec<u8>>) -> Result<()> {
     fs::create_dir_all(to).doing(|| format!("cannot create {}", to.display()))?;
     for old in entries(to)? {
         if !from.join(&old).exists() {
@@ -92,7 +83,7 @@ fn copy_tree(from: &Path, to: &Path, edited: &BTreeMap<PathBuf, Vec<u8>>) -> Res
 }
 
 /// The entries of a directory, except hidden files and `target`.
-fn entries(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
+fn entries(dir: &Path) -> Result<Vec<PathBuf>> {
     let cannot_read = || format!("cannot read {}", dir.display());
     let mut names = Vec::new();
     for entry in fs::read_dir(dir).doing(cannot_read)? {

@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::interrupt;
 
 /// The first pause between two checks. It is short, because most conditions become true within milliseconds.
@@ -19,13 +19,16 @@ pub enum Poll<T> {
     NotYet(String),
 }
 
+impl Poll<()> {
+    /// `Done` if a request has succeeded, otherwise `NotYet` with its error.
+    pub fn done_if_ok<T>(result: Result<T>) -> Poll<()> {
+        result.map_or_else(|failure| Poll::NotYet(failure.to_string()), |_| Poll::Done(()))
+    }
+}
+
 /// Calls `look` with exponential back-off until it returns `Poll::Done`. Fails if `look` fails, or after `deadline`.
 /// `what` describes the condition in the timeout error.
-pub fn eventually<T>(
-    what: &str,
-    deadline: Duration,
-    look: impl FnMut() -> Result<Poll<T>, Failure>,
-) -> Result<T, Failure> {
+pub fn eventually<T>(what: &str, deadline: Duration, look: impl FnMut() -> Result<Poll<T>>) -> Result<T> {
     eventually_to(LONGEST_PAUSE, what, deadline, look)
 }
 
@@ -35,8 +38,8 @@ pub fn eventually_to<T>(
     longest_pause: Duration,
     what: &str,
     deadline: Duration,
-    mut look: impl FnMut() -> Result<Poll<T>, Failure>,
-) -> Result<T, Failure> {
+    mut look: impl FnMut() -> Result<Poll<T>>,
+) -> Result<T> {
     let start = Instant::now();
     let mut pause = FIRST_PAUSE;
     loop {
@@ -50,5 +53,17 @@ pub fn eventually_to<T>(
             Poll::NotYet(_) => thread::sleep(pause),
         }
         pause = (pause * 2).min(longest_pause);
+    }
+}
+
+/// Repeats `request` every `interval` until it succeeds. After `deadline`, returns its last error.
+pub fn retry<T>(interval: Duration, deadline: Duration, mut request: impl FnMut() -> Result<T>) -> Result<T> {
+    let start = Instant::now();
+    loop {
+        interrupt::check()?;
+        match request() {
+            Err(_) if start.elapsed() <= deadline => thread::sleep(interval),
+            result => return result,
+        }
     }
 }

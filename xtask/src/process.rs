@@ -4,9 +4,9 @@
 //! destructors, so [`tied`] also uses util-linux's `setpriv --pdeathsig`, if it is installed. The kernel then kills a
 //! child when the *thread* that started it exits, so servers must be started on the main thread.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::fs::File;
-use std::io::Read;
+use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::OnceLock;
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, WaitOptions, waitpid};
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result, ensure};
 use crate::poll::{Poll, eventually};
 
 /// How many lines of a log an error message shows.
@@ -24,7 +24,8 @@ const TAIL_LINES: usize = 15;
 pub struct Process {
     name: String,
     child: Child,
-    log: PathBuf,
+    /// The file with the output of the process.
+    pub log: PathBuf,
 }
 
 /// Creates a command whose process is killed when this process ends, see the module's documentation.
@@ -39,7 +40,7 @@ pub fn tied(program: impl AsRef<OsStr>) -> Command {
         return Command::new(program);
     }
     let mut command = Command::new("setpriv");
-    command.args([OsString::from("--pdeathsig"), OsString::from("KILL"), program.as_ref().into()]);
+    command.args(["--pdeathsig", "KILL"]).arg(program);
     command
 }
 
@@ -51,32 +52,26 @@ pub fn is_installed(program: &str) -> bool {
 
 impl Process {
     /// Starts a command (created by [`tied`]) and appends its output to the file `log`.
-    pub fn start(name: &str, mut command: Command, log: &Path) -> Result<Process, Failure> {
+    pub fn start(name: &str, mut command: Command, log: &Path) -> Result<Process> {
         let open = || File::options().create(true).append(true).open(log);
         let cannot_log = || format!("cannot write {}", log.display());
-        let out = open().doing(cannot_log)?;
-        let err = open().doing(cannot_log)?;
-        let child = command
-            .stdin(Stdio::null())
-            .stdout(out)
-            .stderr(err)
-            .spawn()
-            .doing(|| format!("cannot start {name}"))?;
+        command.stdin(Stdio::null()).stdout(open().doing(cannot_log)?).stderr(open().doing(cannot_log)?);
+        let child = command.spawn().doing(|| format!("cannot start {name}"))?;
         Ok(Process { name: name.into(), child, log: log.into() })
     }
 
     /// Returns an error with the tail of the log if the process has exited.
-    pub fn check_alive(&mut self) -> Result<(), Failure> {
-        match self.ended()? {
-            None => Ok(()),
-            Some(status) => {
-                Err(Failure::new(format!("{} ended with {status}\n{}", self.name, self.log_tail())))
-            }
-        }
+    pub fn check_alive(&mut self) -> Result<()> {
+        let Some(status) = self.ended()? else { return Ok(()) };
+        Err(Failure::new(format!("{} ended with {status}\n{}", self.name, self.log_tail())))
     }
 
-    /// The exit status, or `None` while the process runs.
-    pub fn ended(&mut self) -> Result<Option<ExitStatus>, Failure> {
+    /// One step of a polling loop: returns the exit status if the process has ended.
+    pub fn poll(&mut self) -> Result<Poll<ExitStatus>> {
+        Ok(self.ended()?.map_or_else(|| Poll::NotYet("still running".into()), Poll::Done))
+    }
+
+    fn ended(&mut self) -> Result<Option<ExitStatus>> {
         self.child.try_wait().doing(|| format!("cannot wait for {}", self.name))
     }
 
@@ -92,19 +87,12 @@ impl Process {
         self.child.id()
     }
 
-    /// Sends SIGTERM.
-    pub fn terminate(&mut self) -> Result<(), Failure> {
-        self.signal("TERM")
-    }
-
     /// Sends a signal by name, for example `CONT`, with the shell's `kill`. For `STOP`, waits until all threads have
     /// stopped.
-    pub fn signal(&self, name: &str) -> Result<(), Failure> {
+    pub fn signal(&self, name: &str) -> Result<()> {
         let kill = format!("kill -{name} {}", self.child.id());
         let status = Command::new("sh").args(["-c", &kill]).status().doing(|| "cannot run sh".into())?;
-        if !status.success() {
-            return Err(Failure::new(format!("{kill}: {status}")));
-        }
+        ensure(status.success(), || format!("{kill}: {status}"))?;
         if name == "STOP" {
             // Wait, because SIGSTOP is asynchronous: a thread that has not stopped yet could still send a request.
             let stopped = waitpid(Some(Pid::from_child(&self.child)), WaitOptions::UNTRACED);
@@ -113,16 +101,10 @@ impl Process {
         Ok(())
     }
 
-    /// Waits until the process exits.
-    pub fn wait(&mut self, deadline: Duration) -> Result<ExitStatus, Failure> {
-        eventually(&format!("{} ends", self.name), deadline, || {
-            Ok(self.ended()?.map_or_else(|| Poll::NotYet("still running".into()), Poll::Done))
-        })
-    }
-
-    /// The file with the output of the process.
-    pub fn log(&self) -> &Path {
-        &self.log
+    /// Sends SIGTERM, and waits until the process has exited.
+    pub fn terminate(&mut self, deadline: Duration) -> Result<()> {
+        self.signal("TERM")?;
+        eventually(&format!("{} ends", self.name), deadline, || self.poll()).map(drop)
     }
 
     /// The output of the process so far, or an empty string if the log cannot be read.
@@ -132,7 +114,7 @@ impl Process {
 
     /// The path of the log and its last lines, for error messages.
     pub fn log_tail(&self) -> String {
-        format!("# {}:\n{}", self.log.display(), tail(&self.log, TAIL_LINES))
+        format!("# {}:\n{}", self.log.display(), tail(&self.log))
     }
 }
 
@@ -143,17 +125,15 @@ impl Drop for Process {
 }
 
 /// Runs a short command and returns its standard output.
-pub fn output(name: &str, mut command: Command) -> Result<String, Failure> {
+pub fn output(name: &str, mut command: Command) -> Result<String> {
     let output = command.stdin(Stdio::null()).output().doing(|| format!("cannot start {name}"))?;
-    if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
-    }
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    Err(Failure::new(format!("{name} ended with {}: {}", output.status, stderr.trim())))
+    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    ensure(output.status.success(), || format!("{name} ended with {}: {}", output.status, stderr.trim()))?;
+    Ok(stdout.into_owned())
 }
 
 /// Returns an error if the log file at `path` shows that a thread has panicked.
-pub fn check_log(path: &Path) -> Result<(), Failure> {
+pub fn check_log(path: &Path) -> Result<()> {
     // Decode lossily, because a killed process may have written an incomplete UTF-8 sequence.
     let log = std::fs::read(path).doing(|| format!("cannot read {}", path.display()))?;
     match String::from_utf8_lossy(&log).lines().find(|line| line.contains("panicked")) {
@@ -163,8 +143,7 @@ pub fn check_log(path: &Path) -> Result<(), Failure> {
 }
 
 /// Returns the last lines of a file. Reads only the last 64 KiB, because logs can be very large.
-pub fn tail(path: &Path, lines: usize) -> String {
-    use std::io::{Seek, SeekFrom};
+fn tail(path: &Path) -> String {
     const LIMIT_BYTES: u64 = 64 << 10;
     let mut bytes = Vec::new();
     if let Ok(mut file) = File::open(path) {
@@ -174,5 +153,5 @@ pub fn tail(path: &Path, lines: usize) -> String {
     }
     let text = String::from_utf8_lossy(&bytes);
     let all: Vec<&str> = text.lines().collect();
-    all[all.len().saturating_sub(lines)..].join("\n")
+    all[all.len().saturating_sub(TAIL_LINES)..].join("\n")
 }

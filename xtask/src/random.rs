@@ -18,6 +18,16 @@ impl Random {
         u64::from(since.subsec_nanos()) ^ u64::from(std::process::id())
     }
 
+    /// An index less than `len`, or 0 if `len` is 0.
+    pub fn index(&mut self, len: usize) -> usize {
+        self.below(len as u64) as usize
+    }
+
+    /// A random element, or `None` if `from` is empty.
+    pub fn pick<'t, T>(&mut self, from: &'t [T]) -> Option<&'t T> {
+        from.get(self.index(from.len()))
+    }
+
     /// A number less than `limit`, or 0 if `limit` is 0.
     pub fn below(&mut self, limit: u64) -> u64 {
         self.0 ^= self.0 >> 12;

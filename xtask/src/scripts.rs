@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::cargo::without_package_variables;
 use crate::dirs;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
 use crate::flags::{Deploy, Dist};
 use crate::rig::{Rig, binaries_of};
 
@@ -17,7 +17,7 @@ pub fn dist(flags: &Dist) -> Failure {
 }
 
 /// Starts a real API server and runs the tests in `scripts/deploy` against it. Returns whether no test has failed.
-pub fn deploy(flags: &Deploy) -> Result<bool, Failure> {
+pub fn deploy(flags: &Deploy) -> Result<bool> {
     let rig = Rig::start(binaries_of(&flags.servers, &[])?)?;
     let mut tests = script("deploy");
     tests.arg(rig.admin_kubeconfig()).arg(flags.dist.to_string()).args(&flags.only);

@@ -2,20 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
-use std::num::NonZero;
 use std::process::Stdio;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use gc_tests::simulation::small_worlds::{self, LARGE_BOUNDS, MORE_BOUNDS};
 use gc_tests::simulation::{Failure as Failed, Options, Report, run_traced, shrink};
 
 use crate::cargo::{cargo, run_optimized};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
 use crate::flags::{Simulate, SmallWorlds};
-use crate::{interrupt, mistakes};
+use crate::threads::lock;
+use crate::{interrupt, mistakes, threads};
 
 /// The time between two progress lines.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
@@ -24,7 +23,7 @@ const DEBUG_BUILD_SEEDS_MAX: u64 = 500;
 
 /// Runs the simulation in the mode that `flags` selects, and returns whether it passed. By default, stops at the first
 /// seed that fails, and prints the command that reproduces the failure.
-pub fn run(flags: &Simulate) -> Result<bool, Failure> {
+pub fn run(flags: &Simulate) -> Result<bool> {
     if flags.mistakes {
         return mistakes::run();
     }
@@ -39,14 +38,12 @@ pub fn run(flags: &Simulate) -> Result<bool, Failure> {
     }
     let options = options(flags);
     let runs = Runs::new(flags, &options);
-    // Use one thread when tracing, so that traces do not interleave.
-    let threads = if flags.trace { 1 } else { available_parallelism().map_or(1, NonZero::get) };
-    std::thread::scope(|scope| {
-        for _ in 1..threads {
-            scope.spawn(|| runs.work());
-        }
+    if flags.trace {
+        // Use one thread, so that traces do not interleave.
         runs.work();
-    });
+    } else {
+        threads::on_each_cpu(|| runs.work());
+    }
     runs.report()
 }
 
@@ -106,7 +103,7 @@ impl<'a> Runs<'a> {
 
     /// Prints the failure with the lowest seed, or all failures with `--keep-going`, and the commands that reproduce
     /// them. Returns whether all seeds passed.
-    fn report(&self) -> Result<bool, Failure> {
+    fn report(&self) -> Result<bool> {
         lock(&self.progress).print();
         let failures = lock(&self.failures);
         let shown = if self.flags.keep_going { failures.len() } else { 1 };
@@ -126,14 +123,8 @@ impl<'a> Runs<'a> {
     }
 }
 
-/// Locks `mutex` even if it is poisoned. Each update adds the result of one complete seed, so the data is still valid
-/// after a panic.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Tries every order of events in small clusters.
-fn small_worlds(size: SmallWorlds) -> Result<bool, Failure> {
+fn small_worlds(size: SmallWorlds) -> Result<bool> {
     let bounds = match size {
         SmallWorlds::Quick => &MORE_BOUNDS[..],
         SmallWorlds::All => &LARGE_BOUNDS[..],
@@ -145,7 +136,7 @@ fn small_worlds(size: SmallWorlds) -> Result<bool, Failure> {
 }
 
 /// Runs the gc-cli test that compares previews with actual deletions.
-fn previews() -> Result<bool, Failure> {
+fn previews() -> Result<bool> {
     const TEST: &str = "x2_preview_matches_the_actual_deletion";
     let mut command = cargo(&["test", "--profile", "simulation", "--package", "gc-cli", TEST]);
     command.env("PREVIEWS", "10000").stderr(Stdio::inherit());

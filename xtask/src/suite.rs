@@ -3,15 +3,13 @@
 use std::time::Instant;
 
 use crate::dirs;
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
 
 /// Returns the tests whose name contains any string in `only`, or all tests if `only` is empty.
-pub fn choose<'t, T>(tests: &'t [T], name: fn(&T) -> &str, only: &[String]) -> Result<Vec<&'t T>, Failure> {
+pub fn choose<'t, T>(tests: &'t [T], name: fn(&T) -> &str, only: &[String]) -> Result<Vec<&'t T>> {
     let is_chosen = |test: &&T| only.is_empty() || only.iter().any(|part| name(test).contains(part.as_str()));
     let chosen: Vec<&T> = tests.iter().filter(is_chosen).collect();
-    if chosen.is_empty() {
-        return Err(Failure::new(format!("--only {}: no test has this name; see --list", only.join(","))));
-    }
+    ensure(!chosen.is_empty(), || format!("--only {}: no test has this name; see --list", only.join(",")))?;
     Ok(chosen)
 }
 
@@ -38,7 +36,7 @@ impl Tally {
 
 /// Runs `test`, prints its result, and returns whether it passed. On success, `test` returns a remark to print after
 /// the result, or an empty string.
-pub fn run(name: &str, test: impl FnOnce() -> Result<String, Failure>) -> bool {
+pub fn run(name: &str, test: impl FnOnce() -> Result<String>) -> bool {
     let start = Instant::now();
     let result = test();
     let took_s = start.elapsed().as_secs_f64();

@@ -5,7 +5,7 @@ use gc_client::ApiResource;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 use crate::kinds;
 
 /// An abridged CRD of Volcano's Job.
@@ -80,7 +80,7 @@ impl TtlKind {
     }
 
     /// A `status` patch that marks an object as finished at the Unix time `at_s`.
-    pub fn status(&self, end: End, at_s: i64) -> Result<Value, Failure> {
+    pub fn status(&self, end: End, at_s: i64) -> Result<Value> {
         let at = Timestamp::from_second(at_s).doing(|| "no such time".into())?;
         Ok(json!({ "status": (self.status)(end, &at.to_string()) }))
     }
@@ -100,7 +100,7 @@ impl TtlKind {
 }
 
 /// Parses the abridged CRD of Volcano's Job.
-pub fn volcano_definition() -> Result<Value, Failure> {
+pub fn volcano_definition() -> Result<Value> {
     serde_saphyr::from_str(VOLCANO).doing(|| "cannot read the definition of Volcano's Job".into())
 }
 

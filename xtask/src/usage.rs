@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
 use crate::interrupt;
 use crate::process::Process;
 
@@ -12,47 +12,47 @@ const TICK: Duration = Duration::from_millis(10);
 
 impl Process {
     /// The peak resident memory, in bytes.
-    pub fn peak_bytes(&self) -> Result<u64, Failure> {
+    pub fn peak_bytes(&self) -> Result<u64> {
         self.status("VmHWM:", bytes_of)
     }
 
     /// The current resident memory, in bytes.
-    pub fn resident_bytes(&self) -> Result<u64, Failure> {
+    pub fn resident_bytes(&self) -> Result<u64> {
         self.status("VmRSS:", bytes_of)
     }
 
     /// The current resident memory in bytes, excluding file-backed pages such as the executable.
-    pub fn anonymous_bytes(&self) -> Result<u64, Failure> {
+    pub fn anonymous_bytes(&self) -> Result<u64> {
         self.status("RssAnon:", bytes_of)
     }
 
     /// The current number of threads.
-    pub fn threads(&self) -> Result<u64, Failure> {
+    pub fn threads(&self) -> Result<u64> {
         self.status("Threads:", |status, field| value_of(status, field)?.parse().ok())
     }
 
     /// The current number of open files and connections.
-    pub fn open_files(&self) -> Result<u64, Failure> {
+    pub fn open_files(&self) -> Result<u64> {
         let path = format!("/proc/{}/fd", self.id());
         Ok(fs::read_dir(&path).doing(|| format!("cannot read {path}"))?.count() as u64)
     }
 
     /// The CPU time that the process has used, in user mode and in the kernel.
-    pub fn cpu(&self) -> Result<Duration, Failure> {
+    pub fn cpu(&self) -> Result<Duration> {
         let path = format!("/proc/{}/stat", self.id());
         let stat = fs::read_to_string(&path).doing(|| format!("cannot read {path}"))?;
         cpu_of(&stat).ok_or_else(|| Failure::new(format!("{path} is not understood")))
     }
 
     /// Sleeps for `over`, and returns the CPU usage during that time as a share of one core.
-    pub fn cpu_share(&self, over: Duration) -> Result<f64, Failure> {
+    pub fn cpu_share(&self, over: Duration) -> Result<f64> {
         let (start, before) = (Instant::now(), self.cpu()?);
         interrupt::sleep(over)?;
         let used = self.cpu()?.saturating_sub(before);
         Ok(used.as_secs_f64() / start.elapsed().as_secs_f64())
     }
 
-    fn status(&self, field: &str, read: fn(&str, &str) -> Option<u64>) -> Result<u64, Failure> {
+    fn status(&self, field: &str, read: fn(&str, &str) -> Option<u64>) -> Result<u64> {
         let path = format!("/proc/{}/status", self.id());
         let status = fs::read_to_string(&path).doing(|| format!("cannot read {path}"))?;
         read(&status, field).ok_or_else(|| Failure::new(format!("{path} has no {field}")))

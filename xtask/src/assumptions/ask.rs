@@ -5,11 +5,13 @@ use std::fmt;
 use std::io::{ErrorKind, Read};
 use std::time::Duration;
 
-use gc_client::{ApiResource, Error, Method, Request, Status, Stream};
+use gc_client::{ApiResource, Error, Method, Status, Stream};
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::failure::Failure;
+use crate::assumptions::servers::object;
+use crate::failure::{Failure, Result};
+use crate::json::Fields;
 use crate::poll::{Poll, eventually};
 
 /// The maximum number of tries for a write request that the server answers with 504 (timeout).
@@ -44,7 +46,7 @@ impl Reply {
     }
 
     /// Returns the body of a successful response, or else an error that is prefixed with `what`.
-    pub fn expect(self, what: &str) -> Result<Value, Failure> {
+    pub fn expect(self, what: &str) -> Result<Value> {
         match self {
             Reply::Ok(value) => Ok(value),
             other => Err(Failure::new(format!("{what}: {other}"))),
@@ -52,7 +54,7 @@ impl Reply {
     }
 
     /// Converts the reply for a polling loop: `Done` on success, otherwise `NotYet`.
-    pub fn poll(self) -> Result<Poll<Value>, Failure> {
+    pub fn poll(self) -> Result<Poll<Value>> {
         Ok(match self {
             Reply::Ok(value) => Poll::Done(value),
             other => Poll::NotYet(other.to_string()),
@@ -81,7 +83,7 @@ impl fmt::Display for Reply {
 }
 
 /// Lists a collection. Retries on 429, which a server returns while it initializes the resource's watch cache.
-pub fn list(api: &Api, collection: &str) -> Result<Value, Failure> {
+pub fn list(api: &Api, collection: &str) -> Result<Value> {
     eventually(&format!("a list of {collection}"), GET_TIMEOUT, || match get(api, collection) {
         Reply::Ok(list) => Ok(Poll::Done(list)),
         reply if reply.is_refused_with(&[429]) => Ok(Poll::NotYet(reply.to_string())),
@@ -114,6 +116,11 @@ fn parse(body: &[u8]) -> Value {
 
 pub fn create(api: &Api, collection: &str, object: &Value) -> Reply {
     send(api, &Method::POST, collection, JSON, object)
+}
+
+/// Creates a minimal object of `resource`, see [`object`].
+pub fn create_named(api: &Api, resource: &ApiResource, namespace: &str, name: &str) -> Reply {
+    create(api, &resource.path(namespace, ""), &object(resource, name, Value::Null))
 }
 
 /// Replaces an object.
@@ -150,23 +157,16 @@ fn send(api: &Api, method: &Method, path: &str, content_type: &str, body: &Value
 }
 
 fn send_once(api: &Api, method: Method, path: &str, content_type: &str, body: &Value) -> Reply {
-    let body = body.to_string();
-    let request = Request { method, path, accept: JSON, content_type, body: body.as_bytes(), audit_id: "" };
-    match api.writer().send(&request) {
+    match api.send(method, path, JSON, content_type, body.to_string().as_bytes()) {
         Ok(response) if response.code < 300 => Reply::Ok(parse(&response.body)),
         Ok(response) => Reply::Refused(Box::new(response.status())),
         Err(error) => Reply::NoAnswer(error.to_string()),
     }
 }
 
-/// `metadata.FIELD` as text; empty if it is missing.
-pub fn meta<'v>(object: &'v Value, field: &str) -> &'v str {
-    object["metadata"][field].as_str().unwrap_or_default()
-}
-
 /// The resourceVersion of an object or a list as a number; 0 if it is not a number.
 pub fn version_of(object: &Value) -> u64 {
-    meta(object, "resourceVersion").parse().unwrap_or(0)
+    object.meta("resourceVersion").parse().unwrap_or(0)
 }
 
 /// An open watch.
@@ -203,7 +203,7 @@ impl Watch {
             if let Some(end) = self.unparsed.iter().position(|byte| *byte == b'\n') {
                 let event = parse(&self.unparsed[..end]);
                 self.unparsed.drain(..=end);
-                let kind = event["type"].as_str().unwrap_or_default().to_owned();
+                let kind = event["type"].text().to_owned();
                 return Next::Event(kind, event["object"].clone());
             }
             let mut piece = [0; 4 << 10];

@@ -6,14 +6,14 @@ use std::net::{SocketAddr, TcpStream};
 
 use crate::assumptions::http2::{DATA, END_HEADERS, END_STREAM, Frames, HEADERS, PREFACE, SETTINGS, encode};
 use crate::assumptions::servers::DEADLINE;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result, ensure};
 
 /// The HTTP/2 stream ID of the request, which is the first on its connection.
 const STREAM: u32 = 1;
 
 /// Compacts the history of etcd or kine up to `revision`. Returns false if the request is rejected, for example because
 /// the revision is already compacted.
-pub fn compact(etcd: SocketAddr, revision: u64) -> Result<bool, Failure> {
+pub fn compact(etcd: SocketAddr, revision: u64) -> Result<bool> {
     let doing = || format!("cannot compact the storage at {etcd}");
     let mut connection = TcpStream::connect(etcd).doing(doing)?;
     connection.set_read_timeout(Some(DEADLINE)).doing(doing)?;
@@ -22,9 +22,7 @@ pub fn compact(etcd: SocketAddr, revision: u64) -> Result<bool, Failure> {
     let mut piece = [0; 1 << 10];
     loop {
         let count = connection.read(&mut piece).doing(doing)?;
-        if count == 0 {
-            return Err(Failure::new("it closed the connection").context(doing()));
-        }
+        ensure(count != 0, || format!("{}: it closed the connection", doing()))?;
         frames.push(&piece[..count]);
         while let Some(frame) = frames.next() {
             // Only a successful gRPC response has a body. Errors are reported in the headers.

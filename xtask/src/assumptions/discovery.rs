@@ -7,12 +7,14 @@ use gc_client::ApiResource;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::assumptions::ask::{self, Reply, delete, get, get_as, meta, patch};
+use crate::assumptions::ask::{self, Reply, delete, get, get_as, patch};
 use crate::assumptions::extension::{Behavior, Extension};
 use crate::assumptions::servers::{
-    DEADLINE, DEFINITIONS, DISCOVERY, NAMESPACE, Servers, ensure, ensure_refused, missing_definitions, object,
+    DEADLINE, DEFINITIONS, DISCOVERY, FINALIZER, NAMESPACE, Servers, ensure_refused, missing_definitions,
+    object,
 };
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
@@ -20,9 +22,8 @@ const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long `definitions_while_starting` pauses between two rounds of listing all CRDs and APIServices.
 const LIST_EVERY: Duration = Duration::from_millis(200);
 const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
-const FINALIZER: &str = "assume.example/hold";
 
-pub fn discovery_when_ready(servers: &Servers) -> Result<String, Failure> {
+pub fn discovery_when_ready(servers: &Servers) -> Result<String> {
     let started = Instant::now();
     while !matches!(get(&servers.second, "/readyz"), Reply::Ok(_)) {
         ensure(!servers.is_over(), || "the second server was never ready".into())?;
@@ -35,7 +36,7 @@ pub fn discovery_when_ready(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("ready after {:.1} s", started.elapsed().as_secs_f64()))
 }
 
-pub fn discovery_while_starting(servers: &Servers) -> Result<String, Failure> {
+pub fn discovery_while_starting(servers: &Servers) -> Result<String> {
     let mut incomplete = 0;
     loop {
         ensure(!servers.is_over(), || "the second server never answered".into())?;
@@ -51,7 +52,7 @@ pub fn discovery_while_starting(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{incomplete} incomplete answers"))
 }
 
-pub fn definitions_while_starting(servers: &Servers) -> Result<String, Failure> {
+pub fn definitions_while_starting(servers: &Servers) -> Result<String> {
     let lists = [(kinds::custom_resource_definition(), "things.g"), (kinds::api_service(), "v1.g")]
         .map(|(resource, start)| (resource.path("", ""), start));
     let mut complete = [0, 0];
@@ -59,8 +60,8 @@ pub fn definitions_while_starting(servers: &Servers) -> Result<String, Failure> 
         for (server, api) in servers.in_alternating_order(0).into_iter().enumerate() {
             for (path, start) in &lists {
                 let Some(list) = get_as(api, path, METADATA_LIST).ok() else { continue };
-                let items = list["items"].as_array().into_iter().flatten();
-                let found = items.filter(|item| meta(item, "name").starts_with(start)).count();
+                let items = list["items"].elements();
+                let found = items.filter(|item| item.meta("name").starts_with(start)).count();
                 ensure(found == DEFINITIONS, || {
                     format!("server {server}: {path} has {found} of {DEFINITIONS}")
                 })?;
@@ -73,14 +74,14 @@ pub fn definitions_while_starting(servers: &Servers) -> Result<String, Failure> 
     Ok(format!("{} and {} lists", complete[0], complete[1]))
 }
 
-pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure> {
+pub fn definitions_outlive_objects(servers: &Servers) -> Result<String> {
     let name = servers.fresh_name("outlived");
     let resource = kinds::namespaced(&format!("{name}.assume.example"), "v1", "gadgets", "Gadget");
     let definitions = kinds::custom_resource_definition();
     let definition = kinds::simple_definition(&resource);
-    let definition_path = definitions.path("", meta(&definition, "name"));
+    let definition_path = kinds::definition_path(&resource);
     let path = resource.path(NAMESPACE, "kept");
-    let define = || -> Result<(), Failure> {
+    let define = || -> Result<()> {
         ask::create(&servers.first, &definitions.path("", ""), &definition).expect("a definition")?;
         let list = resource.path("", "");
         eventually("the definition is served", DEADLINE, || get(&servers.first, &list).poll()).map(drop)
@@ -94,14 +95,14 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure>
     delete(&servers.first, &definition_path, Policy::Background, &Value::Null).expect(&definition_path)?;
     eventually("the object is being deleted", DEADLINE, || {
         let found = get(&servers.second, &path).expect("an object of a deleted definition")?;
-        let is_deleted = !meta(&found, "deletionTimestamp").is_empty();
+        let is_deleted = !found.meta("deletionTimestamp").is_empty();
         Ok(if is_deleted { Poll::Done(()) } else { Poll::NotYet("not yet deleted".into()) })
     })?;
     get(&servers.second, &definition_path).expect("a definition that still has an object")?;
 
     // Removing the CRD's finalizer deletes the CRD, but leaves `kept` in etcd.
-    patch(&servers.first, &definition_path, &json!({ "metadata": { "finalizers": [] } }))
-        .expect(&definition_path)?;
+    let released = json!({ "metadata": { "finalizers": [] } });
+    patch(&servers.first, &definition_path, &released).expect(&definition_path)?;
     ensure_refused(&get(&servers.first, &definition_path), &[404], "the definition without finalizers")?;
     eventually("the kind is gone", DEADLINE, || match get(&servers.first, &path) {
         Reply::Refused(status) if status.code == 404 => Ok(Poll::Done(())),
@@ -109,21 +110,20 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String, Failure>
     })?;
     define()?;
     let back = get(&servers.first, &path).expect("the object of the definition before")?;
-    ensure(meta(&back, "uid") == meta(&kept, "uid"), || "another object has come back".into())?;
-    patch(&servers.first, &path, &json!({ "metadata": { "finalizers": [] } })).expect(&path)?;
+    ensure(back.meta("uid") == kept.meta("uid"), || "another object has come back".into())?;
+    patch(&servers.first, &path, &released).expect(&path)?;
     Ok("an object came back with its UID".into())
 }
 
-pub fn established_definitions(servers: &Servers) -> Result<String, Failure> {
+pub fn established_definitions(servers: &Servers) -> Result<String> {
     let group = format!("{}.assume.example", servers.fresh_name("names"));
     let resource = |plural: &str, kind: &str| kinds::namespaced(&group, "v1", plural, kind);
     let (lamps, refused, candles) =
         (resource("lamps", "Lamp"), resource("lights", "Lamp"), resource("candles", "Candle"));
     let definitions = kinds::custom_resource_definition();
-    let path = |resource: &ApiResource| definitions.path("", &format!("{}.{group}", resource.resource));
     let has_condition = |resource: &ApiResource, condition: &str, status: &str| {
-        let definition = get(&servers.first, &path(resource)).ok().unwrap_or_default();
-        let mut conditions = definition["status"]["conditions"].as_array().into_iter().flatten();
+        let definition = get(&servers.first, &kinds::definition_path(resource)).ok().unwrap_or_default();
+        let mut conditions = definition["status"]["conditions"].elements();
         conditions.any(|found| found["type"] == condition && found["status"] == status)
     };
     let until = |resource: &ApiResource, condition: &str, status: &str| {
@@ -145,25 +145,23 @@ pub fn established_definitions(servers: &Servers) -> Result<String, Failure> {
     // The CRDs `lamps` and `refused` both declare the kind `Lamp`. The server must not establish the later one,
     // `refused`, and must not accept objects for it.
     ensure(has_condition(&refused, "Established", "False"), || "two definitions share a kind".into())?;
-    let light = object(&refused, "light", json!({}));
-    let created = ask::create(&servers.first, &refused.path(NAMESPACE, ""), &light);
+    let created = ask::create_named(&servers.first, &refused, NAMESPACE, "light");
     ensure_refused(&created, &[404], "an object of a definition that is not established")?;
 
     // Give `candles` a singular name that `lamps` already uses. The conflict must not revoke the `Established`
     // condition that `candles` already has.
     let singular = json!({ "spec": { "names": { "singular": "lamp" } } });
-    patch(&servers.first, &path(&candles), &singular).expect("another singular")?;
+    patch(&servers.first, &kinds::definition_path(&candles), &singular).expect("another singular")?;
     until(&candles, "NamesAccepted", "False")?;
     ensure(has_condition(&candles, "Established", "True"), || "a definition was taken back".into())?;
-    let candle = object(&candles, "candle", json!({}));
     // The server answers 503 while it replaces the storage of a changed CRD, so retry.
     eventually("an object is created", DEADLINE, || {
-        ask::create(&servers.first, &candles.path(NAMESPACE, ""), &candle).poll()
+        ask::create_named(&servers.first, &candles, NAMESPACE, "candle").poll()
     })?;
     Ok("no objects before, and for good after that".into())
 }
 
-pub fn aggregated_api_down(servers: &Servers) -> Result<String, Failure> {
+pub fn aggregated_api_down(servers: &Servers) -> Result<String> {
     let extension = Extension::start(servers, "down")?;
     let resource = &extension.resource;
     let path = resource.path(NAMESPACE, "part");
@@ -180,7 +178,7 @@ pub fn aggregated_api_down(servers: &Servers) -> Result<String, Failure> {
     Ok("503, silence, 404 without a Status".into())
 }
 
-pub fn aggregated_discovery_shrinks(servers: &Servers) -> Result<String, Failure> {
+pub fn aggregated_discovery_shrinks(servers: &Servers) -> Result<String> {
     let extension = Extension::start(servers, "shrinks")?;
     wait_for_discovery(&servers.first, &extension, "Current", 1)?;
     extension.set_behavior(servers, Behavior::EmptyDiscovery)?;
@@ -189,16 +187,11 @@ pub fn aggregated_discovery_shrinks(servers: &Servers) -> Result<String, Failure
 }
 
 /// Waits until discovery reports the aggregated API with the given `freshness` and with `count` resources.
-fn wait_for_discovery(
-    api: &Api,
-    extension: &Extension,
-    freshness: &str,
-    count: usize,
-) -> Result<(), Failure> {
+fn wait_for_discovery(api: &Api, extension: &Extension, freshness: &str, count: usize) -> Result<()> {
     eventually(&format!("discovery says {freshness} with {count} resources"), DEADLINE, || {
         let discovery = get_as(api, "/apis", DISCOVERY).expect("discovery")?;
-        let mut groups = discovery["items"].as_array().into_iter().flatten();
-        let group = groups.find(|group| meta(group, "name") == extension.resource.group);
+        let mut groups = discovery["items"].elements();
+        let group = groups.find(|group| group.meta("name") == extension.resource.group);
         let version = group.map(|group| group["versions"][0].clone()).unwrap_or_default();
         let found = version["resources"].as_array().map_or(0, Vec::len);
         let is_so = version["freshness"] == freshness && found == count;

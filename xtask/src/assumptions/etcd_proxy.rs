@@ -5,16 +5,18 @@
 //! closes its side before the response arrives. So frame headers are enough to recognize a watch.
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
 use hashbrown::HashSet;
 
 use crate::assumptions::http2::{DATA, END_STREAM, Frames, HEADERS, PREFACE, WINDOW_UPDATE, encode};
-use crate::failure::{Doing, Failure};
+use crate::failure::Result;
+use crate::net;
+use crate::threads::{self, lock};
 
 /// How often an idle connection checks whether it may forward the watch events that it has held back.
 const TICK: Duration = Duration::from_millis(20);
@@ -26,7 +28,7 @@ const EXTRA_WINDOW_BYTES: u32 = 1 << 30;
 
 /// A running proxy. After it is dropped, it accepts no more connections.
 pub struct EtcdProxy {
-    address: SocketAddr,
+    pub address: SocketAddr,
     shared: Arc<Shared>,
 }
 
@@ -41,9 +43,8 @@ type SentRequests = Arc<Mutex<HashSet<u32>>>;
 
 impl EtcdProxy {
     /// Starts a proxy on a free port of the loopback interface.
-    pub fn start(etcd: SocketAddr) -> Result<EtcdProxy, Failure> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).doing(|| "no port for a proxy".into())?;
-        let address = listener.local_addr().doing(|| "no port for a proxy".into())?;
+    pub fn start(etcd: SocketAddr) -> Result<EtcdProxy> {
+        let (listener, address) = net::listen()?;
         let shared = Arc::new(Shared::default());
         let accepting = Arc::clone(&shared);
         let accept = move || {
@@ -55,14 +56,8 @@ impl EtcdProxy {
                 serve(client, etcd, &accepting).ok();
             }
         };
-        let thread = thread::Builder::new().name("etcd-proxy".into()).spawn(accept);
-        thread.doing(|| "no thread for a proxy".into())?;
+        threads::spawn("etcd-proxy", accept)?;
         Ok(EtcdProxy { address, shared })
-    }
-
-    /// The address on which the proxy listens.
-    pub fn address(&self) -> SocketAddr {
-        self.address
     }
 
     /// Starts or stops holding back watch events. Stopping flushes the held events.
@@ -86,16 +81,12 @@ fn serve(client: TcpStream, etcd: SocketAddr, shared: &Arc<Shared>) -> io::Resul
     }
     server.set_read_timeout(Some(TICK))?;
     let sent = SentRequests::default();
-    let spawn = |name: &str, pass: Box<dyn FnOnce() + Send>| {
-        thread::Builder::new().name(name.into()).spawn(pass).map(drop)
-    };
     let (from, to, noted) = (client.try_clone()?, server.try_clone()?, Arc::clone(&sent));
-    spawn("to-etcd", Box::new(move || close_after(pass_requests(&from, &to, &noted), &from, &to)))?;
+    let requests = move || close_after(pass_requests(&from, &to, &noted), &from, &to);
+    thread::Builder::new().name("to-etcd".into()).spawn(requests)?;
     let shared = Arc::clone(shared);
-    spawn(
-        "from-etcd",
-        Box::new(move || close_after(pass_answers(&server, &client, &sent, &shared), &client, &server)),
-    )
+    let answers = move || close_after(pass_answers(&server, &client, &sent, &shared), &client, &server);
+    thread::Builder::new().name("from-etcd".into()).spawn(answers).map(drop)
 }
 
 /// Closes both connections after forwarding has ended in either direction.
@@ -119,7 +110,7 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
         frames.push(&piece[..count]);
         while let Some(frame) = frames.next() {
             if matches!(frame.kind, DATA | HEADERS) && frame.flags & END_STREAM != 0 {
-                sent.lock().unwrap_or_else(PoisonError::into_inner).insert(frame.stream);
+                lock(sent).insert(frame.stream);
             }
             // Update `sent` before forwarding the frame. Otherwise `pass_answers` could mistake a fast response for a
             // watch event.
@@ -155,8 +146,7 @@ fn pass_answers(
         // Read `holds_watches` again, because it may have changed while `read` was blocked.
         let holds = shared.holds_watches.load(Ordering::Relaxed);
         while let Some(frame) = frames.next() {
-            let is_watch = frame.kind == DATA
-                && !sent.lock().unwrap_or_else(PoisonError::into_inner).contains(&frame.stream);
+            let is_watch = frame.kind == DATA && !lock(sent).contains(&frame.stream);
             if is_watch && (holds || !held.is_empty()) {
                 held.extend_from_slice(&frame.bytes);
             } else {

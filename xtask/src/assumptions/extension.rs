@@ -1,6 +1,6 @@
 //! An aggregated API server with injectable failures, and an admission webhook that rejects every request.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
@@ -12,8 +12,9 @@ use serde_json::{Value, json};
 use crate::assumptions::ask::patch;
 use crate::assumptions::servers::{NAMESPACE, Servers};
 use crate::extension::{self, ALL_VERBS, Response};
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::kinds;
+use crate::threads::lock;
 
 /// How long an unresponsive server stalls: longer than kube-apiserver's discovery timeout (5 s).
 const SILENCE: Duration = Duration::from_secs(20);
@@ -41,12 +42,12 @@ pub struct Extension {
 
 impl Extension {
     /// Starts the server, and registers an APIService for the group `NAME.assume.example`.
-    pub fn start(servers: &Servers, name: &str) -> Result<Extension, Failure> {
+    pub fn start(servers: &Servers, name: &str) -> Result<Extension> {
         let resource = kinds::namespaced(&format!("{name}.assume.example"), "v1", "parts", "Part");
         let behavior = Arc::new(Mutex::new(Behavior::Healthy));
         let (served, current) = (resource.clone(), Arc::clone(&behavior));
         let (port, _) = extension::listen(move |request| {
-            let behavior = *current.lock().unwrap_or_else(PoisonError::into_inner);
+            let behavior = *lock(&current);
             answer(request.path, &served, behavior)
         })?;
         extension::register(&servers.first, &resource.group, NAMESPACE, port)?;
@@ -55,8 +56,8 @@ impl Extension {
 
     /// Changes how the server responds. Also changes a label of the APIService, which makes kube-apiserver fetch the
     /// server's discovery document again.
-    pub fn set_behavior(&self, servers: &Servers, behavior: Behavior) -> Result<(), Failure> {
-        *self.behavior.lock().unwrap_or_else(PoisonError::into_inner) = behavior;
+    pub fn set_behavior(&self, servers: &Servers, behavior: Behavior) -> Result<()> {
+        *lock(&self.behavior) = behavior;
         let path = kinds::api_service().path("", &format!("v1.{}", self.resource.group));
         let change = json!({ "metadata": { "labels": { "behavior": format!("{behavior:?}") } } });
         patch(&servers.first, &path, &change).expect(&path).map(drop)
@@ -65,7 +66,7 @@ impl Extension {
 
 /// Starts an admission webhook that rejects every request with a 404, as if the object did not exist, and returns its
 /// `clientConfig`. This imitates the many webhooks that forward the error of a failed lookup.
-pub fn start_webhook(resource: ApiResource) -> Result<Value, Failure> {
+pub fn start_webhook(resource: ApiResource) -> Result<Value> {
     let (port, certificate) =
         extension::listen(move |request| Response::new(200, &refusal(&request.body["request"], &resource)))?;
     let bundle = BASE64_STANDARD.encode(certificate);

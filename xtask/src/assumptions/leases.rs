@@ -5,17 +5,18 @@ use std::thread;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::assumptions::ask::{self, Reply, delete, get, meta, put};
-use crate::assumptions::servers::{NAMESPACE, Servers, ensure, ensure_refused, object};
-use crate::failure::Failure;
+use crate::assumptions::ask::{self, Reply, delete, get, put};
+use crate::assumptions::servers::{NAMESPACE, Servers, ensure_refused, object};
+use crate::failure::{Failure, Result, ensure};
+use crate::json::Fields;
 use crate::kinds;
 
 /// How many instances claim a Lease at the same moment. Each server gets half of the requests.
 const CANDIDATES: usize = 6;
 const RACES: usize = 25;
 
-pub fn leases(servers: &Servers) -> Result<String, Failure> {
-    let leases = kinds::namespaced("coordination.k8s.io", "v1", "leases", "Lease");
+pub fn leases(servers: &Servers) -> Result<String> {
+    let leases = kinds::lease();
     let (collection, name) = (leases.path(NAMESPACE, ""), servers.fresh_name("lease"));
     let (path, new) = (leases.path(NAMESPACE, &name), object(&leases, &name, Value::Null));
     let create = |api: &Api, claim: &Value| ask::create(api, &collection, claim);
@@ -30,11 +31,8 @@ pub fn leases(servers: &Servers) -> Result<String, Failure> {
     delete(&servers.first, &path, Policy::Background, &Value::Null).expect(&path)?;
     ensure_refused(&put(&servers.second, &path, &lease), &[409], "an update of a deleted Lease")?;
     let new = one_wins(servers, &new, create)?;
-    ensure_refused(
-        &put(&servers.second, &path, &lease),
-        &[409],
-        "an update of a Lease that was created again",
-    )?;
+    let update = put(&servers.second, &path, &lease);
+    ensure_refused(&update, &[409], "an update of a Lease that was created again")?;
     let now = get(&servers.second, &path).expect(&path)?;
     ensure(now["spec"] == new["spec"], || format!("{path} has changed hands: {}", now["spec"]))?;
     Ok(format!("{RACES} races of {CANDIDATES} instances"))
@@ -44,12 +42,8 @@ pub fn leases(servers: &Servers) -> Result<String, Failure> {
 ///
 /// Each race uses new holder identities. Otherwise a claim could be a no-op update, which succeeds without changing the
 /// resourceVersion.
-fn one_wins(
-    servers: &Servers,
-    lease: &Value,
-    claim: impl Fn(&Api, &Value) -> Reply + Sync,
-) -> Result<Value, Failure> {
-    let version = meta(lease, "resourceVersion");
+fn one_wins(servers: &Servers, lease: &Value, claim: impl Fn(&Api, &Value) -> Reply + Sync) -> Result<Value> {
+    let version = lease.meta("resourceVersion");
     let claim = |number: usize| {
         let mut claimed = lease.clone();
         claimed["spec"] = json!({ "holderIdentity": format!("candidate-{number}-after-{version}") });

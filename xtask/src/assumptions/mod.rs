@@ -19,17 +19,16 @@ mod writes;
 use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::Duration;
 
-use gc_client::Config;
-
 use crate::api::Api;
 use crate::assumptions::etcd_proxy::EtcdProxy;
 use crate::assumptions::servers::{DEADLINE, Servers};
 use crate::dirs;
-use crate::failure::{Doing, Failure};
+use crate::failure::Result;
 use crate::flags;
 use crate::poll::eventually;
 use crate::rig::{Replica, Rig, binaries_of};
 use crate::suite::{self, Tally};
+use crate::threads;
 
 const PAGE: &str = include_str!("../../../docs/assumptions.md");
 /// How many times etcd is paused, and for how long. A pause is shorter than kube-apiserver's timeouts for etcd, which
@@ -45,7 +44,7 @@ struct Check {
 }
 
 /// A check that runs on the shared servers. If it passes, it returns a short summary for the report.
-type OnServers = fn(&Servers) -> Result<String, Failure>;
+type OnServers = fn(&Servers) -> Result<String>;
 
 /// When a check runs.
 #[derive(Clone, Copy)]
@@ -57,7 +56,7 @@ enum Run {
     /// After the `Healthy` checks, one at a time, because each makes the second server's watch cache stale.
     Stale(OnServers),
     /// At the very end, on the first server only.
-    Last(fn(&mut Rig, &Api) -> Result<String, Failure>),
+    Last(fn(&mut Rig, &Api) -> Result<String>),
 }
 
 static ALL: [Check; 36] = [
@@ -103,7 +102,7 @@ static ALL: [Check; 36] = [
 ];
 
 /// Runs the checks. Returns whether all passed.
-pub fn run(flags: &flags::Assumptions) -> Result<bool, Failure> {
+pub fn run(flags: &flags::Assumptions) -> Result<bool> {
     if flags.list {
         PAGE.lines().filter(|line| line.starts_with("| ")).for_each(|line| println!("{line}"));
         return Ok(true);
@@ -115,24 +114,21 @@ pub fn run(flags: &flags::Assumptions) -> Result<bool, Failure> {
 }
 
 /// Runs the checks and returns how many failed.
-fn check_all(rig: &mut Rig, chosen: &[&'static Check]) -> Result<usize, Failure> {
-    let api = Api::connect(&Config::load(Some(&rig.admin_kubeconfig()), None)?)?;
+fn check_all(rig: &mut Rig, chosen: &[&'static Check]) -> Result<usize> {
+    let api = Api::load(&rig.admin_kubeconfig())?;
     servers::prepare(&api)?;
     let proxy = EtcdProxy::start(rig.etcd_address())?;
-    let mut replica = rig.start_replica(proxy.address())?;
+    let mut replica = rig.start_replica(proxy.address)?;
     let servers = Servers::new(rig, &replica, proxy)?;
-    let mut failed = thread::scope(|scope| {
+    let mut failed = thread::scope(|scope| -> Result<usize> {
         let throughout = start(scope, &servers, chosen, |run| match run {
             Run::Throughout(check) => Some(check),
             _ => None,
         });
-        let outcome = throughout.and_then(|throughout| {
-            let failed = go_through_phases(rig, &mut replica, &servers, chosen);
-            servers.end();
-            Ok(failed? + count_failed(throughout))
-        });
+        let throughout = throughout.inspect_err(|_| servers.end())?;
+        let failed = go_through_phases(rig, &mut replica, &servers, chosen);
         servers.end();
-        outcome
+        Ok(failed? + count_failed(throughout))
     })?;
     for check in chosen {
         if let Run::Last(run) = check.run {
@@ -150,7 +146,7 @@ fn go_through_phases(
     replica: &mut Replica,
     servers: &Servers,
     chosen: &[&'static Check],
-) -> Result<usize, Failure> {
+) -> Result<usize> {
     eventually("the second server is ready", DEADLINE, || {
         replica.process.check_alive()?;
         ask::get(&servers.second, "/readyz").poll()
@@ -169,13 +165,12 @@ fn go_through_phases(
     }
     let (count, pause) = ETCD_PAUSES;
     for _ in 0..count {
-        rig.etcd().signal("STOP")?;
+        rig.etcd.signal("STOP")?;
         thread::sleep(pause);
-        rig.etcd().signal("CONT")?;
+        rig.etcd.signal("CONT")?;
         thread::sleep(pause);
     }
-    replica.process.terminate()?;
-    replica.process.wait(DEADLINE)?;
+    replica.process.terminate(DEADLINE)?;
     Ok(failed)
 }
 
@@ -187,15 +182,11 @@ fn start<'scope>(
     servers: &'scope Servers,
     chosen: &[&'static Check],
     of_phase: impl Fn(Run) -> Option<OnServers>,
-) -> Result<Vec<Running<'scope>>, Failure> {
+) -> Result<Vec<Running<'scope>>> {
     let checks = chosen.iter().filter_map(|check| Some((check.name, of_phase(check.run)?)));
-    let start_one = |(name, run): (&'static str, OnServers)| {
-        let thread = thread::Builder::new().name(name.into());
-        thread
-            .spawn_scoped(scope, move || suite::run(name, || run(servers)))
-            .doing(|| "no thread for a check".into())
-    };
-    checks.map(start_one).collect()
+    checks
+        .map(|(name, run)| threads::spawn_scoped(scope, name, move || suite::run(name, || run(servers))))
+        .collect()
 }
 
 /// Waits for the checks and returns how many failed.

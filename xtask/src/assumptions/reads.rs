@@ -11,10 +11,12 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::assumptions::ask::{self, Reply, delete, get, meta, patch, version_of};
-use crate::assumptions::servers::{NAMESPACE, Servers, ensure, ensure_refused, object, thing, widgets};
-use crate::failure::{Doing, Failure};
+use crate::assumptions::ask::{self, Reply, delete, get, patch, version_of};
+use crate::assumptions::servers::{NAMESPACE, Servers, ensure_refused, object, thing, widgets};
+use crate::failure::{Doing, Failure, Result, ensure};
+use crate::json::Fields;
 use crate::kinds;
+use crate::threads;
 
 /// The pause in each loop iteration of the checks that run continuously. It leaves server capacity for the other
 /// checks.
@@ -24,7 +26,7 @@ const CHANGE_EVERY: Duration = Duration::from_secs(2);
 const METADATA_LIST: &str =
     "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
-pub fn named_404(servers: &Servers) -> Result<String, Failure> {
+pub fn named_404(servers: &Servers) -> Result<String> {
     let definitions = kinds::custom_resource_definition();
     let mut existing = Vec::new();
     for resource in
@@ -33,7 +35,7 @@ pub fn named_404(servers: &Servers) -> Result<String, Failure> {
         let made = servers.create(&resource, Value::Null)?;
         existing.push((resource, made.name, made.path));
     }
-    let ask_one = |api: &Api| -> Result<(u64, u64), Failure> {
+    let ask_one = |api: &Api| -> Result<(u64, u64)> {
         let (mut reads, mut refusals) = (0, 0);
         while !servers.is_over() {
             for (resource, name, path) in &existing {
@@ -50,18 +52,14 @@ pub fn named_404(servers: &Servers) -> Result<String, Failure> {
         let second = scope.spawn(|| ask_one(&servers.second));
         let changing = scope.spawn(|| keep_changing(servers, &thing(0)));
         let (reads, refusals) = ask_one(&servers.first)?;
-        let (second_reads, second_refusals) = join(second)??;
-        let changes = join(changing)?;
+        let (second_reads, second_refusals) = threads::join(second)??;
+        let changes = threads::join(changing)?;
         ensure(reads > 0 && second_reads > 0 && changes > 0, || {
             format!("{reads} and {second_reads} reads, {changes} changes: nothing was tried")
         })?;
         let (reads, refusals) = (reads + second_reads, refusals + second_refusals);
         Ok(format!("{reads} reads, {refusals} refusals, {changes} changes of a definition"))
     })
-}
-
-fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> Result<T, Failure> {
-    thread.join().map_err(|_| Failure::new("a thread of the check panicked"))
 }
 
 /// Updates the CRD of `resource` every [`CHANGE_EVERY`] until the checks end. Returns the number of successful updates.
@@ -82,7 +80,7 @@ fn keep_changing(servers: &Servers, resource: &ApiResource) -> usize {
     changes
 }
 
-pub fn unreadable_kinds(servers: &Servers) -> Result<String, Failure> {
+pub fn unreadable_kinds(servers: &Servers) -> Result<String> {
     let resources = [
         kinds::cluster_scoped("authentication.k8s.io", "v1", "tokenreviews", "TokenReview"),
         kinds::cluster_scoped("", "v1", "componentstatuses", "ComponentStatus"),
@@ -99,7 +97,7 @@ pub fn unreadable_kinds(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("answered with {codes:?}"))
 }
 
-pub fn reads_are_current(servers: &Servers) -> Result<String, Failure> {
+pub fn reads_are_current(servers: &Servers) -> Result<String> {
     each_change_shows(servers, &|api, resource, name| match get(api, &resource.path(NAMESPACE, name)) {
         Reply::Ok(found) => Some(version_of(&found)),
         reply if reply.proves_absent(resource, name) => Some(0),
@@ -107,10 +105,10 @@ pub fn reads_are_current(servers: &Servers) -> Result<String, Failure> {
     })
 }
 
-pub fn lists_are_current(servers: &Servers) -> Result<String, Failure> {
+pub fn lists_are_current(servers: &Servers) -> Result<String> {
     each_change_shows(servers, &|api, resource, name| {
         let items = list_in_pages(api, &resource.path("", ""), 500)?;
-        let found = items.iter().find(|item| meta(item, "name") == name);
+        let found = items.iter().find(|item| item.meta("name") == name);
         Some(found.map_or(0, version_of))
     })
 }
@@ -122,7 +120,7 @@ fn list_in_pages(api: &Api, collection: &str, limit: usize) -> Option<Vec<Value>
     loop {
         let mut page = get(api, &path).ok()?;
         items.append(page["items"].as_array_mut()?);
-        match meta(&page, "continue") {
+        match page.meta("continue") {
             "" => return Some(items),
             token => path = format!("{collection}?limit={limit}&continue={token}"),
         }
@@ -134,7 +132,7 @@ fn list_in_pages(api: &Api, collection: &str, limit: usize) -> Option<Vec<Value>
 fn each_change_shows(
     servers: &Servers,
     look: &dyn Fn(&Api, &ApiResource, &str) -> Option<u64>,
-) -> Result<String, Failure> {
+) -> Result<String> {
     let resources = [kinds::config_map(), widgets(), kinds::service_account()];
     let (mut looks, mut unknown) = (0, 0);
     let mut compare = |reader: &Api, resource: &ApiResource, name: &str, expected: u64, change: &str| {
@@ -157,8 +155,7 @@ fn each_change_shows(
         let [writer, reader] = servers.in_alternating_order(round);
         let name = servers.fresh_name("shown");
         let path = resource.path(NAMESPACE, &name);
-        let created =
-            ask::create(writer, &resource.path(NAMESPACE, ""), &object(resource, &name, Value::Null));
+        let created = ask::create_named(writer, resource, NAMESPACE, &name);
         let Some(created) = created.ok() else { continue };
         compare(reader, resource, &name, version_of(&created), "after its creation")?;
         let changed = patch(writer, &path, &json!({ "metadata": { "labels": { "changed": "yes" } } }));
@@ -172,10 +169,10 @@ fn each_change_shows(
     Ok(format!("{looks} looks, {unknown} without an answer"))
 }
 
-pub fn versions_grow(servers: &Servers) -> Result<String, Failure> {
+pub fn versions_grow(servers: &Servers) -> Result<String> {
     let resources = [kinds::config_map(), widgets(), thing(1), kinds::namespace(), kinds::api_service()];
     let highest = AtomicU64::new(0);
-    let ask_one = |api: &Api| -> Result<u64, Failure> {
+    let ask_one = |api: &Api| -> Result<u64> {
         let mut lists = 0;
         for resource in resources.iter().cycle() {
             if servers.is_over() {
@@ -187,7 +184,7 @@ pub fn versions_grow(servers: &Servers) -> Result<String, Failure> {
             let Some(list) = get(api, &path).ok() else { continue };
             let version = version_of(&list);
             ensure(version >= before, || {
-                format!("{path} has version {:?} after {before}", meta(&list, "resourceVersion"))
+                format!("{path} has version {:?} after {before}", list.meta("resourceVersion"))
             })?;
             highest.fetch_max(version, Ordering::Relaxed);
             lists += 1;
@@ -196,13 +193,13 @@ pub fn versions_grow(servers: &Servers) -> Result<String, Failure> {
     };
     thread::scope(|scope| {
         let second = scope.spawn(|| ask_one(&servers.second));
-        let (first, second) = (ask_one(&servers.first)?, join(second)??);
+        let (first, second) = (ask_one(&servers.first)?, threads::join(second)??);
         ensure(first > 0 && second > 0, || "one server answered no list".into())?;
         Ok(format!("{} lists", first + second))
     })
 }
 
-pub fn pages(servers: &Servers) -> Result<String, Failure> {
+pub fn pages(servers: &Servers) -> Result<String> {
     let mut expired = 0;
     for (resource, compacts) in
         [(kinds::config_map(), false), (widgets(), false), (kinds::config_map(), true), (widgets(), true)]
@@ -210,19 +207,16 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
         // Use a separate namespace, because the other checks keep creating and deleting objects in the shared one.
         let namespace = servers.create(&kinds::namespace(), Value::Null)?.name;
         let collection = resource.path(&namespace, "");
-        let create = |name: &str| {
-            ask::create(&servers.first, &collection, &object(&resource, name, Value::Null))
-                .expect(&collection)
-        };
+        let create =
+            |name: &str| ask::create_named(&servers.first, &resource, &namespace, name).expect(&collection);
         let names: Vec<String> = (10..30).map(|number| format!("page-{number}")).collect();
         names.iter().try_for_each(|name| create(name).map(drop))?;
 
         let mut page = ask::list(&servers.first, &format!("{collection}?limit=5"))?;
         let mut seen: Vec<String> = Vec::new();
         for round in 0.. {
-            let items = page["items"].as_array().into_iter().flatten();
-            seen.extend(items.map(|item| meta(item, "name").to_owned()));
-            let token = meta(&page, "continue").to_owned();
+            seen.extend(page["items"].elements().map(|item| item.meta("name").to_owned()));
+            let token = page.meta("continue").to_owned();
             if token.is_empty() {
                 ensure(seen == names, || format!("{collection}: {seen:?} on all pages"))?;
                 break;
@@ -252,7 +246,7 @@ pub fn pages(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("4 lists, {expired} refused after a compaction"))
 }
 
-pub fn page_on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
+pub fn page_on_a_stale_server(servers: &Servers) -> Result<String> {
     let collection = widgets().path(NAMESPACE, "");
     // Wait until the second server's watch cache is ready: `list` retries until then. Before that, the server reads all
     // pages from etcd, so a stale cache would have no effect.
@@ -261,21 +255,18 @@ pub fn page_on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
         servers.create(&widgets(), Value::Null)?;
         let last = servers.create(&widgets(), Value::Null)?;
         let first = ask::list(&servers.second, &format!("{collection}?limit=1"))?;
-        let next =
-            get(&servers.second, &format!("{collection}?limit=1&continue={}", meta(&first, "continue")));
+        let next = get(&servers.second, &format!("{collection}?limit=1&continue={}", first.meta("continue")));
         let is_refused = matches!(&next, Reply::Refused(status)
             if status.code == 504 && status.message.starts_with("Timeout: Too large resource version"));
         ensure(is_refused, || format!("the second page: {next}"))?;
         let whole = ask::list(&servers.second, &format!("{collection}?limit=0"))?;
-        let mut items = whole["items"].as_array().into_iter().flatten();
-        ensure(items.any(|item| meta(item, "name") == last.name), || {
-            format!("the list lacks {}", last.path)
-        })?;
+        let mut items = whole["items"].elements();
+        ensure(items.any(|item| item.meta("name") == last.name), || format!("the list lacks {}", last.path))?;
         Ok("504 for the second page, and a current list without pages".into())
     })
 }
 
-pub fn metadata_lists(servers: &Servers) -> Result<String, Failure> {
+pub fn metadata_lists(servers: &Servers) -> Result<String> {
     let owner =
         json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": "u", "controller": false });
     let mut compared = 0;
@@ -289,18 +280,12 @@ pub fn metadata_lists(servers: &Servers) -> Result<String, Failure> {
             ask::create(&servers.first, &collection, &new).expect(&collection)?;
         }
         let full = ask::list(&servers.first, &collection)?;
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let expected: Vec<Vec<String>> = full["items"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .map(|item| {
-                let metadata = &item["metadata"];
-                let owner = text(&metadata["ownerReferences"][0]["uid"]);
-                let finalizer = text(&metadata["finalizers"][0]);
-                vec![text(&metadata["uid"]), text(&metadata["resourceVersion"]), owner, finalizer]
-            })
-            .collect();
+        let fields = |item: &Value| {
+            let metadata = &item["metadata"];
+            let (owner, finalizer) = (&metadata["ownerReferences"][0]["uid"], &metadata["finalizers"][0]);
+            [&metadata["uid"], &metadata["resourceVersion"], owner, finalizer].map(|it| it.text().to_owned())
+        };
+        let expected: Vec<[String; 4]> = full["items"].elements().map(fields).collect();
 
         let mut found = Vec::new();
         ask::list(&servers.second, &collection)?;
@@ -309,7 +294,7 @@ pub fn metadata_lists(servers: &Servers) -> Result<String, Failure> {
             let item = item.to_owned();
             let owner = item.owner_references.first().map(|owner| owner.uid.to_string()).unwrap_or_default();
             let finalizer = item.finalizers.first().map(ToString::to_string).unwrap_or_default();
-            found.push(vec![item.uid.to_string(), item.resource_version.to_string(), owner, finalizer]);
+            found.push([item.uid.to_string(), item.resource_version.to_string(), owner, finalizer]);
             ControlFlow::Continue(())
         });
         end.doing(|| format!("the metadata of {collection}"))?;
@@ -321,11 +306,10 @@ pub fn metadata_lists(servers: &Servers) -> Result<String, Failure> {
     Ok(format!("{compared} objects of 3 kinds"))
 }
 
-pub fn date_header(servers: &Servers) -> Result<String, Failure> {
+pub fn date_header(servers: &Servers) -> Result<String> {
     for api in [&servers.first, &servers.second] {
         let made = servers.create(&kinds::config_map(), Value::Null)?;
-        let created: Timestamp =
-            meta(&made.value, "creationTimestamp").parse().doing(|| made.path.clone())?;
+        let created: Timestamp = made.value.meta("creationTimestamp").parse().doing(|| made.path.clone())?;
         let response = api.client().send_ok(&Request::get(&made.path, "application/json"))?;
         let date = jiff::fmt::rfc2822::parse(&response.date).doing(|| format!("Date: {}", response.date))?;
         let after_s = date.timestamp().as_second() - created.as_second();

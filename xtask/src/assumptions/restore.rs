@@ -6,10 +6,11 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::assumptions::ask::{self, Reply, delete, get, meta, version_of};
-use crate::assumptions::servers::{DEADLINE, NAMESPACE, ensure, ensure_refused, object};
-use crate::failure::{Doing, Failure};
+use crate::assumptions::ask::{self, Reply, delete, get, version_of};
+use crate::assumptions::servers::{DEADLINE, NAMESPACE, ensure_refused};
+use crate::failure::{Doing, Result, ensure};
 use crate::flags::Storage;
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;
@@ -17,17 +18,16 @@ use crate::rig::Rig;
 /// The number of updates after the snapshot, which the restore discards.
 const LOST_CHANGES: usize = 500;
 
-pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
+pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String> {
     let resource = kinds::config_map();
     let collection = resource.path(NAMESPACE, "");
-    let create =
-        |name: &str| ask::create(api, &collection, &object(&resource, name, Value::Null)).expect(name);
+    let create = |name: &str| ask::create_named(api, &resource, NAMESPACE, name).expect(name);
     let (before, after) = (resource.path(NAMESPACE, "before"), resource.path(NAMESPACE, "after"));
     create("before")?;
     let snapshot = rig.dir().join("etcd-snapshot");
-    rig.etcd().signal("STOP")?;
+    rig.etcd.signal("STOP")?;
     let copied = copy(&rig.dir().join("etcd"), &snapshot);
-    rig.etcd().signal("CONT")?;
+    rig.etcd.signal("CONT")?;
     copied.doing(|| "cannot copy etcd's data".into())?;
 
     create("after")?;
@@ -39,7 +39,7 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
     }
     delete(api, &before, Policy::Background, &Value::Null).expect(&before)?;
     let version_before = version_of(&get(api, &collection).expect(&collection)?);
-    rig.etcd().kill();
+    rig.etcd.kill();
     fs::remove_dir_all(rig.dir().join("etcd"))
         .and_then(|()| fs::rename(&snapshot, rig.dir().join("etcd")))
         .doing(|| "cannot restore etcd's data".into())?;
@@ -57,7 +57,6 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
         "the server started again"
     };
 
-    rig.apiserver().kill();
     rig.restart_apiserver()?;
     eventually("the server starts again", DEADLINE, || get(api, "/readyz").poll())?;
     let version = version_of(&get(api, &collection).expect(&collection)?);
@@ -69,7 +68,7 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String, Failure> {
 
 /// Waits until lists return the restored state. With kine, the API server detects the lower resourceVersion after a few
 /// seconds and rebuilds its watch cache.
-fn wait_for_restored_list(api: &Api, collection: &str, version_before: u64) -> Result<(), Failure> {
+fn wait_for_restored_list(api: &Api, collection: &str, version_before: u64) -> Result<()> {
     eventually("the server lists the restored state", DEADLINE, || {
         Ok(match get(api, collection) {
             Reply::Ok(list) if shows(&list, "before", "after") && version_of(&list) < version_before => {
@@ -83,7 +82,7 @@ fn wait_for_restored_list(api: &Api, collection: &str, version_before: u64) -> R
 
 /// Whether `list` contains the object named `present`, but not the object named `absent`.
 fn shows(list: &Value, present: &str, absent: &str) -> bool {
-    let has = |name| list["items"].as_array().into_iter().flatten().any(|item| meta(item, "name") == name);
+    let has = |name| list["items"].elements().any(|item| item.meta("name") == name);
     has(present) && !has(absent)
 }
 

@@ -4,16 +4,17 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use gc_client::{ApiResource, Config};
+use gc_client::ApiResource;
 use serde_json::{Value, json};
 
-use crate::api::Api;
-use crate::assumptions::ask::{self, Reply, meta, version_of};
+use crate::api::{Api, Policy};
+use crate::assumptions::ask::{self, Reply, version_of};
 use crate::assumptions::compaction::compact;
 use crate::assumptions::etcd_proxy::EtcdProxy;
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
 use crate::flags::Storage;
 use crate::interrupt;
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::{Replica, Rig};
@@ -25,6 +26,9 @@ pub const DEFINITIONS: usize = 300;
 pub const NAMESPACE: &str = "assumptions";
 /// How long a check waits for anything that a server does in the background.
 pub const DEADLINE: Duration = Duration::from_secs(60);
+
+/// A finalizer that only the checks remove.
+pub const FINALIZER: &str = "assume.example/hold";
 
 /// Two kube-apiservers in front of one etcd.
 pub struct Servers {
@@ -44,11 +48,10 @@ pub struct Servers {
 
 impl Servers {
     /// Creates clients for the rig's server and for the replica, which may still be starting.
-    pub fn new(rig: &Rig, replica: &Replica, proxy: EtcdProxy) -> Result<Servers, Failure> {
-        let connect = |file| Api::connect(&Config::load(Some(file), None)?);
+    pub fn new(rig: &Rig, replica: &Replica, proxy: EtcdProxy) -> Result<Servers> {
         Ok(Servers {
-            first: connect(&rig.admin_kubeconfig())?,
-            second: connect(&replica.admin_kubeconfig)?,
+            first: Api::load(&rig.admin_kubeconfig())?,
+            second: replica.api.clone(),
             etcd: rig.etcd_address(),
             storage: rig.binaries().storage,
             proxy,
@@ -81,7 +84,7 @@ impl Servers {
     }
 
     /// Compacts the storage up to the current revision.
-    pub fn compact(&self) -> Result<(), Failure> {
+    pub fn compact(&self) -> Result<()> {
         let namespaces = kinds::namespace().path("", "");
         eventually("the storage is compacted", DEADLINE, || {
             let revision = version_of(&ask::list(&self.first, &namespaces)?);
@@ -98,12 +101,12 @@ impl Servers {
     }
 
     /// Creates an object on the first server.
-    pub fn create(&self, resource: &ApiResource, metadata: Value) -> Result<CreatedObject, Failure> {
+    pub fn create(&self, resource: &ApiResource, metadata: Value) -> Result<CreatedObject> {
         let name = self.fresh_name("made");
         let object = object(resource, &name, metadata);
         let collection = resource.path(NAMESPACE, "");
         // Read the name back, because `object()` changes the name of a CRD to the required form `PLURAL.GROUP`.
-        let name = meta(&object, "name").to_owned();
+        let name = object.meta("name").to_owned();
         let value = ask::create(&self.first, &collection, &object).expect(&format!("create {collection}"))?;
         Ok(CreatedObject { path: resource.path(NAMESPACE, &name), name, value })
     }
@@ -118,6 +121,23 @@ pub struct CreatedObject {
     pub value: Value,
 }
 
+/// Requests for this object that must succeed.
+impl CreatedObject {
+    pub fn get(&self, api: &Api) -> Result<Value> {
+        ask::get(api, &self.path).expect(&self.path)
+    }
+
+    /// Sends a JSON merge patch of the metadata.
+    pub fn patch(&self, api: &Api, metadata: &Value) -> Result<Value> {
+        ask::patch(api, &self.path, &json!({ "metadata": metadata })).expect(&self.path)
+    }
+
+    /// Sends a DELETE request without preconditions.
+    pub fn delete(&self, api: &Api, policy: Policy) -> Result<Value> {
+        ask::delete(api, &self.path, policy, &Value::Null).expect(&self.path)
+    }
+}
+
 /// Builds a minimal valid object of `resource`. `metadata` may be null.
 pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
     let mut object = json!({});
@@ -125,7 +145,7 @@ pub fn object(resource: &ApiResource, name: &str, metadata: Value) -> Value {
         let defined = kinds::namespaced(&format!("{name}.assume.example"), "v1", "somethings", "Something");
         object = kinds::simple_definition(&defined);
     }
-    let name = match meta(&object, "name") {
+    let name = match object.meta("name") {
         "" => name.to_owned(),
         of_definition => of_definition.to_owned(),
     };
@@ -156,13 +176,12 @@ pub fn thing(number: usize) -> ApiResource {
 }
 
 /// Creates the namespace and all definitions, and waits until the server serves them.
-pub fn prepare(api: &Api) -> Result<(), Failure> {
-    let namespaces = kinds::namespace();
-    api.create(&namespaces.path("", ""), &object(&namespaces, NAMESPACE, Value::Null))?;
-    let definitions = kinds::custom_resource_definition().path("", "");
+pub fn prepare(api: &Api) -> Result<()> {
+    api.create_namespace(NAMESPACE)?;
+
     for resource in (0..DEFINITIONS).map(thing).chain([widgets()]) {
         interrupt::check()?;
-        api.create(&definitions, &kinds::simple_definition(&resource))?;
+        api.create_definition(&kinds::simple_definition(&resource))?;
     }
     eventually("the server serves all definitions", DEADLINE, || {
         let missing = missing_definitions(&ask::get_as(api, "/apis", DISCOVERY).expect("discovery")?);
@@ -175,23 +194,14 @@ pub const DISCOVERY: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIG
 
 /// How many of the `things` CRDs are missing from an aggregated discovery response.
 pub fn missing_definitions(discovery: &Value) -> usize {
-    let groups = discovery["items"].as_array().map_or(&[][..], Vec::as_slice);
     let has_things = |group: &&Value| {
-        let is_thing = |resource: &Value| resource["resource"] == "things";
-        let versions = group["versions"].as_array().map_or(&[][..], Vec::as_slice);
-        versions
-            .iter()
-            .any(|version| version["resources"].as_array().is_some_and(|all| all.iter().any(is_thing)))
+        let mut resources = group["versions"].elements().flat_map(|version| version["resources"].elements());
+        resources.any(|resource| resource["resource"] == "things")
     };
-    DEFINITIONS - groups.iter().filter(has_things).count()
-}
-
-/// Fails with the message from `otherwise` if `condition` is false.
-pub fn ensure(condition: bool, otherwise: impl FnOnce() -> String) -> Result<(), Failure> {
-    if condition { Ok(()) } else { Err(Failure::new(otherwise())) }
+    DEFINITIONS - discovery["items"].elements().filter(has_things).count()
 }
 
 /// Checks that the server rejected the request with one of the HTTP status codes in `codes`.
-pub fn ensure_refused(reply: &Reply, codes: &[u16], what: &str) -> Result<(), Failure> {
+pub fn ensure_refused(reply: &Reply, codes: &[u16], what: &str) -> Result<()> {
     ensure(reply.is_refused_with(codes), || format!("{what}: {reply}"))
 }

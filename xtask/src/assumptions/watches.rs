@@ -9,20 +9,21 @@ use gc_client::{ApiResource, Error};
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::assumptions::ask::{self, Next, Watch, delete, get, meta, patch, version_of};
-use crate::assumptions::servers::{DEADLINE, NAMESPACE, Servers, ensure, object, thing, widgets};
-use crate::failure::Failure;
+use crate::assumptions::ask::{self, Next, Watch, delete, get, patch, version_of};
+use crate::assumptions::servers::{DEADLINE, FINALIZER, NAMESPACE, Servers, thing, widgets};
+use crate::failure::{Failure, Result, ensure};
 use crate::flags::Storage;
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
+use crate::threads;
 
 /// How long `write` sleeps after it creates or changes an object, and how long a `Follower` sleeps between requests.
 const PAUSE: Duration = Duration::from_millis(20);
 /// gc-daemon reopens a watch if no bookmark arrives within this time.
 const BOOKMARK_WITHIN: Duration = Duration::from_secs(75);
-const FINALIZER: &str = "assume.example/hold";
 
-pub fn watches(servers: &Servers) -> Result<String, Failure> {
+pub fn watches(servers: &Servers) -> Result<String> {
     let resource = widgets();
     let namespace = servers.create(&kinds::namespace(), Value::Null)?.name;
     let collection = resource.path(&namespace, "");
@@ -37,7 +38,7 @@ pub fn watches(servers: &Servers) -> Result<String, Failure> {
         let mut summary = format!("{} changes", changes.versions.len());
         let mut bookmarks = 0;
         for follower in followers {
-            let follower = follower.join().map_err(|_| Failure::new("a follower panicked"))??;
+            let follower = threads::join(follower)??;
             follower.check(&changes)?;
             summary += &format!(", {} watches with {} gaps", follower.watches, follower.gaps.len());
             bookmarks += follower.bookmarks;
@@ -66,11 +67,10 @@ fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes 
         let api = if is_over { &servers.first } else { servers.in_alternating_order(round)[0] };
         let name = servers.fresh_name("watched");
         let path = resource.path(namespace, &name);
-        let created =
-            ask::create(api, &resource.path(namespace, ""), &object(resource, &name, Value::Null)).ok();
+        let created = ask::create_named(api, resource, namespace, &name).ok();
         thread::sleep(PAUSE);
         let Some(created) = created else { continue };
-        let uid = meta(&created, "uid").to_owned();
+        let uid = created.meta("uid").to_owned();
         changes.versions.push(version_of(&created));
         let changed = patch(api, &path, &json!({ "metadata": { "labels": { "changed": "yes" } } })).ok();
         changes.versions.extend(changed.as_ref().map(version_of));
@@ -110,7 +110,7 @@ impl<'s> Follower<'s> {
 
     /// Lists and watches until this follower has reached `last_change`, the resourceVersion of the final write.
     /// `last_change` is 0 until that write is done.
-    fn follow(mut self, last_change: &AtomicU64) -> Result<Self, Failure> {
+    fn follow(mut self, last_change: &AtomicU64) -> Result<Self> {
         let mut deadline = None;
         let mut is_expired = true;
         let mut round = 0;
@@ -125,11 +125,7 @@ impl<'s> Follower<'s> {
             }
             let api = if end > 0 { &self.servers.first } else { self.servers.in_alternating_order(round)[1] };
             round += 1;
-            if is_expired {
-                is_expired = !self.list(api);
-            } else {
-                is_expired = self.watch(api, last_change)?;
-            }
+            is_expired = if is_expired { !self.list(api) } else { self.watch(api, last_change)? };
             thread::sleep(PAUSE);
         }
     }
@@ -139,13 +135,12 @@ impl<'s> Follower<'s> {
         let Some(list) = get(api, self.collection).ok() else { return false };
         self.gaps.push((self.last, version_of(&list)));
         self.last = version_of(&list);
-        let items = list["items"].as_array().into_iter().flatten();
-        self.existing = items.map(|item| (meta(item, "uid").to_owned(), version_of(item))).collect();
+        self.existing = list["items"].elements().map(|it| (it.meta("uid").into(), version_of(it))).collect();
         true
     }
 
     /// Watches the collection. Returns true if the resourceVersion has expired, which requires a relist.
-    fn watch(&mut self, api: &Api, last_change: &AtomicU64) -> Result<bool, Failure> {
+    fn watch(&mut self, api: &Api, last_change: &AtomicU64) -> Result<bool> {
         let mut watch = match Watch::open(api, self.collection, self.last, self.timeout_s) {
             Ok(watch) => watch,
             Err(Error::Status(status)) => return Ok(status.is_expired()),
@@ -166,24 +161,24 @@ impl<'s> Follower<'s> {
         }
     }
 
-    fn event(&mut self, kind: &str, object: &Value) -> Result<(), Failure> {
+    fn event(&mut self, kind: &str, object: &Value) -> Result<()> {
         let version = version_of(object);
         let is_in_order = version > self.last || (kind == "BOOKMARK" && version == self.last);
         ensure(is_in_order, || format!("{kind} of version {version} after version {}", self.last))?;
         self.last = version;
         match kind {
             "BOOKMARK" => self.bookmarks += 1,
-            "DELETED" => drop(self.existing.remove(meta(object, "uid"))),
+            "DELETED" => drop(self.existing.remove(object.meta("uid"))),
             _ => {
                 self.seen.insert(version);
-                self.existing.insert(meta(object, "uid").to_owned(), version);
+                self.existing.insert(object.meta("uid").to_owned(), version);
             }
         }
         Ok(())
     }
 
     /// Checks that the watches and lists have reported every acknowledged write.
-    fn check(&self, changes: &Changes) -> Result<(), Failure> {
+    fn check(&self, changes: &Changes) -> Result<()> {
         let is_in_gap = |version| self.gaps.iter().any(|(from, to)| (from + 1..=*to).contains(version));
         let missing =
             changes.versions.iter().filter(|version| !self.seen.contains(version) && !is_in_gap(version));
@@ -198,25 +193,22 @@ impl<'s> Follower<'s> {
     }
 }
 
-pub fn deleted_events(servers: &Servers) -> Result<String, Failure> {
+pub fn deleted_events(servers: &Servers) -> Result<String> {
     let owner = json!([{ "apiVersion": "v1", "kind": "ConfigMap", "name": "last-owner", "uid": "last" }]);
     for resource in [kinds::config_map(), widgets()] {
         for finalizers in [json!([]), json!([FINALIZER])] {
             let made = servers.create(&resource, json!({ "finalizers": finalizers }))?;
             let from = version_of(&made.value);
             let collection = resource.path(NAMESPACE, "");
-            let changed =
-                patch(&servers.first, &made.path, &json!({ "metadata": { "ownerReferences": owner } }));
-            let mut last = changed.expect(&made.path)?;
-            delete(&servers.first, &made.path, Policy::Background, &Value::Null).expect(&made.path)?;
+            let mut last = made.patch(&servers.first, &json!({ "ownerReferences": owner }))?;
+            made.delete(&servers.first, Policy::Background)?;
             if finalizers != json!([]) {
-                last = get(&servers.first, &made.path).expect(&made.path)?;
-                patch(&servers.first, &made.path, &json!({ "metadata": { "finalizers": [] } }))
-                    .expect(&made.path)?;
+                last = made.get(&servers.first)?;
+                made.patch(&servers.first, &json!({ "finalizers": [] }))?;
             }
             for api in [&servers.first, &servers.second] {
                 let event = event_of(api, &collection, from, "DELETED", &made.name)?;
-                let is_last = meta(&event, "uid") == meta(&made.value, "uid")
+                let is_last = event.meta("uid") == made.value.meta("uid")
                     && event["metadata"]["ownerReferences"] == owner
                     && version_of(&event) > version_of(&last);
                 ensure(is_last, || format!("DELETED of {} shows {event}", made.path))?;
@@ -227,12 +219,12 @@ pub fn deleted_events(servers: &Servers) -> Result<String, Failure> {
 }
 
 /// Watches from resourceVersion `from` until an event of type `kind` arrives for the object `name`. Returns the object.
-fn event_of(api: &Api, collection: &str, from: u64, kind: &str, name: &str) -> Result<Value, Failure> {
+fn event_of(api: &Api, collection: &str, from: u64, kind: &str, name: &str) -> Result<Value> {
     let mut watch = Watch::open(api, collection, from, 60)?;
     let deadline = Instant::now() + DEADLINE;
     while Instant::now() < deadline {
         match watch.next() {
-            Next::Event(found, object) if found == kind && meta(&object, "name") == name => {
+            Next::Event(found, object) if found == kind && object.meta("name") == name => {
                 return Ok(object);
             }
             Next::Event(found, object) if found == "ERROR" => {
@@ -245,13 +237,13 @@ fn event_of(api: &Api, collection: &str, from: u64, kind: &str, name: &str) -> R
     Err(Failure::new(format!("{kind} of {name} was never shown")))
 }
 
-pub fn old_and_future_versions(servers: &Servers) -> Result<String, Failure> {
+pub fn old_and_future_versions(servers: &Servers) -> Result<String> {
     // No other check uses `thing(10)` and `thing(11)`, so the second server may not have a watch cache for them yet.
     for (number, compacts) in [(10, false), (11, true)] {
         let collection = thing(number).path(NAMESPACE, "");
         let from = version_of(&ask::list(&servers.first, &collection)?);
         let made = servers.create(&thing(number), Value::Null)?;
-        delete(&servers.first, &made.path, Policy::Background, &Value::Null).expect(&made.path)?;
+        made.delete(&servers.first, Policy::Background)?;
         if compacts {
             servers.compact()?;
         }
@@ -281,7 +273,7 @@ pub fn old_and_future_versions(servers: &Servers) -> Result<String, Failure> {
     }
 }
 
-fn shows_all_or_refuses(api: &Api, collection: &str, from: u64, first: u64) -> Result<(), Failure> {
+fn shows_all_or_refuses(api: &Api, collection: &str, from: u64, first: u64) -> Result<()> {
     let opened = eventually("the watch opens", DEADLINE, || match Watch::open(api, collection, from, 20) {
         Ok(watch) => Ok(Poll::Done(Some(watch))),
         Err(Error::Status(status)) if status.is_expired() => Ok(Poll::Done(None)),
@@ -302,7 +294,7 @@ fn shows_all_or_refuses(api: &Api, collection: &str, from: u64, first: u64) -> R
     }
 }
 
-pub fn open_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
+pub fn open_watch_is_behind(servers: &Servers) -> Result<String> {
     let collection = widgets().path(NAMESPACE, "");
     let from = version_of(&ask::list(&servers.second, &collection)?);
     let mut watch = Watch::open(&servers.second, &collection, from, 60)?;
@@ -318,11 +310,11 @@ pub fn open_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
 
 /// Reads the watch for the duration `wait`, and returns true if no event for the object `name` arrives. Fails if the
 /// watch ends earlier.
-fn hides_object(watch: &mut Watch, name: &str, wait: Duration) -> Result<bool, Failure> {
+fn hides_object(watch: &mut Watch, name: &str, wait: Duration) -> Result<bool> {
     let deadline = Instant::now() + wait;
     while Instant::now() < deadline {
         match watch.next() {
-            Next::Event(_, object) if meta(&object, "name") == name => return Ok(false),
+            Next::Event(_, object) if object.meta("name") == name => return Ok(false),
             Next::Event(..) | Next::Quiet => {}
             Next::End | Next::Broken => return Err(Failure::new("the watch ended too early")),
         }
@@ -330,7 +322,7 @@ fn hides_object(watch: &mut Watch, name: &str, wait: Duration) -> Result<bool, F
     Ok(true)
 }
 
-pub fn ended_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
+pub fn ended_watch_is_behind(servers: &Servers) -> Result<String> {
     let collection = widgets().path(NAMESPACE, "");
     let from = version_of(&ask::list(&servers.second, &collection)?);
     let mut watch = Watch::open(&servers.second, &collection, from, 3)?;
@@ -340,7 +332,7 @@ pub fn ended_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
             match watch.next() {
                 Next::End => return Ok(made),
                 Next::Quiet => {}
-                Next::Event(kind, object) if kind != "ERROR" && meta(&object, "name") != made.name => {}
+                Next::Event(kind, object) if kind != "ERROR" && object.meta("name") != made.name => {}
                 other => return Err(Failure::new(format!("the watch did not end normally: {other:?}"))),
             }
         }
@@ -349,7 +341,7 @@ pub fn ended_watch_is_behind(servers: &Servers) -> Result<String, Failure> {
     Ok("ended normally without a change".into())
 }
 
-pub fn quiet_watch(servers: &Servers) -> Result<String, Failure> {
+pub fn quiet_watch(servers: &Servers) -> Result<String> {
     let collection = thing(20).path("", "");
     let from = version_of(&ask::list(&servers.first, &collection)?);
     let mut watch = Watch::open(&servers.first, &collection, from, 600)?;
@@ -362,10 +354,8 @@ pub fn quiet_watch(servers: &Servers) -> Result<String, Failure> {
                 // With kine, a watch gets bookmarks even if nothing changes, so this check does not apply. The reason
                 // is that kine sends the API server a progress notification every few seconds.
                 if servers.storage == Storage::Kine {
-                    return Ok(format!(
-                        "not on kine: a bookmark after {} s",
-                        quiet_since.elapsed().as_secs()
-                    ));
+                    let after_s = quiet_since.elapsed().as_secs();
+                    return Ok(format!("not on kine: a bookmark after {after_s} s"));
                 }
                 // Tolerate one bookmark. Another check's reads may have made the API server request a progress
                 // notification from etcd, which causes a bookmark.

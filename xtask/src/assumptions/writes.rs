@@ -8,12 +8,13 @@ use hashbrown::HashMap;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::assumptions::ask::{self, Reply, delete, get, meta, patch, patch_as, put, version_of};
+use crate::assumptions::ask::{self, Reply, delete, get, patch, patch_as, put, version_of};
 use crate::assumptions::extension::start_webhook;
 use crate::assumptions::servers::{
-    CreatedObject, DEADLINE, DISCOVERY, NAMESPACE, Servers, ensure, ensure_refused, object, widgets,
+    CreatedObject, DEADLINE, DISCOVERY, FINALIZER, NAMESPACE, Servers, ensure_refused, object, widgets,
 };
-use crate::failure::Failure;
+use crate::failure::{Failure, Result, ensure};
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
@@ -21,10 +22,8 @@ use crate::poll::{Poll, eventually};
 const RACES: usize = 15;
 /// A UID that no object has.
 const OTHER_UID: &str = "00000000-0000-4000-8000-000000000000";
-const POLICIES: [Policy; 3] = [Policy::Background, Policy::Foreground, Policy::Orphan];
 const JSON_PATCH: &str = "application/json-patch+json";
 const STRATEGIC: &str = "application/strategic-merge-patch+json";
-const FINALIZER: &str = "assume.example/hold";
 
 /// Resources that each have a separate deletion code path in kube-apiserver.
 fn kinds_with_own_deletion() -> [ApiResource; 6] {
@@ -40,17 +39,17 @@ fn kinds_with_own_deletion() -> [ApiResource; 6] {
 
 /// The UID and the resourceVersion of an object.
 fn identity(object: &Value) -> Value {
-    json!({ "uid": meta(object, "uid"), "resourceVersion": meta(object, "resourceVersion") })
+    json!({ "uid": object.meta("uid"), "resourceVersion": object.meta("resourceVersion") })
 }
 
 fn label(value: &str) -> Value {
-    json!({ "metadata": { "labels": { "changed": value } } })
+    json!({ "labels": { "changed": value } })
 }
 
-pub fn delete_preconditions(servers: &Servers) -> Result<String, Failure> {
+pub fn delete_preconditions(servers: &Servers) -> Result<String> {
     for resource in kinds_with_own_deletion() {
         let made = servers.create(&resource, Value::Null)?;
-        let changed = patch(&servers.first, &made.path, &label("once")).expect(&made.path)?;
+        let changed = made.patch(&servers.first, &label("once"))?;
         refuses_deletes(servers, &made, &changed)?;
         for round in 0..RACES {
             race(servers, &resource, round)?;
@@ -61,9 +60,9 @@ pub fn delete_preconditions(servers: &Servers) -> Result<String, Failure> {
 
 /// Checks that both servers reject a DELETE with a stale resourceVersion or a wrong UID, and then deletes the object.
 /// `made` is the object as it was created. `current` is its current state, or a replacement with the same name.
-pub fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<(), Failure> {
-    let other = json!({ "uid": OTHER_UID, "resourceVersion": meta(current, "resourceVersion") });
-    for policy in POLICIES {
+fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<()> {
+    let other = json!({ "uid": OTHER_UID, "resourceVersion": current.meta("resourceVersion") });
+    for policy in Policy::ALL {
         for (preconditions, whose) in
             [(identity(&made.value), "a former object"), (other.clone(), "another UID")]
         {
@@ -77,7 +76,7 @@ pub fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value)
     is_untouched(servers, made, current)?;
     // Retry on a conflict, because kube-apiserver itself updates objects of some kinds after their creation.
     eventually(&format!("{} can be deleted as it is", made.path), DEADLINE, || {
-        let now = get(&servers.first, &made.path).expect(&made.path)?;
+        let now = made.get(&servers.first)?;
         match delete(&servers.second, &made.path, Policy::Background, &identity(&now)) {
             reply if reply.is_refused_with(&[409]) => Ok(Poll::NotYet(reply.to_string())),
             reply => reply.expect(&made.path).map(|_| Poll::Done(())),
@@ -85,15 +84,15 @@ pub fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value)
     })
 }
 
-fn is_untouched(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<(), Failure> {
-    let now = get(&servers.first, &made.path).expect(&made.path)?;
+fn is_untouched(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<()> {
+    let now = made.get(&servers.first)?;
     let fields = ["uid", "deletionTimestamp", "labels", "finalizers", "ownerReferences"];
     let changed = fields.iter().find(|field| now["metadata"][field] != current["metadata"][field]);
     ensure(changed.is_none(), || format!("{changed:?} of {} has changed", made.path))
 }
 
 /// Races a DELETE against a PATCH with the same preconditions, on different servers. At most one request may succeed.
-fn race(servers: &Servers, resource: &ApiResource, round: usize) -> Result<(), Failure> {
+fn race(servers: &Servers, resource: &ApiResource, round: usize) -> Result<()> {
     let made = servers.create(resource, Value::Null)?;
     let [one, other] = servers.in_alternating_order(round);
     let preconditions = identity(&made.value);
@@ -108,26 +107,26 @@ fn race(servers: &Servers, resource: &ApiResource, round: usize) -> Result<(), F
     ensure(!both, || format!("{} was changed and deleted by the same resourceVersion", made.path))
 }
 
-pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
+pub fn on_a_stale_server(servers: &Servers) -> Result<String> {
     let resources = kinds_with_own_deletion();
-    let create =
-        |resource| Ok((servers.create(resource, Value::Null)?, servers.create(resource, with_owner())?));
-    let made =
-        resources.iter().map(create).collect::<Result<Vec<(CreatedObject, CreatedObject)>, Failure>>()?;
+    let mut made = Vec::new();
+    for resource in &resources {
+        made.push((servers.create(resource, Value::Null)?, servers.create(resource, with_owner())?));
+    }
     // List each resource, so that the second server's watch cache has the objects before it becomes stale.
     for resource in &resources {
         ask::list(&servers.second, &resource.path("", ""))?;
     }
     servers.while_second_is_stale(|| {
         for (to_delete, to_patch) in &made {
-            let changed = patch(&servers.first, &to_delete.path, &label("late")).expect(&to_delete.path)?;
+            let changed = to_delete.patch(&servers.first, &label("late"))?;
             let cached = format!("{}?resourceVersion=0", to_delete.path);
             let cached = get(&servers.second, &cached).expect(&cached)?;
             ensure(version_of(&cached) < version_of(&changed), || {
                 format!("the watch cache already has the change of {}", to_delete.path)
             })?;
             refuses_deletes(servers, to_delete, &changed)?;
-            let changed = patch(&servers.first, &to_patch.path, &label("late")).expect(&to_patch.path)?;
+            let changed = to_patch.patch(&servers.first, &label("late"))?;
             refuses_patches(servers, to_patch, &changed)?;
         }
         Ok::<(), Failure>(())
@@ -138,26 +137,25 @@ pub fn on_a_stale_server(servers: &Servers) -> Result<String, Failure> {
 
 /// Deletes and recreates an object while the second server's watch cache is stale. A DELETE with the preconditions of
 /// the old object must not delete the new one.
-fn replaced_on_a_stale_server(servers: &Servers) -> Result<(), Failure> {
+fn replaced_on_a_stale_server(servers: &Servers) -> Result<()> {
     for resource in [kinds::config_map(), widgets()] {
         let made = servers.create(&resource, Value::Null)?;
         // List the resource, so that the second server's watch cache has the old object before it becomes stale.
         ask::list(&servers.second, &resource.path("", ""))?;
         servers.while_second_is_stale(|| {
-            delete(&servers.first, &made.path, Policy::Background, &Value::Null).expect(&made.path)?;
-            let again = object(&resource, &made.name, Value::Null);
+            made.delete(&servers.first, Policy::Background)?;
             let again =
-                ask::create(&servers.first, &resource.path(NAMESPACE, ""), &again).expect(&made.path)?;
+                ask::create_named(&servers.first, &resource, NAMESPACE, &made.name).expect(&made.path)?;
             refuses_deletes(servers, &made, &again)
         })?;
     }
     Ok(())
 }
 
-pub fn patch_preconditions(servers: &Servers) -> Result<String, Failure> {
+pub fn patch_preconditions(servers: &Servers) -> Result<String> {
     for resource in kinds_with_own_deletion() {
         let made = servers.create(&resource, with_owner())?;
-        let changed = patch(&servers.first, &made.path, &label("once")).expect(&made.path)?;
+        let changed = made.patch(&servers.first, &label("once"))?;
         refuses_patches(servers, &made, &changed)?;
     }
     Ok(format!("{} kinds", kinds_with_own_deletion().len()))
@@ -169,7 +167,7 @@ fn with_owner() -> Value {
 }
 
 /// Like [`refuses_deletes`], for merge patches, JSON patches and strategic merge patches.
-fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<(), Failure> {
+fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<()> {
     // Custom resources reject every strategic merge patch with 415.
     let is_custom = current["kind"] == widgets().kind;
     let remove_owner = |api: &Api, mut metadata: Value| {
@@ -206,23 +204,23 @@ fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> 
     if !is_custom {
         // The same patch must succeed with the right UID. This proves that the server rejected the patches above
         // because of their preconditions.
-        let now = remove_owner(&servers.second, json!({ "uid": meta(current, "uid") })).expect(&made.path)?;
+        let now = remove_owner(&servers.second, json!({ "uid": current.meta("uid") })).expect(&made.path)?;
         ensure(now["metadata"]["ownerReferences"].is_null(), || {
             format!("{} still has its owner", made.path)
         })?;
     }
-    let patch_now = json!({ "metadata": { "uid": meta(current, "uid"), "labels": { "changed": "last" } } });
+    let patch_now = json!({ "metadata": { "uid": current.meta("uid"), "labels": { "changed": "last" } } });
     patch(&servers.second, &made.path, &patch_now)
         .expect(&format!("patch of {} as it is", made.path))
         .map(drop)
 }
 
-pub fn uids(servers: &Servers) -> Result<String, Failure> {
+pub fn uids(servers: &Servers) -> Result<String> {
     // Include Leases, because a PUT can create them, which might let a client choose the UID.
-    let leases = kinds::namespaced("coordination.k8s.io", "v1", "leases", "Lease");
-    for resource in [kinds::config_map(), widgets(), leases] {
+
+    for resource in [kinds::config_map(), widgets(), kinds::lease()] {
         let made = servers.create(&resource, json!({ "uid": OTHER_UID }))?;
-        ensure(meta(&made.value, "uid") != OTHER_UID, || format!("{} has a chosen UID", made.path))?;
+        ensure(made.value.meta("uid") != OTHER_UID, || format!("{} has a chosen UID", made.path))?;
         let mut stolen = made.value.clone();
         stolen["metadata"]["uid"] = OTHER_UID.into();
         let what = format!("PUT of {} with another UID", made.path);
@@ -232,14 +230,9 @@ pub fn uids(servers: &Servers) -> Result<String, Failure> {
         let path = resource.path(NAMESPACE, &name);
         let chosen = object(&resource, &name, json!({ "uid": OTHER_UID }));
         put(&servers.first, &path, &chosen);
-        patch_as(
-            &servers.first,
-            &format!("{path}?fieldManager=assumptions"),
-            "application/apply-patch+yaml",
-            &chosen,
-        );
-        let has_chosen =
-            get(&servers.first, &path).ok().is_some_and(|found| meta(&found, "uid") == OTHER_UID);
+        let apply = format!("{path}?fieldManager=assumptions");
+        patch_as(&servers.first, &apply, "application/apply-patch+yaml", &chosen);
+        let has_chosen = get(&servers.first, &path).ok().is_some_and(|found| found.meta("uid") == OTHER_UID);
         ensure(!has_chosen, || format!("{path} has a chosen UID"))?;
     }
     let count = each_uid_belongs_to_one_resource(&servers.first)?;
@@ -248,14 +241,14 @@ pub fn uids(servers: &Servers) -> Result<String, Failure> {
 
 /// Checks that no UID is listed twice, and returns the number of UIDs. Skips Events, because two API groups serve the
 /// same Event objects. The collector does not watch Events.
-fn each_uid_belongs_to_one_resource(api: &Api) -> Result<usize, Failure> {
+fn each_uid_belongs_to_one_resource(api: &Api) -> Result<usize> {
     let mut found: HashMap<String, String> = HashMap::new();
     for root in ["/api", "/apis"] {
         let discovery = ask::get_as(api, root, DISCOVERY).expect("discovery")?;
         for path in listable(&discovery) {
             let Some(list) = get(api, &path).ok() else { continue };
-            for item in list["items"].as_array().into_iter().flatten() {
-                let uid = meta(item, "uid");
+            for item in list["items"].elements() {
+                let uid = item.meta("uid");
                 let before = found.insert(uid.to_owned(), path.clone()).filter(|_| !uid.is_empty());
                 ensure(before.is_none(), || format!("{uid} is in {path} and in {before:?}"))?;
             }
@@ -268,13 +261,13 @@ fn each_uid_belongs_to_one_resource(api: &Api) -> Result<usize, Failure> {
 /// resources named `things`.
 fn listable(discovery: &Value) -> Vec<String> {
     let mut paths = Vec::new();
-    for group in discovery["items"].as_array().into_iter().flatten() {
-        let name = meta(group, "name");
+    for group in discovery["items"].elements() {
+        let name = group.meta("name");
         let mut seen = Vec::new();
-        for version in group["versions"].as_array().into_iter().flatten() {
-            let version_name = version["version"].as_str().unwrap_or_default();
-            for resource in version["resources"].as_array().into_iter().flatten() {
-                let plural = resource["resource"].as_str().unwrap_or_default();
+        for version in group["versions"].elements() {
+            let version_name = version["version"].text();
+            for resource in version["resources"].elements() {
+                let plural = resource["resource"].text();
                 let has_list =
                     resource["verbs"].as_array().is_some_and(|verbs| verbs.contains(&"list".into()));
                 if has_list && !seen.contains(&plural) && !matches!(plural, "events" | "things") {
@@ -287,7 +280,7 @@ fn listable(discovery: &Value) -> Vec<String> {
     paths
 }
 
-pub fn object_versions(servers: &Servers) -> Result<String, Failure> {
+pub fn object_versions(servers: &Servers) -> Result<String> {
     let reference = |uid| json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid });
     let changes = [
         json!({ "ownerReferences": [reference("a")] }),
@@ -301,50 +294,45 @@ pub fn object_versions(servers: &Servers) -> Result<String, Failure> {
         let made = servers.create(&resource, Value::Null)?;
         let mut last = version_of(&made.value);
         for change in &changes {
-            let changed =
-                patch(&servers.first, &made.path, &json!({ "metadata": change })).expect(&made.path)?;
+            let changed = made.patch(&servers.first, change)?;
             ensure(version_of(&changed) > last, || format!("the same version after {change}"))?;
             last = version_of(&changed);
         }
-        delete(&servers.first, &made.path, Policy::Foreground, &Value::Null).expect(&made.path)?;
-        let deleted = get(&servers.second, &made.path).expect(&made.path)?;
+        made.delete(&servers.first, Policy::Foreground)?;
+        let deleted = made.get(&servers.second)?;
         ensure(version_of(&deleted) > last, || "the same version after a delete".into())?;
     }
     Ok(format!("{} changes of 2 kinds", changes.len() + 1))
 }
 
-pub fn deletion_is_final(servers: &Servers) -> Result<String, Failure> {
+pub fn deletion_is_final(servers: &Servers) -> Result<String> {
     for resource in [kinds::config_map(), widgets()] {
         let made = servers.create(&resource, json!({ "finalizers": [FINALIZER] }))?;
-        delete(&servers.first, &made.path, Policy::Background, &Value::Null).expect(&made.path)?;
+        made.delete(&servers.first, Policy::Background)?;
         let more = json!({ "metadata": { "finalizers": [FINALIZER, "assume.example/new"] } });
-        ensure_refused(
-            &patch(&servers.second, &made.path, &more),
-            &[422],
-            "a new finalizer on a deleted object",
-        )?;
+        let reply = patch(&servers.second, &made.path, &more);
+        ensure_refused(&reply, &[422], "a new finalizer on a deleted object")?;
 
         let alive = json!({ "deletionTimestamp": null, "deletionGracePeriodSeconds": null });
         patch(&servers.first, &made.path, &json!({ "metadata": alive }));
-        let mut alive = get(&servers.first, &made.path).expect(&made.path)?;
+        let mut alive = made.get(&servers.first)?;
         alive["metadata"]["deletionTimestamp"] = Value::Null;
         alive["metadata"]["labels"] = json!({ "changed": "to life" });
         put(&servers.first, &made.path, &alive);
-        let now = get(&servers.first, &made.path).expect(&made.path)?;
-        ensure(!meta(&now, "deletionTimestamp").is_empty(), || format!("{} came back to life", made.path))?;
+        let now = made.get(&servers.first)?;
+        ensure(!now.meta("deletionTimestamp").is_empty(), || format!("{} came back to life", made.path))?;
 
-        let again = object(&resource, &made.name, Value::Null);
-        let reply = ask::create(&servers.second, &resource.path(NAMESPACE, ""), &again);
+        let reply = ask::create_named(&servers.second, &resource, NAMESPACE, &made.name);
         ensure_refused(&reply, &[409], "an object with the name of one that is being deleted")?;
     }
     Ok("patches, PUT and POST".into())
 }
 
-pub fn deletion_policies(servers: &Servers) -> Result<String, Failure> {
+pub fn deletion_policies(servers: &Servers) -> Result<String> {
     for resource in [kinds::config_map(), widgets()] {
         for (policy, finalizer) in [(Policy::Orphan, "orphan"), (Policy::Foreground, "foregroundDeletion")] {
             let made = servers.create(&resource, Value::Null)?;
-            delete(&servers.first, &made.path, policy, &Value::Null).expect(&made.path)?;
+            made.delete(&servers.first, policy)?;
             has_finalizers(servers, &made, &[finalizer])?;
             is_gone_without_finalizers(servers, &made)?;
         }
@@ -356,7 +344,7 @@ pub fn deletion_policies(servers: &Servers) -> Result<String, Failure> {
             (Policy::Orphan, &[FINALIZER, "orphan"]),
             (Policy::Background, &[FINALIZER]),
         ] {
-            delete(&servers.first, &made.path, policy, &Value::Null).expect(&made.path)?;
+            made.delete(&servers.first, policy)?;
             has_finalizers(servers, &made, finalizers)?;
         }
         is_gone_without_finalizers(servers, &made)?;
@@ -364,13 +352,13 @@ pub fn deletion_policies(servers: &Servers) -> Result<String, Failure> {
     Ok("the last DELETE decides".into())
 }
 
-pub fn background_delete_refused(servers: &Servers) -> Result<String, Failure> {
+pub fn background_delete_refused(servers: &Servers) -> Result<String> {
     for resource in [kinds::config_map(), widgets()] {
         for (finalizer, policy) in [("orphan", Policy::Orphan), ("foregroundDeletion", Policy::Foreground)] {
             let made = servers.create(&resource, json!({ "finalizers": [finalizer] }))?;
             let reply = delete(&servers.first, &made.path, Policy::Background, &identity(&made.value));
             ensure_refused(&reply, &[409], &format!("delete of {} with {finalizer}", made.path))?;
-            let only_uid = json!({ "uid": meta(&made.value, "uid") });
+            let only_uid = json!({ "uid": made.value.meta("uid") });
             delete(&servers.first, &made.path, Policy::Background, &only_uid).expect(&made.path)?;
             // With both the UID and the resourceVersion as preconditions, a DELETE succeeds if its propagation policy
             // matches the object's finalizer. This is how gc-daemon deletes such objects (D10).
@@ -383,45 +371,52 @@ pub fn background_delete_refused(servers: &Servers) -> Result<String, Failure> {
 }
 
 /// The server forwards an admission webhook's status, so a DELETE can return 404 for an object that still exists.
-pub fn refused_with_404(servers: &Servers) -> Result<String, Failure> {
+pub fn refused_with_404(servers: &Servers) -> Result<String> {
     let config_maps = kinds::config_map();
-    let webhooks = kinds::validating_webhook_configuration();
-    let mut webhook = object(&webhooks, "refused-with-404", Value::Null);
-    webhook["webhooks"] = json!([{
-        "name": "refuse.assume.example",
-        "clientConfig": start_webhook(config_maps.clone())?,
-        "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["DELETE"], "resources": ["configmaps"] }],
-        "objectSelector": { "matchLabels": { "refused": "yes" } },
-        "sideEffects": "None",
-        "admissionReviewVersions": ["v1"],
-    }]);
-    ask::create(&servers.first, &webhooks.path("", ""), &webhook).expect("a webhook")?;
+    let client = start_webhook(config_maps.clone())?;
+    let webhook = webhook("refused-with-404", "DELETE", &json!({ "refused": "yes" }), &client);
+    let webhooks = kinds::validating_webhook_configuration().path("", "");
+    ask::create(&servers.first, &webhooks, &webhook).expect("a webhook")?;
     eventually("a deletion is refused", DEADLINE, || {
         let made = servers.create(&config_maps, json!({ "labels": { "refused": "yes" } }))?;
         match delete(&servers.first, &made.path, Policy::Background, &identity(&made.value)) {
             Reply::Ok(_) => Ok(Poll::NotYet("the webhook is not called yet".into())),
             reply => {
-                let name = meta(&made.value, "name");
+                let name = made.value.meta("name");
                 ensure(reply.proves_absent(&config_maps, name), || format!("{}: {reply}", made.path))?;
-                get(&servers.first, &made.path).expect(&made.path).map(|_| Poll::Done(()))
+                made.get(&servers.first).map(|_| Poll::Done(()))
             }
         }
     })?;
     Ok("a 404 with the name of the object, which still exists".into())
 }
 
-fn has_finalizers(servers: &Servers, made: &CreatedObject, expected: &[&str]) -> Result<(), Failure> {
-    let now = get(&servers.second, &made.path).expect(&made.path)?;
+/// A ValidatingWebhookConfiguration that calls the webhook `client` for each `operation` on a ConfigMap with `labels`.
+fn webhook(name: &str, operation: &str, labels: &Value, client: &Value) -> Value {
+    let mut configuration = object(&kinds::validating_webhook_configuration(), name, Value::Null);
+    configuration["webhooks"] = json!([{
+        "name": "refuse.assume.example",
+        "clientConfig": client,
+        "rules": [{ "apiGroups": [""], "apiVersions": ["v1"], "operations": [operation], "resources": ["configmaps"] }],
+        "objectSelector": { "matchLabels": labels },
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+    }]);
+    configuration
+}
+
+fn has_finalizers(servers: &Servers, made: &CreatedObject, expected: &[&str]) -> Result<()> {
+    let now = made.get(&servers.second)?;
     let found = &now["metadata"]["finalizers"];
     ensure(*found == json!(expected), || format!("{}: finalizers {found}, not {expected:?}", made.path))
 }
 
-fn is_gone_without_finalizers(servers: &Servers, made: &CreatedObject) -> Result<(), Failure> {
-    patch(&servers.first, &made.path, &json!({ "metadata": { "finalizers": [] } })).expect(&made.path)?;
+fn is_gone_without_finalizers(servers: &Servers, made: &CreatedObject) -> Result<()> {
+    made.patch(&servers.first, &json!({ "finalizers": [] }))?;
     ensure_refused(&get(&servers.second, &made.path), &[404], &format!("{} without finalizers", made.path))
 }
 
-pub fn strategic_merge(servers: &Servers) -> Result<String, Failure> {
+pub fn strategic_merge(servers: &Servers) -> Result<String> {
     // The UID is the first letter of the name, so `b` and `b2` have the same UID.
     let reference =
         |name: &str| json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": name, "uid": name.get(..1) });
@@ -436,7 +431,7 @@ pub fn strategic_merge(servers: &Servers) -> Result<String, Failure> {
             (&["c", "unknown", "d"], &["a", "a2"]),
         ] {
             let change: Value = gone.iter().map(|uid| json!({ "$patch": "delete", "uid": uid })).collect();
-            let body = json!({ "metadata": { "uid": meta(&made.value, "uid"), "ownerReferences": change } });
+            let body = json!({ "metadata": { "uid": made.value.meta("uid"), "ownerReferences": change } });
             let changed = patch_as(&servers.second, &made.path, STRATEGIC, &body).expect(&made.path)?;
             let found = &changed["metadata"]["ownerReferences"];
             ensure(*found == json!(owners(remain)), || format!("without {gone:?}: {found}"))?;
@@ -448,7 +443,7 @@ pub fn strategic_merge(servers: &Servers) -> Result<String, Failure> {
 
 /// A protobuf client can store text that is not valid UTF-8. A strategic merge patch preserves such text, but a JSON
 /// patch does not.
-fn keeps_binary_text(servers: &Servers) -> Result<(), Failure> {
+fn keeps_binary_text(servers: &Servers) -> Result<()> {
     const BINARY: [u8; 3] = [0xFF, 0xFE, 0x80];
     let owner = OwnerReferenceRef {
         api_version: "v1",
@@ -484,7 +479,7 @@ fn keeps_binary_text(servers: &Servers) -> Result<(), Failure> {
     Ok(())
 }
 
-pub fn json_patch(servers: &Servers) -> Result<String, Failure> {
+pub fn json_patch(servers: &Servers) -> Result<String> {
     let reference = |uid: &str| json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": uid, "uid": uid });
     let owners = |uids: &[&str]| uids.iter().copied().map(reference).collect::<Vec<Value>>();
     let place = |index: usize| format!("ownerReferences/{index}");
@@ -507,7 +502,7 @@ pub fn json_patch(servers: &Servers) -> Result<String, Failure> {
         for (what, operations) in wrong {
             ensure_refused(&send(operations), &[422], &format!("removal from {} {what}", made.path))?;
         }
-        let now = get(&servers.first, &made.path).expect(&made.path)?;
+        let now = made.get(&servers.first)?;
         for object in [&removed, &now] {
             let found = &object["metadata"]["ownerReferences"];
             ensure(*found == json!(owners(&["d", "a"])), || format!("{} has the owners {found}", made.path))?;
@@ -522,30 +517,16 @@ fn test(field: &str, value: &Value) -> Value {
 
 /// An empty dry-run patch reaches admission webhooks and changes nothing. `kubectl gc why` uses it to find out whether
 /// a webhook prevents the removal of a finalizer.
-pub fn dry_run(servers: &Servers) -> Result<String, Failure> {
+pub fn dry_run(servers: &Servers) -> Result<String> {
     let label = json!({ "assume.example/refuse": "true" });
     let metadata = json!({ "finalizers": [FINALIZER], "labels": label });
     let made = servers.create(&kinds::config_map(), metadata)?;
     delete(&servers.first, &made.path, Policy::Background, &identity(&made.value)).expect(&made.path)?;
-    let before = get(&servers.first, &made.path).expect(&made.path)?;
+    let before = made.get(&servers.first)?;
     let check = || servers.first.client().check_update(&kinds::config_map(), NAMESPACE, &made.name);
     check()?;
     let webhooks = kinds::validating_webhook_configuration();
-    let webhook = json!({
-        "apiVersion": webhooks.api_version(),
-        "kind": webhooks.kind,
-        "metadata": { "name": made.name },
-        "webhooks": [{
-            "name": "refuse.assume.example",
-            "clientConfig": { "url": "https://127.0.0.1:1/" },
-            "objectSelector": { "matchLabels": label },
-            "rules": [{
-                "apiGroups": [""], "apiVersions": ["v1"], "resources": ["configmaps"], "operations": ["UPDATE"],
-            }],
-            "admissionReviewVersions": ["v1"],
-            "sideEffects": "None",
-        }],
-    });
+    let webhook = webhook(&made.name, "UPDATE", &label, &json!({ "url": "https://127.0.0.1:1/" }));
     servers.first.create(&webhooks.path("", ""), &webhook)?;
     let refused = eventually("the webhook is called", DEADLINE, || match check() {
         Err(Error::Status(status)) if status.message.contains("webhook ") => Ok(Poll::Done(())),
@@ -553,7 +534,7 @@ pub fn dry_run(servers: &Servers) -> Result<String, Failure> {
     });
     servers.first.delete(&webhooks.path("", &made.name), Policy::Background)?;
     refused?;
-    let after = get(&servers.first, &made.path).expect(&made.path)?;
+    let after = made.get(&servers.first)?;
     ensure(before == after, || format!("{before} has become {after}"))?;
     // Retry, because the server may keep calling the webhook briefly after it was unregistered.
     eventually(&format!("{} can be deleted", made.path), DEADLINE, || {

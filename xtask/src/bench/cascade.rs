@@ -3,18 +3,18 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_client::ApiResource;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::api::{Api, Policy};
 use crate::bench::load::{self, CreatedObject, Shape};
 use crate::bench::request_counts::RequestCounts;
 use crate::bench::testbed::{Contender, Running, Testbed};
-use crate::bench::{CONTENDERS, Plan, Results};
+use crate::bench::{CONTENDERS, Plan, Results, median};
 use crate::collector::WORKERS;
-use crate::failure::Failure;
+use crate::failure::{Failure, Result, ensure};
 use crate::interrupt;
 use crate::kinds;
+use crate::poll::retry;
 
 /// How often to check whether a cascade has finished. The interval is much shorter than any cascade, but long enough
 /// that polling puts little load on the server.
@@ -36,7 +36,7 @@ struct Cascade {
 }
 
 /// Runs the selected cascade benchmarks.
-pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
+pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<()> {
     plan.print_progress("warm-up: plain DELETEs");
     plain(testbed, WARM_UP_OBJECTS, false)?;
     let [one, many] = if plan.is_quick { [(1, 1_000), (100, 10)] } else { [(1, 5_000), (500, 10)] };
@@ -60,11 +60,10 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
             results.add("definition", who, definition(testbed, who)?);
         }
     }
+    let (plain_rate, watched_rate) = (median(&results.plain_rates), median(&results.watched_rates));
     for who in CONTENDERS {
         let rate = results.median("background", who);
-        for (row, limit) in
-            [("plain-delete", results.plain_rate()), ("watched-delete", results.watched_rate())]
-        {
+        for (row, limit) in [("plain-delete", plain_rate), ("watched-delete", watched_rate)] {
             if let (Some(rate), Some(limit)) = (rate, limit) {
                 results.add(row, who, 100.0 * rate / limit);
             }
@@ -102,7 +101,7 @@ impl Cascade {
         plan: &Plan,
         who: Contender,
         results: &mut Results,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         let namespace = testbed.fresh_name();
         let owners = testbed.loader.fill(&namespace, self.shape)?;
         let mut running = testbed.start_quiet(who)?;
@@ -144,7 +143,7 @@ impl Cascade {
         namespace: &str,
         owners: &[CreatedObject],
         running: &mut Running,
-    ) -> Result<(Duration, f64), Failure> {
+    ) -> Result<(Duration, f64)> {
         let began = Instant::now();
         testbed.loader.delete(namespace, owners, self.policy)?;
         let mut peak = 0_f64;
@@ -161,34 +160,28 @@ impl Cascade {
             if left == 0 {
                 return Ok((took, peak));
             }
-            if took > DEADLINE {
-                let tail = running.log_tail();
-                return Err(Failure::new(format!(
-                    "{}: {left} objects left after {took:?}\n{tail}",
-                    self.row
-                )));
-            }
+            ensure(took <= DEADLINE, || format!("{}: {left} objects left after {took:?}", self.row))
+                .map_err(|failure| failure.with_log(&running.collector.process.log_tail()))?;
             running.rest(POLL_INTERVAL)?;
         }
     }
 }
 
 /// Returns an error if an orphan is missing or still has an owner reference.
-fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<(), Failure> {
+fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<()> {
     let (mut count, mut bound) = (0, 0);
     load::each_page(api, &kinds::config_map(), namespace, |item| {
         count += 1;
         bound += usize::from(item["metadata"]["ownerReferences"].is_array());
     })?;
-    if (count, bound) == (expected, 0) {
-        return Ok(());
-    }
-    Err(Failure::new(format!("{count} of {expected} orphans are there, {bound} of them with a reference")))
+    ensure((count, bound) == (expected, 0), || {
+        format!("{count} of {expected} orphans are there, {bound} of them with a reference")
+    })
 }
 
 /// Measures how fast the API server handles direct DELETE requests, without and with a watching gc-daemon. These rates
 /// are the baseline for the `background` cascade, so they are measured right before it.
-fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Results) -> Result<(), Failure> {
+fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Results) -> Result<()> {
     let count = background(plan).dependents();
     plan.print_progress(&format!("the server alone: plain DELETEs, round {round}"));
     results.plain_rates.push(plain(testbed, count, false)?);
@@ -199,7 +192,7 @@ fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Resu
 
 /// Deletes `count` objects directly, with the collector's service account, and returns the requests per second. If
 /// `is_watched` is true, gc-daemon runs and receives the watch events, but has nothing to delete.
-fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f64, Failure> {
+fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f64> {
     let namespace = testbed.fresh_name();
     let objects = testbed.loader.fill(&namespace, Shape { owners: count, each: 0, blocking: false })?;
     let running = is_watched.then(|| testbed.start_quiet(Contender::Ours)).transpose()?;
@@ -214,24 +207,25 @@ fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f6
 }
 
 /// Creates a CRD with an owner and a dependent, and deletes the owner. Returns the seconds until the dependent is gone.
-fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64, Failure> {
+fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64> {
     let running = testbed.start_quiet(who)?;
     let namespace = testbed.fresh_name();
     testbed.loader.fill(&namespace, Shape { owners: 0, each: 0, blocking: false })?;
     let group = format!("{namespace}.example.com");
     let resource = kinds::namespaced(&group, "v1", "widgets", "Widget");
-    let body = kinds::simple_definition(&resource);
-    testbed.api().create(&kinds::custom_resource_definition().path("", ""), &body)?;
-    let owner = first_object(testbed.api(), &resource, &namespace)?;
-    let reference = kinds::reference_to(&resource, &owner, false);
-    let dependent = json!({ "name": "dependent", "ownerReferences": [reference] });
-    testbed.api().create_bare(&resource, &namespace, &dependent)?;
+    let api = testbed.api();
+    api.create_definition(&kinds::simple_definition(&resource))?;
+    let create_owner = || api.create_bare(&resource, &namespace, &json!({ "name": "owner" }));
+    let owner = retry(POLL_INTERVAL, SERVED_WITHIN, create_owner)?;
+    api.create_owned(&resource, &namespace, "dependent", &[kinds::reference_to(&resource, &owner, false)])?;
     let began = Instant::now();
     testbed.api().delete(&resource.path(&namespace, "owner"), Policy::Background)?;
     while testbed.api().get(&resource.path(&namespace, "dependent"))?.is_some() {
         interrupt::check()?;
         if began.elapsed() > DEADLINE {
-            return Err(Failure::new(format!("definition: nothing happens\n{}", running.log_tail())));
+            return Err(
+                Failure::new("definition: nothing happens").with_log(&running.collector.process.log_tail())
+            );
         }
         thread::sleep(POLL_INTERVAL);
     }
@@ -239,17 +233,4 @@ fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64, Failure>
     drop(running);
     testbed.api().delete(&kinds::definition_path(&resource), Policy::Background)?;
     Ok(took.as_secs_f64())
-}
-
-/// Creates the object `owner` of a new custom resource. Retries until the API server serves the resource.
-fn first_object(api: &Api, resource: &ApiResource, namespace: &str) -> Result<Value, Failure> {
-    let began = Instant::now();
-    loop {
-        interrupt::check()?;
-        match api.create_bare(resource, namespace, &json!({ "name": "owner" })) {
-            Ok(created) => return Ok(created),
-            Err(failure) if began.elapsed() > SERVED_WITHIN => return Err(failure),
-            Err(_) => thread::sleep(POLL_INTERVAL),
-        }
-    }
 }

@@ -9,7 +9,7 @@ use crate::api::Policy;
 use crate::bench::load::{self, Shape};
 use crate::bench::testbed::{Contender, Running, Testbed};
 use crate::bench::{Plan, Results};
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::kinds;
 use crate::poll::{Poll, eventually_to};
 
@@ -34,7 +34,7 @@ pub fn is_selected(plan: &Plan) -> bool {
 }
 
 /// Runs the selected failover and recording benchmarks. The cluster must already be populated.
-pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
+pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<()> {
     for round in 1..=plan.rounds {
         if plan.selects(&TAKEOVER) {
             plan.print_progress(&format!("takeover, round {round}"));
@@ -53,39 +53,38 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
 
 /// Stops the leader with SIGTERM, or kills it if `is_crash` is true. Returns how long the follower takes to delete its
 /// first object. The time is measured from the SIGTERM or, after a crash, from the expiry of the Lease.
-fn takeover(testbed: &mut Testbed<'_>, is_crash: bool) -> Result<Duration, Failure> {
-    let leader = testbed.start_ours(&["--leader-elect"])?;
-    let mut follower = testbed.start_ours(&["--leader-elect"])?;
+fn takeover(testbed: &mut Testbed<'_>, is_crash: bool) -> Result<Duration> {
+    let leader = testbed.start_with(Contender::Ours, &["--leader-elect"])?;
+    let mut follower = testbed.start_with(Contender::Ours, &["--leader-elect"])?;
     follower.rest(RENEWED_WITHIN)?;
     let namespace = testbed.fresh_name();
     testbed.api().create_namespace(&namespace)?;
     let mut free_at = Timestamp::now();
     if is_crash {
-        leader.kill();
+        leader.collector.kill();
         let lease = testbed.api().get(LEASE)?.unwrap_or_default();
         let renewed = lease["spec"]["renewTime"].as_str().and_then(|time| time.parse::<Timestamp>().ok());
         free_at = renewed.ok_or_else(|| Failure::new("the Lease has no renewTime"))? + LEASE_DURATION;
     } else {
-        leader.terminate(DEADLINE)?;
+        leader.collector.terminate(DEADLINE)?;
     }
     let nobody = json!({ "apiVersion": "v1", "kind": "ConfigMap", "name": "nobody", "uid": "nobody" });
-    let garbage = json!({ "name": "garbage", "ownerReferences": [nobody] });
-    testbed.api().create_bare(&kinds::config_map(), &namespace, &garbage)?;
+    testbed.api().create_owned(&kinds::config_map(), &namespace, "garbage", &[nobody])?;
     let path = kinds::config_map().path(&namespace, "garbage");
     eventually_to(PRECISION, "the follower takes over", DEADLINE, || testbed.api().is_gone(&path))?;
     let took = Timestamp::now().duration_since(free_at);
     // A graceful shutdown releases the Lease for the next measurement.
-    follower.terminate(DEADLINE)?;
+    follower.collector.terminate(DEADLINE)?;
     Ok(took.try_into().unwrap_or_default())
 }
 
 /// Compares gc-daemon with and without a recording.
-fn recording(testbed: &mut Testbed<'_>, results: &mut Results) -> Result<(), Failure> {
+fn recording(testbed: &mut Testbed<'_>, results: &mut Results) -> Result<()> {
     let mut rates = Vec::new();
     for is_recording in [false, true] {
         let directory = testbed.fresh_path();
         let flags = ["--record", &directory.to_string_lossy()];
-        let mut running = testbed.start_ours(if is_recording { &flags } else { &[] })?;
+        let mut running = testbed.start_with(Contender::Ours, if is_recording { &flags } else { &[] })?;
         running.wait_until_quiet()?;
         let synced = running.synced.as_secs_f64();
         let (memory, peak) = (running.resident()? / 1e6, running.peak()? / 1e6);
@@ -108,7 +107,7 @@ fn recording(testbed: &mut Testbed<'_>, results: &mut Results) -> Result<(), Fai
 }
 
 /// Creates the objects of `CASCADES` and deletes the owners. Returns how many dependents gc-daemon deletes per second.
-fn rate(testbed: &mut Testbed<'_>, running: &mut Running) -> Result<f64, Failure> {
+fn rate(testbed: &mut Testbed<'_>, running: &mut Running) -> Result<f64> {
     let namespace = testbed.fresh_name();
     let owners = testbed.loader.fill(&namespace, CASCADES)?;
     running.wait_until_quiet()?;
@@ -125,12 +124,10 @@ fn rate(testbed: &mut Testbed<'_>, running: &mut Running) -> Result<f64, Failure
 
 /// The longest time, in seconds, that deletions were paused while the recorder took a snapshot of the graph. The value
 /// is parsed from the log.
-fn longest_pause(running: &Running) -> Result<f64, Failure> {
-    let log = running.log();
+fn longest_pause(running: &Running) -> Result<f64> {
+    let log = running.collector.process.whole_log();
     let pauses = log.split("deletions have waited ").skip(1);
     let pauses = pauses.filter_map(|rest| rest.split_once(" ms")?.0.parse::<f64>().ok());
-    pauses
-        .reduce(f64::max)
-        .map(|pause| pause / 1e3)
-        .ok_or_else(|| Failure::new("no file of a recording began"))
+    let longest_ms = pauses.reduce(f64::max).ok_or_else(|| Failure::new("no file of a recording began"))?;
+    Ok(longest_ms / 1e3)
 }

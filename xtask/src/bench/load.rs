@@ -1,6 +1,7 @@
 //! The load generator of the benchmarks. It creates and deletes thousands of objects per second.
 
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use gc_client::{
@@ -10,7 +11,8 @@ use gc_client::{
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
+use crate::json::Fields;
 use crate::kinds;
 use crate::threads::in_parallel;
 
@@ -55,19 +57,17 @@ impl Shape {
 }
 
 impl Loader {
-    /// Connects to the server in `config`.
-    pub fn new(config: &Config) -> Result<Loader, Failure> {
+    /// Connects to the server in a kubeconfig file.
+    pub fn new(kubeconfig: &Path) -> Result<Loader> {
         let options = Options { max_in_flight: CONNECTIONS, ..Options::default() };
-        let client = Client::new(config, &options)?;
+        let client = Client::new(&Config::load(Some(kubeconfig), None)?, &options)?;
         Ok(Loader { writer: Writer::new(client.clone()), client })
     }
 
     /// Creates a namespace with the ConfigMaps that `shape` describes, and returns the owners.
-    pub fn fill(&self, namespace: &str, shape: Shape) -> Result<Vec<CreatedObject>, Failure> {
-        self.create(
-            &kinds::namespace().path("", ""),
-            &json!({ "metadata": { "name": namespace } }).to_string(),
-        )?;
+    pub fn fill(&self, namespace: &str, shape: Shape) -> Result<Vec<CreatedObject>> {
+        let body = json!({ "metadata": { "name": namespace } });
+        self.create(&kinds::namespace().path("", ""), &body.to_string())?;
         let collection = kinds::config_map().path(namespace, "");
         let owners = in_parallel(CONNECTIONS, shape.owners, |n| {
             self.create(&collection, &object(&format!("owner-{n}"), None, shape.blocking))
@@ -80,11 +80,7 @@ impl Loader {
     }
 
     /// Creates `count` CustomResourceDefinitions.
-    pub fn define(
-        &self,
-        count: usize,
-        resource: impl Fn(usize) -> ApiResource + Sync,
-    ) -> Result<(), Failure> {
+    pub fn define(&self, count: usize, resource: impl Fn(usize) -> ApiResource + Sync) -> Result<()> {
         let collection = kinds::custom_resource_definition().path("", "");
         let define = |n| {
             let definition = kinds::simple_definition(&resource(n)).to_string();
@@ -93,15 +89,15 @@ impl Loader {
         in_parallel(CONNECTIONS, count, define).map(drop)
     }
 
-    pub fn create(&self, collection: &str, body: &str) -> Result<CreatedObject, Failure> {
-        let response = self.send(Method::POST, collection, METADATA, body)?;
+    pub fn create(&self, collection: &str, body: &str) -> Result<CreatedObject> {
+        let response = self.send(Method::POST, collection, JSON, body)?;
         let created: Value = serde_json::from_slice(&response.body).doing(|| format!("POST {collection}"))?;
-        let text = |field: &str| created["metadata"][field].as_str().unwrap_or_default().to_owned();
+        let text = |field: &str| created.meta(field).to_owned();
         Ok(CreatedObject { name: text("name"), uid: text("uid"), resource_version: text("resourceVersion") })
     }
 
     /// Deletes ConfigMaps like a user does, without preconditions.
-    pub fn delete(&self, namespace: &str, objects: &[CreatedObject], policy: Policy) -> Result<(), Failure> {
+    pub fn delete(&self, namespace: &str, objects: &[CreatedObject], policy: Policy) -> Result<()> {
         self.delete_at(objects.len(), policy, |n| kinds::config_map().path(namespace, &objects[n].name))
     }
 
@@ -111,32 +107,22 @@ impl Loader {
         count: usize,
         policy: Policy,
         path: impl Fn(usize) -> String + Sync,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         let options = json!({
             "apiVersion": "v1", "kind": "DeleteOptions", "propagationPolicy": format!("{policy:?}"),
         });
         let options = options.to_string();
-        in_parallel(CONNECTIONS, count, |n| self.send(Method::DELETE, &path(n), METADATA, &options).map(drop))
+        in_parallel(CONNECTIONS, count, |n| self.send(Method::DELETE, &path(n), JSON, &options).map(drop))
             .map(drop)
     }
 
     /// Sends a JSON merge patch.
-    pub fn patch(&self, path: &str, patch: &str) -> Result<(), Failure> {
-        let content_type = "application/merge-patch+json";
-        let request = Request {
-            method: Method::PATCH,
-            path,
-            accept: METADATA,
-            content_type,
-            body: patch.as_bytes(),
-            audit_id: "",
-        };
-        self.writer.send_ok(&request)?;
-        Ok(())
+    pub fn patch(&self, path: &str, patch: &str) -> Result<()> {
+        self.send(Method::PATCH, path, "application/merge-patch+json", patch).map(drop)
     }
 
     /// Lists `resource` as a collector would, discards the items, and returns the elapsed time.
-    pub fn list(&self, resource: ApiResource) -> Result<Duration, Failure> {
+    pub fn list(&self, resource: ApiResource) -> Result<Duration> {
         let (_go_on, stop) = crossbeam_channel::bounded(0);
         let reflector = Reflector::new(self.client.clone(), resource, ReflectorOptions::default());
         let mut outcome = Ok(());
@@ -158,7 +144,7 @@ impl Loader {
         namespace: &str,
         objects: &[CreatedObject],
         connections: usize,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         let resource = kinds::config_map();
         in_parallel(connections, objects.len(), |n| {
             let CreatedObject { name, uid, resource_version } = &objects[n];
@@ -170,24 +156,21 @@ impl Loader {
     }
 
     /// Deletes the remaining ConfigMaps of a namespace.
-    pub fn sweep(&self, api: &Api, namespace: &str) -> Result<(), Failure> {
-        let mut left = Vec::new();
-        each_page(api, &kinds::config_map(), namespace, |item| {
-            let name = item["metadata"]["name"].as_str().unwrap_or_default().to_owned();
-            left.push(CreatedObject { name, uid: String::new(), resource_version: String::new() });
-        })?;
-        self.delete(namespace, &left, Policy::Background)
+    pub fn sweep(&self, api: &Api, namespace: &str) -> Result<()> {
+        let (resource, mut left) = (kinds::config_map(), Vec::new());
+        each_page(api, &resource, namespace, |item| left.push(resource.path(namespace, item.meta("name"))))?;
+        self.delete_at(left.len(), Policy::Background, |n| left[n].clone())
     }
 
-    fn send(&self, method: Method, path: &str, accept: &str, body: &str) -> Result<Response, Failure> {
+    fn send(&self, method: Method, path: &str, content_type: &str, body: &str) -> Result<Response> {
         let request =
-            Request { method, path, accept, content_type: JSON, body: body.as_bytes(), audit_id: "" };
+            Request { method, path, accept: METADATA, content_type, body: body.as_bytes(), audit_id: "" };
         Ok(self.writer.send_ok(&request)?)
     }
 }
 
 /// Counts the ConfigMaps in a namespace cheaply, with `limit=1` and `remainingItemCount`.
-pub fn remaining(api: &Api, namespace: &str) -> Result<usize, Failure> {
+pub fn remaining(api: &Api, namespace: &str) -> Result<usize> {
     let path = format!("{}?limit=1", kinds::config_map().path(namespace, ""));
     let list = api.get(&path)?.unwrap_or_default();
     let head = list["items"].as_array().map_or(0, Vec::len);
@@ -201,12 +184,12 @@ pub fn each_page(
     resource: &ApiResource,
     namespace: &str,
     mut each: impl FnMut(&Value),
-) -> Result<(), Failure> {
+) -> Result<()> {
     let mut next = String::new();
     loop {
         let path = format!("{}?limit={PAGE_SIZE}&continue={next}", resource.path(namespace, ""));
         let page = api.get(&path)?.unwrap_or_default();
-        page["items"].as_array().into_iter().flatten().for_each(&mut each);
+        page["items"].elements().for_each(&mut each);
         match page["metadata"]["continue"].as_str() {
             Some(token) if !token.is_empty() => token.clone_into(&mut next),
             _ => return Ok(()),

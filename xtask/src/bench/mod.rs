@@ -24,19 +24,17 @@ mod ttl;
 pub mod why;
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::bench::rows::ROWS;
 use crate::bench::testbed::{Contender, Testbed};
 use crate::cargo::{build_release_daemon, run_optimized};
 use crate::collector::Duty;
 use crate::dirs::{self, RunDir};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
 use crate::flags;
 use crate::rig::{self, Binaries};
 
-/// Whether this program was built with optimization. Only the unoptimized `dev` profile has debug assertions.
-const IS_OPTIMIZED: bool = !cfg!(debug_assertions);
 /// The two programs that most benchmarks compare.
 pub const CONTENDERS: [Contender; 2] = [Contender::Ours, Contender::Reference];
 const OBJECTS: usize = 105_000;
@@ -52,14 +50,10 @@ pub struct Plan {
     pub objects: usize,
     /// Whether this is a short run with few objects.
     pub is_quick: bool,
-    /// How long a collector runs before its steady-state memory and CPU time are measured.
-    pub minute: Duration,
-    /// How long the CPU usage of an idle collector is measured.
-    pub idle: Duration,
 }
 
 impl Plan {
-    fn new(flags: &flags::Bench) -> Result<Plan, Failure> {
+    fn new(flags: &flags::Bench) -> Result<Plan> {
         if let Some(name) = flags.rows.iter().find(|name| rows::named(name).is_empty()) {
             return Err(Failure::new(format!("no row is named {name}; see --list")));
         }
@@ -72,8 +66,6 @@ impl Plan {
             rounds: if flags.quick { 1 } else { flags.rounds },
             objects: flags.objects.unwrap_or(if flags.quick { QUICK_OBJECTS } else { OBJECTS }),
             is_quick: flags.quick,
-            minute: Duration::from_secs(60),
-            idle: Duration::from_secs(20),
         })
     }
 
@@ -85,20 +77,18 @@ impl Plan {
     /// Which program to measure in which round, in the order of execution. Each program runs once per round. In even
     /// rounds, the programs swap places.
     pub fn turns(&self) -> Vec<(u32, Contender)> {
-        let turns = (1..=self.rounds).flat_map(|round| {
-            let mut order = CONTENDERS;
-            if round % 2 == 0 {
-                order.reverse();
-            }
-            order.into_iter().map(move |who| (round, who))
-        });
-        turns.collect()
+        (1..=self.rounds).flat_map(|round| order(round).map(|who| (round, who))).collect()
     }
 
     /// Prints `what` to stderr, prefixed with the number of seconds since the run began.
     pub fn print_progress(&self, what: &str) {
         eprintln!("{:>5.0} s  {what}", self.began.elapsed().as_secs_f64());
     }
+}
+
+/// The order of the programs in a round.
+fn order(round: u32) -> [Contender; 2] {
+    if round.is_multiple_of(2) { [Contender::Reference, Contender::Ours] } else { CONTENDERS }
 }
 
 /// The results of all measurements.
@@ -131,16 +121,6 @@ impl Results {
     pub fn reference(&self, row: &'static str) -> Option<f64> {
         self.median(row, Contender::Reference).or_else(|| self.median(row, Contender::Limited))
     }
-
-    /// The median of `plain_rates`.
-    pub fn plain_rate(&self) -> Option<f64> {
-        median(&self.plain_rates)
-    }
-
-    /// The median of `watched_rates`.
-    pub fn watched_rate(&self) -> Option<f64> {
-        median(&self.watched_rates)
-    }
 }
 
 fn median(samples: &[f64]) -> Option<f64> {
@@ -153,7 +133,7 @@ fn median(samples: &[f64]) -> Option<f64> {
 
 /// Runs the measurements and prints the table. With `--quick`, returns false if gc-daemon's result, relative to that of
 /// kube-controller-manager, is below the required minimum (`Row::floor`) in any row.
-pub fn run(flags: &flags::Bench) -> Result<bool, Failure> {
+pub fn run(flags: &flags::Bench) -> Result<bool> {
     if flags.list {
         ROWS.iter().for_each(|row| println!("{:<24} {}", row.name, row.what));
         return Ok(true);
@@ -161,7 +141,7 @@ pub fn run(flags: &flags::Bench) -> Result<bool, Failure> {
     let plan = Plan::new(flags)?;
     // Rebuild with optimization. An unoptimized load generator would take CPU time from the measured programs, and
     // could not saturate the server.
-    if !IS_OPTIMIZED {
+    if cfg!(debug_assertions) {
         return Err(run_optimized());
     }
     let dir = RunDir::new("gc-bench")?;
@@ -173,7 +153,7 @@ pub fn run(flags: &flags::Bench) -> Result<bool, Failure> {
         None => Ok(()),
     });
     // Print partial results even after a failure, because they took long to measure.
-    print!("{}", report::table(&plan, &results, &report::conditions(rig::version(), &plan)?));
+    print!("{}", report::table(&plan, &results, &report::conditions(rig::DEFAULT_RELEASE, &plan)?));
     outcome.inspect_err(|_| dirs::keep())?;
     let below = if plan.is_quick { report::below_floor(&plan, &results) } else { Vec::new() };
     below.iter().for_each(|line| println!("FAILED {line}"));
@@ -186,32 +166,29 @@ fn measure(
     binaries: &Binaries,
     dir: &RunDir,
     results: &mut Results,
-) -> Result<(), Failure> {
+) -> Result<()> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let is_alone =
         |row: &str| row == "binary" || queue::is_queue(row) || scale::is_of_kinds(row) || ttl::is_ttl(row);
     let standing = |row: &str| !is_cascade(row) && !is_alone(row);
     // Each group of rows gets fresh servers, so that earlier groups do not affect it.
+    let testbed = || Testbed::new(binaries.clone(), &daemon, dir.path());
     if plan.rows.iter().any(|row| standing(row)) {
-        let mut testbed = Testbed::new(binaries.clone(), &daemon, dir.path())?;
-        standing::measure(&mut testbed, plan, results)?;
+        standing::measure(&mut testbed()?, plan, results)?;
     }
     if plan.rows.iter().any(|row| is_cascade(row)) {
-        let mut testbed = Testbed::new(binaries.clone(), &daemon, dir.path())?;
-        cascade::measure(&mut testbed, plan, results)?;
+        cascade::measure(&mut testbed()?, plan, results)?;
     }
     if plan.rows.iter().any(|row| scale::is_of_kinds(row)) {
-        let mut testbed = Testbed::new(binaries.clone(), &daemon, dir.path())?;
-        scale::kinds(&mut testbed, plan, results)?;
+        scale::kinds(&mut testbed()?, plan, results)?;
     }
     if plan.rows.iter().any(|row| ttl::is_ttl(row)) {
         let mut testbed = Testbed::with(binaries.clone(), &daemon, dir.path(), ttl::AUDIT_POLICY, Duty::Ttl)?;
         ttl::measure(&mut testbed, plan, results)?;
     }
     if plan.selects(&["binary"]) {
-        for (who, path) in
-            [(Contender::Ours, &daemon), (Contender::Reference, &binaries.kube_controller_manager())]
-        {
+        let reference = binaries.path(rig::Program::KubeControllerManager);
+        for (who, path) in [(Contender::Ours, &daemon), (Contender::Reference, &reference)] {
             let file = std::fs::metadata(path).doing(|| format!("cannot read {}", path.display()))?;
             results.add("binary", who, file.len() as f64);
         }

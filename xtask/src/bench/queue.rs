@@ -1,12 +1,12 @@
 //! Compares gc-queue with the work queue of client-go. Two small programs take turns running the same workload.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use crate::bench::testbed::Contender;
-use crate::bench::{Plan, Results};
+use crate::bench::{Plan, Results, order};
 use crate::cargo::build_queue_example;
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::process::output;
 use crate::rig;
 
@@ -20,7 +20,7 @@ pub fn is_queue(row: &str) -> bool {
 }
 
 /// Builds the benchmark programs for gc-queue and client-go, and runs them for each selected row.
-pub fn measure(plan: &Plan, results: &mut Results) -> Result<(), Failure> {
+pub fn measure(plan: &Plan, results: &mut Results) -> Result<()> {
     if !plan.rows.iter().any(|row| is_queue(row)) {
         return Ok(());
     }
@@ -28,12 +28,8 @@ pub fn measure(plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     for row in plan.rows.iter().filter(|row| is_queue(row)) {
         for round in 1..=plan.rounds {
             plan.print_progress(&format!("{row}, round {round}"));
-            let mut turns: [(Contender, &PathBuf); 2] =
-                [(Contender::Ours, &ours), (Contender::Reference, &reference)];
-            if round % 2 == 0 {
-                turns.reverse();
-            }
-            for (who, program) in turns {
+            for who in order(round) {
+                let program = if who == Contender::Ours { &ours } else { &reference };
                 results.add(row, who, nanos_each(program, row.trim_start_matches(PREFIX))?);
             }
         }
@@ -41,7 +37,7 @@ pub fn measure(plan: &Plan, results: &mut Results) -> Result<(), Failure> {
     Ok(())
 }
 
-fn nanos_each(program: &Path, work: &str) -> Result<f64, Failure> {
+fn nanos_each(program: &Path, work: &str) -> Result<f64> {
     let mut command = Command::new(program);
     command.arg(work);
     let name = program.display().to_string();

@@ -2,12 +2,12 @@
 
 use crate::bench::rows::{Goal, ROWS, Row, Unit};
 use crate::bench::testbed::Contender;
-use crate::bench::{Plan, Results};
-use crate::failure::Failure;
+use crate::bench::{Plan, Results, median};
+use crate::failure::Result;
 use crate::process;
 
 /// Describes the date, the machine and the programs of this run.
-pub fn conditions(kubernetes: &str, plan: &Plan) -> Result<String, Failure> {
+pub fn conditions(kubernetes: &str, plan: &Plan) -> Result<String> {
     let cpus = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
     let model = model.map_or("unknown processor", |(_, name)| name);
@@ -43,9 +43,9 @@ pub fn table(plan: &Plan, results: &Results, conditions: &str) -> String {
         text += &format!("|{}\n", cells.collect::<String>());
     }
     text += &format!("\n{conditions}.\n");
-    if let Some(limit) = results.plain_rate() {
+    if let Some(limit) = median(&results.plain_rates) {
         text += &format!("The server's limit: {limit:.0} plain DELETEs a second");
-        if let Some(watched) = results.watched_rate() {
+        if let Some(watched) = median(&results.watched_rates) {
             text += &format!("; {watched:.0} while a collector watches");
         }
         text += ".\n";
@@ -75,14 +75,8 @@ fn line(row: &Row, plan: &Plan, results: &Results) -> [String; 6] {
         Some(false) => "MISSED",
         None => "",
     };
-    [
-        row.name.to_owned(),
-        show(ours),
-        show(reference),
-        ratio.map(|ratio| format!("{ratio:.1}")).unwrap_or_default(),
-        bound,
-        met.to_owned(),
-    ]
+    let ratio = ratio.map(|ratio| format!("{ratio:.1}")).unwrap_or_default();
+    [row.name.to_owned(), show(ours), show(reference), ratio, bound, met.to_owned()]
 }
 
 /// Formats a figure with its unit.
@@ -96,7 +90,7 @@ fn figure_of(unit: Unit, figure: f64) -> String {
         Unit::PerSecond => format!("{figure:.0}/s"),
         Unit::Percent if figure < 10.0 => format!("{figure:.2} %"),
         Unit::Percent => format!("{figure:.0} %"),
-        Unit::Requests | Unit::Count => format!("{figure:.0}"),
+        Unit::Count => format!("{figure:.0}"),
         Unit::RequestsEach => format!("{figure:.2}"),
         Unit::Nanoseconds => format!("{figure:.0} ns"),
     }
@@ -128,7 +122,7 @@ pub fn below_floor(plan: &Plan, results: &Results) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::{Duration, Instant};
+    use std::time::Instant;
 
     use expect_test::expect;
 
@@ -142,8 +136,6 @@ mod tests {
             rounds: 1,
             objects: 21,
             is_quick: false,
-            minute: Duration::ZERO,
-            idle: Duration::ZERO,
         };
         let mut results = Results::default();
         for (row, ours, reference) in

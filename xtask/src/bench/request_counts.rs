@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::api::Api;
-use crate::failure::Failure;
+use crate::failure::Result;
 
 /// `apiserver_request_total` by resource and verb.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -11,7 +11,7 @@ pub struct RequestCounts(BTreeMap<(String, String), f64>);
 
 impl RequestCounts {
     /// Reads the current counters from `/metrics`.
-    pub fn now(api: &Api) -> Result<RequestCounts, Failure> {
+    pub fn now(api: &Api) -> Result<RequestCounts> {
         Ok(RequestCounts::of(&api.text("/metrics")?))
     }
 

@@ -12,8 +12,7 @@ pub enum Unit {
     Milliseconds,
     PerSecond,
     Percent,
-    Requests,
-    /// A plain count, for example of threads.
+    /// A plain count, for example of threads or requests.
     Count,
     /// Requests per object.
     RequestsEach,
@@ -52,6 +51,10 @@ pub struct Row {
 }
 
 impl Row {
+    const fn floor(self, times: f64) -> Row {
+        Row { floor: Some(times), ..self }
+    }
+
     /// The factor by which gc-daemon's result is better than the reference, or `None` if either is zero.
     pub fn ratio(&self, ours: f64, reference: f64) -> Option<f64> {
         let (good, bad) = if self.more_is_better { (ours, reference) } else { (reference, ours) };
@@ -69,15 +72,11 @@ impl Row {
     }
 }
 
-pub fn find(name: &str) -> Option<&'static Row> {
-    ROWS.iter().find(|row| row.name == name)
-}
-
 /// Returns the names of the rows that `--rows NAME` selects. If no row has exactly that name, these are all rows whose
 /// names start with `NAME-`.
 pub fn named(name: &str) -> Vec<&'static str> {
     let is_in = |row: &Row| row.name.strip_prefix(name).is_some_and(|rest| rest.starts_with('-'));
-    match find(name) {
+    match ROWS.iter().find(|row| row.name == name) {
         Some(row) => vec![row.name],
         None => ROWS.iter().filter(|row| is_in(row)).map(|row| row.name).collect(),
     }
@@ -93,13 +92,6 @@ const fn more(name: &'static str, unit: Unit, goal: Goal, what: &'static str) ->
 
 const fn queue(name: &'static str, what: &'static str) -> Row {
     less(name, Unit::Nanoseconds, Goal::Times(2.0), what).floor(1.0)
-}
-
-impl Row {
-    const fn floor(mut self, times: f64) -> Row {
-        self.floor = Some(times);
-        self
-    }
 }
 
 /// All rows, in the order in which they are printed.
@@ -132,7 +124,7 @@ pub const ROWS: &[Row] = &[
     ),
     less(
         "idle-requests",
-        Unit::Requests,
+        Unit::Count,
         Goal::AtMost(0.0),
         "Requests for single ConfigMaps in this minute, in which nothing changes.",
     ),

@@ -6,7 +6,7 @@ use gc_client::ApiResource;
 
 use crate::bench::testbed::{Contender, Testbed};
 use crate::bench::{CONTENDERS, Plan, Results};
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::kinds;
 
 const KINDS_ROWS: [&str; 3] = ["kinds-bytes", "kinds-threads", "kinds-time"];
@@ -23,7 +23,7 @@ pub fn is_of_kinds(row: &str) -> bool {
 
 /// Measures startup time, memory and threads with thousands of kinds. gc-daemon uses one thread and one connection per
 /// kind.
-pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
+pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<()> {
     let mut empty = Vec::new();
     for who in CONTENDERS {
         let mut running = testbed.start(who)?;
@@ -44,7 +44,7 @@ pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> R
         running.rest(WATCHING_FOR)?;
         let each = (running.resident()? - empty).max(0.0) / KINDS as f64;
         results.add("kinds-bytes", who, each);
-        results.add("kinds-threads", who, running.threads()?);
+        results.add("kinds-threads", who, running.collector.process.threads()? as f64);
     }
     Ok(())
 }

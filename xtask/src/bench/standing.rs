@@ -7,12 +7,17 @@ use crate::bench::load::Shape;
 use crate::bench::request_counts::RequestCounts;
 use crate::bench::testbed::{Contender, Testbed};
 use crate::bench::{CONTENDERS, Plan, Results};
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::kinds;
 
 const DEPENDENTS_PER_OWNER: usize = 20;
 /// How long a collector runs in the empty cluster before its memory is measured.
 const EMPTY_RUN_TIME: Duration = Duration::from_secs(10);
+
+/// How long a collector runs in the filled cluster before its steady-state memory and CPU time are measured.
+const MINUTE: Duration = Duration::from_secs(60);
+/// How long the CPU usage of an idle collector is measured.
+const IDLE: Duration = Duration::from_secs(20);
 
 const FILLED_ROWS: [&str; 8] = [
     "memory-filled",
@@ -26,7 +31,7 @@ const FILLED_ROWS: [&str; 8] = [
 ];
 
 /// Runs the selected benchmarks of an idle collector.
-pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
+pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<()> {
     let (wants_empty, wants_filled) = (plan.selects(&["memory-empty"]), plan.selects(&FILLED_ROWS));
     if wants_empty || plan.selects(&["bytes-per-object"]) {
         for (round, who) in plan.turns() {
@@ -44,10 +49,8 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
         plan.print_progress(&format!("filling a cluster with {objects} objects"));
         let began = std::time::Instant::now();
         testbed.loader.fill(&namespace, shape)?;
-        plan.print_progress(&format!(
-            "{:.0} objects a second",
-            objects as f64 / began.elapsed().as_secs_f64()
-        ));
+        let rate = objects as f64 / began.elapsed().as_secs_f64();
+        plan.print_progress(&format!("{rate:.0} objects a second"));
         for who in CONTENDERS.into_iter().filter(|_| wants_filled) {
             plan.print_progress(&format!("{who}: warm-up"));
             testbed.start_quiet(who)?;
@@ -66,12 +69,7 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     Ok(())
 }
 
-fn filled(
-    testbed: &mut Testbed<'_>,
-    plan: &Plan,
-    who: Contender,
-    results: &mut Results,
-) -> Result<(), Failure> {
+fn filled(testbed: &mut Testbed<'_>, plan: &Plan, who: Contender, results: &mut Results) -> Result<()> {
     let before = RequestCounts::now(testbed.api())?;
     let mut running = testbed.start(who)?;
     results.add("time-sync", who, running.synced.as_secs_f64());
@@ -79,16 +77,16 @@ fn filled(
     if plan.is_quick {
         running.wait_until_quiet()?;
     } else {
-        running.rest(plan.minute.saturating_sub(running.started.elapsed()))?;
+        running.rest(MINUTE.saturating_sub(running.started.elapsed()))?;
     }
     results.add("cpu-settled", who, running.cpu()?.as_secs_f64());
     results.add("memory-filled", who, running.resident()?);
     results.add("memory-peak", who, running.peak()?);
     if plan.selects(&["idle"]) {
         let cpu = running.cpu()?;
-        running.rest(plan.idle)?;
+        running.rest(IDLE)?;
         let used = running.cpu()?.saturating_sub(cpu).as_secs_f64();
-        results.add("idle", who, 100.0 * used / plan.idle.as_secs_f64());
+        results.add("idle", who, 100.0 * used / IDLE.as_secs_f64());
     }
     let requests = RequestCounts::now(testbed.api())?.since(&before);
     results.add("idle-requests", who, requests.for_single("configmaps"));

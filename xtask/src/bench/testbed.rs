@@ -5,12 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use gc_client::Config;
-
 use crate::api::Api;
 use crate::bench::load::Loader;
 use crate::collector::{Collector, Duty, Launcher, Program};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result, ensure};
 use crate::interrupt;
 use crate::rig::{Binaries, Extras, Rig};
 
@@ -61,7 +59,7 @@ pub struct Testbed<'b> {
 
 /// A running collector.
 pub struct Running {
-    collector: Collector,
+    pub collector: Collector,
     /// When the process was started.
     pub started: Instant,
     /// How long it took until the collector was ready.
@@ -72,7 +70,7 @@ pub struct Running {
 
 impl<'b> Testbed<'b> {
     /// Starts the servers.
-    pub fn new(binaries: Binaries, daemon: &'b Path, dir: &'b Path) -> Result<Testbed<'b>, Failure> {
+    pub fn new(binaries: Binaries, daemon: &'b Path, dir: &'b Path) -> Result<Testbed<'b>> {
         Testbed::with(binaries, daemon, dir, NO_AUDIT, Duty::Garbage)
     }
 
@@ -83,11 +81,11 @@ impl<'b> Testbed<'b> {
         dir: &'b Path,
         audit_policy: &'static str,
         duty: Duty,
-    ) -> Result<Testbed<'b>, Failure> {
+    ) -> Result<Testbed<'b>> {
         let extras = Extras { audit_policy: Some(audit_policy), ..Extras::default() };
         let rig = Rig::start_with(binaries, extras)?;
-        let loader = Loader::new(&Config::load(Some(&rig.admin_kubeconfig()), None)?)?;
-        let peer = Loader::new(&Config::load(Some(&rig.daemon_kubeconfig()), None)?)?;
+        let loader = Loader::new(&rig.admin_kubeconfig())?;
+        let peer = Loader::new(&rig.daemon_kubeconfig())?;
         Ok(Testbed { rig, loader, peer, daemon, dir, duty, count: 0 })
     }
 
@@ -108,16 +106,12 @@ impl<'b> Testbed<'b> {
     }
 
     /// Starts a collector and waits until it is ready.
-    pub fn start(&mut self, who: Contender) -> Result<Running, Failure> {
+    pub fn start(&mut self, who: Contender) -> Result<Running> {
         self.start_with(who, &[])
     }
 
-    /// Starts gc-daemon with `flags` and waits until it is ready.
-    pub fn start_ours(&mut self, flags: &[&str]) -> Result<Running, Failure> {
-        self.start_with(Contender::Ours, flags)
-    }
-
-    fn start_with(&mut self, who: Contender, more_flags: &[&str]) -> Result<Running, Failure> {
+    /// Like [`Testbed::start`], with additional flags.
+    pub fn start_with(&mut self, who: Contender, more_flags: &[&str]) -> Result<Running> {
         let dir = self.fresh_path();
         fs::create_dir(&dir).doing(|| format!("cannot create {}", dir.display()))?;
         let program = match who {
@@ -128,20 +122,20 @@ impl<'b> Testbed<'b> {
             Contender::Reference => &["--kube-api-qps=10000", "--kube-api-burst=10000"],
             Contender::Ours | Contender::Limited => &[],
         };
-        let mut launcher = Launcher::new(program, self.rig.daemon_kubeconfig(), &dir)
-            .with_flags(flags)
-            .with_flags(more_flags)
-            .for_duty(self.duty.clone())
-            .logging_like_the_reference();
+        let mut launcher = Launcher::new(program, self.rig.daemon_kubeconfig(), &dir);
+        launcher.settings.add_flags(&[flags, more_flags].concat());
+        launcher.settings.duty = self.duty.clone();
+        // Log as much as kube-controller-manager does.
+        launcher.settings.verbosity = 2;
         let started = Instant::now();
         let collector = launcher.start()?;
         let synced = started.elapsed();
-        let cpu_at_sync = collector.process().cpu()?;
+        let cpu_at_sync = collector.process.cpu()?;
         Ok(Running { collector, started, synced, cpu_at_sync })
     }
 
     /// Starts a collector and waits until it is idle.
-    pub fn start_quiet(&mut self, who: Contender) -> Result<Running, Failure> {
+    pub fn start_quiet(&mut self, who: Contender) -> Result<Running> {
         let mut running = self.start(who)?;
         running.wait_until_quiet()?;
         Ok(running)
@@ -150,12 +144,10 @@ impl<'b> Testbed<'b> {
 
 impl Running {
     /// Waits until the collector uses almost no CPU time.
-    pub fn wait_until_quiet(&mut self) -> Result<(), Failure> {
+    pub fn wait_until_quiet(&mut self) -> Result<()> {
         let (began, mut quiet, mut before) = (Instant::now(), 0, self.cpu()?);
         while quiet < 2 {
-            if began.elapsed() > QUIET_DEADLINE {
-                return Err(Failure::new("the collector does not become idle"));
-            }
+            ensure(began.elapsed() <= QUIET_DEADLINE, || "the collector does not become idle".into())?;
             self.rest(POLL_INTERVAL)?;
             let now = self.cpu()?;
             quiet = if now.saturating_sub(before) <= QUIET_CPU_TIME_MAX { quiet + 1 } else { 0 };
@@ -165,53 +157,23 @@ impl Running {
     }
 
     /// Sleeps, then checks that the collector is still running.
-    pub fn rest(&mut self, time: Duration) -> Result<(), Failure> {
+    pub fn rest(&mut self, time: Duration) -> Result<()> {
         interrupt::sleep(time)?;
-        self.collector.check_alive()
+        self.collector.process.check_alive()
     }
 
     /// The CPU time that the collector has used.
-    pub fn cpu(&self) -> Result<Duration, Failure> {
-        self.collector.process().cpu()
+    pub fn cpu(&self) -> Result<Duration> {
+        self.collector.process.cpu()
     }
 
     /// The current resident memory, in bytes.
-    pub fn resident(&self) -> Result<f64, Failure> {
-        Ok(self.collector.process().resident_bytes()? as f64)
+    pub fn resident(&self) -> Result<f64> {
+        Ok(self.collector.process.resident_bytes()? as f64)
     }
 
     /// The peak resident memory, in bytes.
-    pub fn peak(&self) -> Result<f64, Failure> {
-        Ok(self.collector.process().peak_bytes()? as f64)
-    }
-
-    /// The current number of threads.
-    pub fn threads(&self) -> Result<f64, Failure> {
-        Ok(self.collector.process().threads()? as f64)
-    }
-
-    /// Sends SIGTERM, and waits until the collector has exited.
-    pub fn terminate(self, deadline: Duration) -> Result<(), Failure> {
-        self.collector.terminate(deadline)
-    }
-
-    /// Sends SIGKILL.
-    pub fn kill(self) {
-        self.collector.kill();
-    }
-
-    /// The base URL of the collector's HTTP server.
-    pub fn url(&self) -> &str {
-        &self.collector.url
-    }
-
-    /// The whole log.
-    pub fn log(&self) -> String {
-        self.collector.process().whole_log()
-    }
-
-    /// The path of the log and its last lines.
-    pub fn log_tail(&self) -> String {
-        self.collector.log_tail()
+    pub fn peak(&self) -> Result<f64> {
+        Ok(self.collector.process.peak_bytes()? as f64)
     }
 }

@@ -14,7 +14,8 @@ use crate::bench::load;
 use crate::bench::request_counts::RequestCounts;
 use crate::bench::testbed::{Contender, Running, Testbed};
 use crate::bench::{Plan, Results};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Audit;
@@ -60,7 +61,7 @@ pub fn is_ttl(row: &str) -> bool {
 }
 
 /// Runs all TTL benchmarks.
-pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<(), Failure> {
+pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<()> {
     for (round, who) in plan.turns() {
         plan.print_progress(&format!("{who}: TTLs, round {round}"));
         let count = if plan.is_quick { QUICK_JOBS } else { JOBS };
@@ -69,12 +70,7 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     Ok(())
 }
 
-fn turn(
-    testbed: &mut Testbed<'_>,
-    who: Contender,
-    count: usize,
-    results: &mut Results,
-) -> Result<(), Failure> {
+fn turn(testbed: &mut Testbed<'_>, who: Contender, count: usize, results: &mut Results) -> Result<()> {
     let namespace = testbed.fresh_name();
     let began = Instant::now();
     create(testbed, &namespace, count)?;
@@ -110,18 +106,16 @@ fn turn(
 }
 
 /// Creates the Jobs, which are not finished yet.
-fn create(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<(), Failure> {
+fn create(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<()> {
     testbed.api().create_namespace(namespace)?;
     let collection = kinds::job().path(namespace, "");
-    in_parallel(load::CONNECTIONS, count, |n| {
-        testbed.loader.create(&collection, &job(n).to_string()).map(drop)
-    })?;
-    Ok(())
+    let create = |n| testbed.loader.create(&collection, &job(n).to_string()).map(drop);
+    in_parallel(load::CONNECTIONS, count, create).map(drop)
 }
 
 /// Marks the Jobs as finished, with finish times that make their TTLs expire on schedule. Then extends the TTLs of some
 /// Jobs. Returns the number of requests sent.
-fn finish(testbed: &Testbed<'_>, namespace: &str, count: usize, base_s: i64) -> Result<usize, Failure> {
+fn finish(testbed: &Testbed<'_>, namespace: &str, count: usize, base_s: i64) -> Result<usize> {
     let jobs = TtlKind::batch();
     let finishing: Vec<usize> = (0..count).filter(|n| job_kind(*n) != JobKind::Runs).collect();
     in_parallel(load::CONNECTIONS, finishing.len(), |i| {
@@ -132,7 +126,7 @@ fn finish(testbed: &Testbed<'_>, namespace: &str, count: usize, base_s: i64) -> 
     })?;
     let raised: Vec<usize> = (0..count).filter(|n| job_kind(*n) == JobKind::Raised).collect();
     in_parallel(load::CONNECTIONS, raised.len(), |i| {
-        let ttl = json!({ "spec": { "ttlSecondsAfterFinished": ttl_s(raised[i]) + DAY_S } });
+        let ttl = jobs.ttl(ttl_s(raised[i]) + DAY_S);
         testbed.loader.patch(&kinds::job().path(namespace, &name(raised[i])), &ttl.to_string())
     })?;
     Ok(finishing.len() + raised.len())
@@ -146,7 +140,7 @@ fn lateness(
     count: usize,
     base_s: i64,
     running: &mut Running,
-) -> Result<Vec<f64>, Failure> {
+) -> Result<Vec<f64>> {
     let expected: BTreeMap<String, i64> = (0..count)
         .filter(|n| job_kind(*n) == JobKind::Expires)
         .map(|n| (name(n), due_s(n, base_s)))
@@ -181,10 +175,10 @@ fn lateness(
 
 /// Checks that all expired Jobs, and no others, were deleted. Then removes the remaining Jobs, including the
 /// terminating ones.
-fn sweep(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<(), Failure> {
+fn sweep(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<()> {
     let (mut going, mut staying) = (Vec::new(), BTreeSet::new());
     load::each_page(testbed.api(), &kinds::job(), namespace, |item| {
-        let name = item["metadata"]["name"].as_str().unwrap_or_default().to_owned();
+        let name = item.meta("name").to_owned();
         match item["metadata"]["deletionTimestamp"].is_string() {
             true => going.push(name),
             false => drop(staying.insert(name)),

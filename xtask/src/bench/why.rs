@@ -12,10 +12,11 @@ use crate::api::Policy;
 use crate::bench::load::CONNECTIONS;
 use crate::bench::median;
 use crate::bench::scale::resource;
-use crate::bench::testbed::Testbed;
+use crate::bench::testbed::{Contender, Testbed};
 use crate::cargo::{build_release_cli, build_release_daemon};
 use crate::dirs::RunDir;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
+use crate::json::Fields;
 use crate::threads::in_parallel;
 use crate::{flags, kinds, rig};
 
@@ -26,14 +27,14 @@ const GOAL_S: f64 = 3.0;
 const GOAL_WITH_DAEMON_S: f64 = 0.2;
 
 /// Prints the times. Returns whether all medians meet their goals.
-pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
+pub fn run(flags: &flags::BenchWhy) -> Result<bool> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let cli = flags.cli.clone().map_or_else(build_release_cli, Ok)?;
     let dir = RunDir::new("gc-bench-why")?;
     let mut testbed = Testbed::new(rig::binaries()?, &daemon, dir.path())?;
     eprintln!("creating {} objects of {KINDS} kinds", flags.objects);
     let uid = fill(&testbed, flags.objects)?;
-    let mut running = testbed.start_ours(&["--dry-run"])?;
+    let mut running = testbed.start_with(Contender::Ours, &["--dry-run"])?;
     testbed.api().delete(&kinds::config_map().path(NAMESPACE, "gone"), Policy::Background)?;
     running.wait_until_quiet()?;
     let held = "Finalizer example.com/hold on configmap/held";
@@ -47,13 +48,13 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
         ("terminating namespace", "ns/shop", all.as_str()),
         ("deleted object", "cm/gone", "was deleted at"),
     ] {
-        let with = ["--daemon", running.url()];
+        let with = ["--daemon", &running.collector.url];
         let modes = [("no", &[][..], GOAL_S), ("yes", &with[..], GOAL_WITH_DAEMON_S)];
         // The case `cm/gone` runs only with gc-daemon, because nothing else remembers deleted objects.
         for (mode, more, goal) in modes.into_iter().skip(usize::from(object == "cm/gone")) {
             let args = [&["why", object, "-n", NAMESPACE], more].concat();
             let times = (0..ROUNDS).map(|_| time(&cli, &kubeconfig, &args, expected));
-            let times = times.collect::<Result<Vec<f64>, Failure>>()?;
+            let times = times.collect::<Result<Vec<f64>>>()?;
             let (median, slowest) =
                 (median(&times).unwrap_or(f64::MAX), times.into_iter().fold(0.0, f64::max));
             let verdict = if median <= goal { "met" } else { "MISSED" };
@@ -66,7 +67,7 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool, Failure> {
 
 /// Creates `objects` custom objects and three ConfigMaps: `gone`, `owner`, and its dependent `held`. Then deletes
 /// `owner`, `held` and the namespace, but finalizers keep these three from disappearing. Returns the UID of `owner`.
-fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String, Failure> {
+fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String> {
     let api = testbed.api();
     api.create_namespace(NAMESPACE)?;
     testbed.loader.define(KINDS, resource)?;
@@ -88,11 +89,11 @@ fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String, Failure> {
     api.delete(&maps.path(NAMESPACE, "owner"), Policy::Foreground)?;
     api.delete(&maps.path(NAMESPACE, "held"), Policy::Background)?;
     api.delete(&kinds::namespace().path("", NAMESPACE), Policy::Background)?;
-    Ok(owner["metadata"]["uid"].as_str().unwrap_or_default().to_owned())
+    Ok(owner.meta("uid").to_owned())
 }
 
 /// Runs kubectl-gc and returns its wall-clock time in seconds. Fails if the answer is wrong or incomplete.
-fn time(cli: &Path, kubeconfig: &Path, args: &[&str], expected: &str) -> Result<f64, Failure> {
+fn time(cli: &Path, kubeconfig: &Path, args: &[&str], expected: &str) -> Result<f64> {
     let start = Instant::now();
     let output = Command::new(cli).args(args).env("KUBECONFIG", kubeconfig).output();
     let seconds = start.elapsed().as_secs_f64();

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::api::Api;
-use crate::chaos::plan::{Family, KINDS, Member};
+use crate::chaos::plan::{KINDS, Member};
 use crate::chaos::users::Users;
-use crate::failure::Failure;
+use crate::failure::Result;
+use crate::json::Fields;
 
 /// How many example objects a message lists for each category.
 const EXAMPLES_MAX: usize = 5;
@@ -42,19 +42,40 @@ impl Comparison {
         });
         parts.collect::<Vec<_>>().join("; ")
     }
+
+    fn take(&mut self, family: usize, member: &Member, uid: &str, item: Option<&Value>, users: &Users<'_>) {
+        let label = format!("{:?}/{}", member.kind, member.name);
+        let Some(planned) = &member.in_the_end else {
+            if let Some(item) = item {
+                self.lingering.push(format!("{label} ({})", describe_state(item)));
+            }
+            return;
+        };
+        let Some(item) = item.filter(|item| item["metadata"]["uid"] == uid) else {
+            self.wronged.push(format!("{label} is gone"));
+            return;
+        };
+        let uid_of = |owner: &Value| owner["uid"].text().to_owned();
+        let planned: BTreeSet<String> =
+            planned.iter().map(|owner| uid_of(&users.reference(family, owner))).collect();
+        let has: BTreeSet<String> = item["metadata"]["ownerReferences"].elements().map(uid_of).collect();
+        if item["metadata"]["deletionTimestamp"].is_string() || !planned.is_subset(&has) {
+            self.wronged.push(format!("{label} is {}, planned owners {planned:?}", describe_state(item)));
+        } else if planned != has {
+            self.unreleased.push(format!("{label} ({})", describe_state(item)));
+        } else {
+            self.alive += 1;
+        }
+    }
 }
 
 /// Compares all objects of a namespace with the plan. Objects that the users have not created yet are ignored.
-pub fn compare(
-    api: &Api,
-    namespace: &str,
-    families: &[Family],
-    users: &Users<'_>,
-) -> Result<Comparison, Failure> {
+pub fn compare(users: &Users<'_>) -> Result<Comparison> {
+    let Users { api, namespace, families, .. } = users;
     let mut found: BTreeMap<(String, String), Value> = BTreeMap::new();
     for kind in KINDS {
         for item in api.list(&kind.resource().path(namespace, ""))? {
-            let name = item["metadata"]["name"].as_str().unwrap_or_default().to_owned();
+            let name = item.meta("name").to_owned();
             found.insert((kind.resource().kind, name), item);
         }
     }
@@ -69,46 +90,11 @@ pub fn compare(
     Ok(comparison)
 }
 
-impl Comparison {
-    fn take(&mut self, family: usize, member: &Member, uid: &str, item: Option<&Value>, users: &Users<'_>) {
-        let label = format!("{:?}/{}", member.kind, member.name);
-        let Some(planned) = &member.in_the_end else {
-            if let Some(item) = item {
-                self.lingering.push(format!("{label} ({})", describe_state(item)));
-            }
-            return;
-        };
-        let Some(item) = item.filter(|item| item["metadata"]["uid"] == uid) else {
-            self.wronged.push(format!("{label} is gone"));
-            return;
-        };
-        let named = |owners: &[Value]| -> BTreeSet<String> {
-            owners.iter().filter_map(|owner| owner["uid"].as_str().map(str::to_owned)).collect()
-        };
-        let planned: Vec<Value> = planned.iter().map(|owner| users.reference(family, owner)).collect();
-        let (planned, has) = (named(&planned), named(&references(item)));
-        if item["metadata"]["deletionTimestamp"].is_string() || !planned.is_subset(&has) {
-            self.wronged.push(format!("{label} is {}, planned owners {planned:?}", describe_state(item)));
-        } else if planned != has {
-            self.unreleased.push(format!("{label} ({})", describe_state(item)));
-        } else {
-            self.alive += 1;
-        }
-    }
-}
-
-fn references(item: &Value) -> Vec<Value> {
-    item["metadata"]["ownerReferences"].as_array().cloned().unwrap_or_default()
-}
-
 fn describe_state(item: &Value) -> String {
     let metadata = &item["metadata"];
     let deleted = if metadata["deletionTimestamp"].is_string() { "going" } else { "there" };
-    let owners: Vec<String> = references(item).iter().map(|owner| owner["name"].to_string()).collect();
-    format!(
-        "{deleted}, uid {}, finalizers {}, owners {}",
-        metadata["uid"],
-        metadata["finalizers"],
-        owners.join(" ")
-    )
+    let owners: Vec<String> =
+        metadata["ownerReferences"].elements().map(|it| it["name"].to_string()).collect();
+    let (uid, finalizers) = (&metadata["uid"], &metadata["finalizers"]);
+    format!("{deleted}, uid {uid}, finalizers {finalizers}, owners {}", owners.join(" "))
 }

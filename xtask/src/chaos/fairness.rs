@@ -4,7 +4,6 @@
 //! During the attack, each scenario deletes owners in another namespace, and measures how long it takes until their
 //! dependents are deleted. The output calls this time *others' cascade*. `docs/fairness.md` has the figures.
 
-use std::net::{Ipv4Addr, TcpListener};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -14,14 +13,16 @@ use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
 use crate::chaos::proxy::{Mode, Proxy};
-use crate::chaos::scenario_run::{Figures, Setup, proxied_kubeconfig};
-use crate::collector::{Collector, Launcher, Program, sum_of_samples};
-use crate::failure::{Doing, Failure};
+use crate::chaos::scenario_run::{Figures, Setup};
+use crate::collector::{Collector, sum_of_samples};
+use crate::failure::{Failure, Result, ensure};
 use crate::interrupt::sleep;
+use crate::json::Fields;
 use crate::kinds;
+use crate::net;
 use crate::poll::{Poll, eventually, eventually_to};
 use crate::rig::DAEMON_USER;
-use crate::threads::in_parallel;
+use crate::threads::{self, in_parallel};
 
 /// The limit for the median duration of a cascade in the namespace that is not attacked.
 const CASCADE_MAX: Duration = Duration::from_secs(1);
@@ -42,10 +43,9 @@ const LATENCY: Duration = Duration::from_millis(10);
 const OTHERS: &str = "fair-others";
 
 /// Sixty objects have owners of a kind whose conversion webhook accepts connections but never responds.
-pub fn hanging_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn hanging_kind(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 60;
-    let webhook = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).doing(|| "no port for the webhook".into())?;
-    let port = webhook.local_addr().doing(|| "no port for the webhook".into())?.port();
+    let (_listener, address) = net::listen()?;
     let mut attack = Attack::start(setup, "fair-hanging", false)?;
     let gadgets = kinds::namespaced("fair-hanging.example", "v1", "gadgets", "Gadget");
     attack.api.define(&gadgets, &kinds::simple_definition(&gadgets))?;
@@ -53,7 +53,7 @@ pub fn hanging_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
         attack.api.create_bare(&gadgets, attack.namespace, &json!({ "name": format!("gadget-{i}") }))?;
     }
     let definition = kinds::definition_path(&gadgets);
-    let webhook = kinds::conversion_webhook(&format!("https://127.0.0.1:{port}/convert"));
+    let webhook = kinds::conversion_webhook(&format!("https://{address}/convert"));
     attack.api.merge_patch(&definition, &webhook)?;
     let converted = ApiResource { version: "v2".into(), ..gadgets.clone() };
     for i in 0..OBJECTS {
@@ -69,38 +69,29 @@ pub fn hanging_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 }
 
 /// A hundred objects have Secrets as owners, and the API server responds with 429 whenever gc-daemon reads a Secret.
-pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 100;
     let mut attack = Attack::start(setup, "fair-busy", false)?;
     let flow_control = |resource: &str| format!("/apis/flowcontrol.apiserver.k8s.io/v1/{resource}");
     let levels = flow_control("prioritylevelconfigurations");
-    attack.api.create(
-        &levels,
-        &json!({ "metadata": { "name": "fair-busy" }, "spec": {
-            "type": "Limited",
-            "limited": { "nominalConcurrencyShares": 0, "limitResponse": { "type": "Reject" } },
-        } }),
-    )?;
+    let limited = json!({ "nominalConcurrencyShares": 0, "limitResponse": { "type": "Reject" } });
+    let spec = json!({ "type": "Limited", "limited": limited });
+    attack.api.create(&levels, &json!({ "metadata": { "name": "fair-busy" }, "spec": spec }))?;
     let schemas = flow_control("flowschemas");
     let rule = json!({
         "subjects": [{ "kind": "User", "user": { "name": DAEMON_USER } }],
         "resourceRules": [{ "verbs": ["get"], "apiGroups": [""], "resources": ["secrets"], "namespaces": ["*"] }],
     });
-    attack.api.create(
-        &schemas,
-        &json!({ "metadata": { "name": "fair-busy" }, "spec": {
-            "priorityLevelConfiguration": { "name": "fair-busy" },
-            "matchingPrecedence": 10,
-            "rules": [rule],
-        } }),
-    )?;
+    let level = json!({ "name": "fair-busy" });
+    let spec = json!({ "priorityLevelConfiguration": level, "matchingPrecedence": 10, "rules": [rule] });
+    attack.api.create(&schemas, &json!({ "metadata": { "name": "fair-busy" }, "spec": spec }))?;
     eventually("the server applies the FlowSchema", DEADLINE, || {
         let schema = attack.api.get(&format!("{schemas}/fair-busy"))?.unwrap_or_default();
-        let conditions = schema["status"]["conditions"].as_array().map_or(&[][..], Vec::as_slice);
-        let is_applied = conditions.iter().any(|c| c["type"] == "Dangling" && c["status"] == "False");
+        let mut conditions = schema["status"]["conditions"].elements();
+        let is_applied = conditions.any(|c| c["type"] == "Dangling" && c["status"] == "False");
         Ok(if is_applied { Poll::Done(()) } else { Poll::NotYet(schema["status"].to_string()) })
     })?;
-    let secrets = kinds::namespaced("", "v1", "secrets", "Secret");
+    let secrets = kinds::secret();
     for i in 0..OBJECTS {
         attack.create(&format!("dependent-{i}"), &[reference(&secrets, &format!("nobody-{i}"), i)])?;
     }
@@ -115,7 +106,7 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 
 /// The attacker creates an object that takes the API server seconds of CPU time to read. A ConfigMap has 900 owner
 /// references to that object. Each reference has a different wrong UID, so each causes a separate read.
-pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures> {
     const UIDS: usize = 900;
     // Allows one read of the slow object, plus the reads for the cascades and the API server's own reads.
     const READS_IN_FLIGHT_MAX: f64 = 6.0;
@@ -141,11 +132,10 @@ pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     }
     // Check directly that gc-daemon does not read the slow object in parallel. Parallel reads multiply the attacker's
     // load on the API server, but this server is otherwise idle, so the cascades would hardly slow down.
-    if reads_in_flight.iter().filter(|reads| READS_IN_FLIGHT_MAX < **reads).count()
-        > reads_in_flight.len() / 2
-    {
-        return Err(Failure::new(format!("the slow object is read in parallel: {reads_in_flight:.0?}")));
-    }
+    let parallel = reads_in_flight.iter().filter(|reads| READS_IN_FLIGHT_MAX < **reads).count();
+    ensure(parallel <= reads_in_flight.len() / 2, || {
+        format!("the slow object is read in parallel: {reads_in_flight:.0?}")
+    })?;
     attack.note(format!("at most {} reads in flight", reads_in_flight.into_iter().fold(0.0, f64::max)));
     let figures = attack.finish()?;
     setup.api.undefine(&gadgets)?;
@@ -154,31 +144,27 @@ pub fn slow_reads(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 
 /// Twenty ConfigMaps have `Setup::objects` absent owners each, by default more than a thousand. A proxy delays every
 /// request by 10 ms.
-pub fn absent_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn absent_owners(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 20;
     let owners = setup.objects;
     let mut attack = Attack::start(setup, "fair-owners", true)?;
     let before = attack.reads()?;
     for i in 0..OBJECTS {
-        attack.create(
-            &format!("dependent-{i}"),
-            &absent_owner_references(&kinds::config_map(), i * owners, owners),
-        )?;
+        let absent = absent_owner_references(&kinds::config_map(), i * owners, owners);
+        attack.create(&format!("dependent-{i}"), &absent)?;
     }
     attack.measure()?;
     attack.wait_until_collected()?;
     let reads = attack.reads()? - before;
     let owners = (OBJECTS * owners) as f64;
     // gc-daemon reads each owner twice: once to find that it is absent, and again right before deleting the dependent.
-    if reads > 2.2 * owners {
-        return Err(Failure::new(format!("{reads} reads for {owners} owners")));
-    }
+    ensure(reads <= 2.2 * owners, || format!("{reads} reads for {owners} owners"))?;
     attack.note(format!("{reads} reads for {owners} owners"));
     attack.finish()
 }
 
 /// One owner has thousands of dependents. A proxy delays every request by 10 ms.
-pub fn large_cascade(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn large_cascade(setup: &mut Setup<'_>) -> Result<Figures> {
     let dependents = 4 * setup.objects;
     let mut attack = Attack::start(setup, "fair-cascade", true)?;
     let owner = attack.create("owner", &[])?;
@@ -193,7 +179,7 @@ pub fn large_cascade(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 
 /// The owner references of six ConfigMaps are replaced with thousands of new ones about once per second. Half of the
 /// owners have kinds that do not exist.
-pub fn rewritten_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn rewritten_owners(setup: &mut Setup<'_>) -> Result<Figures> {
     const OWNERS: usize = 2_500;
     const WRITERS: usize = 6;
     // On two cores, the API server needs 0.1 s to write an object with this many owners. At a higher rate, the test
@@ -240,11 +226,7 @@ pub(super) struct Attack<'p> {
 }
 
 impl<'p> Attack<'p> {
-    pub(super) fn start(
-        setup: &Setup<'p>,
-        namespace: &'static str,
-        is_far: bool,
-    ) -> Result<Attack<'p>, Failure> {
+    pub fn start(setup: &Setup<'p>, namespace: &'static str, is_far: bool) -> Result<Attack<'p>> {
         let api = setup.api.clone();
         for name in [namespace, OTHERS] {
             if api.get(&kinds::namespace().path("", name))?.is_none() {
@@ -255,15 +237,14 @@ impl<'p> Attack<'p> {
         if is_far {
             let far = Proxy::start(setup.rig.address(), setup.seed)?;
             far.set(Mode::Far(LATENCY));
-            kubeconfig = proxied_kubeconfig(setup, &far)?;
+            kubeconfig = setup.proxied_kubeconfig(&far)?;
             proxy = Some(far);
         }
-        let mut launcher = Launcher::new(Program::Daemon(setup.daemon.into()), kubeconfig, setup.dir);
-        let collector = launcher.start()?;
+        let collector = setup.launcher(kubeconfig).start()?;
         let mut attack = Attack {
             api,
             namespace,
-            resident_before: collector.process().resident_bytes()?,
+            resident_before: collector.process.resident_bytes()?,
             collector,
             collected_within: Duration::from_secs(60 + setup.objects as u64 / 10),
             dir: setup.dir,
@@ -276,23 +257,23 @@ impl<'p> Attack<'p> {
         Ok(attack)
     }
 
-    pub(super) fn note(&mut self, what: String) {
+    pub fn note(&mut self, what: String) {
         self.notes.push(what);
     }
 
     /// Creates a ConfigMap in the attacker's namespace, and returns an owner reference to it.
-    pub(super) fn create(&self, name: &str, owners: &[Value]) -> Result<Value, Failure> {
-        create(&self.api, self.namespace, name, owners)
+    pub fn create(&self, name: &str, owners: &[Value]) -> Result<Value> {
+        self.api.create_owned(&kinds::config_map(), self.namespace, name, owners)
     }
 
     /// Calls `write` in a loop on `threads` threads for the duration `lasts`, and passes it an increasing counter.
     /// Meanwhile, measures cascades in the namespace that is not attacked. Returns the number of calls.
-    pub(super) fn while_writing(
+    pub fn while_writing(
         &mut self,
         threads: usize,
         lasts: Duration,
         write: impl Fn(&Api, usize) + Sync,
-    ) -> Result<usize, Failure> {
+    ) -> Result<usize> {
         let (writes, is_over, api) = (AtomicUsize::new(0), AtomicBool::new(false), self.api.clone());
         let writer = || {
             while !is_over.load(Ordering::Relaxed) {
@@ -302,8 +283,7 @@ impl<'p> Attack<'p> {
         thread::scope(|scope| {
             let mut outcome = Ok(());
             for i in 0..threads {
-                let thread = thread::Builder::new().name(format!("writer-{i}")).spawn_scoped(scope, writer);
-                outcome = outcome.and(thread.map(drop).doing(|| "cannot start a thread".into()));
+                outcome = outcome.and(threads::spawn_scoped(scope, &format!("writer-{i}"), writer).map(drop));
             }
             let start = Instant::now();
             while outcome.is_ok() && start.elapsed() < lasts {
@@ -316,23 +296,23 @@ impl<'p> Attack<'p> {
     }
 
     /// The number of GET requests that gc-daemon has sent, not counting lists and watches.
-    fn reads(&self) -> Result<f64, Failure> {
+    fn reads(&self) -> Result<f64> {
         self.collector.metric("gc_requests_total", "verb=\"GET\"")
     }
 
     /// The highest number of concurrent reads that the API server has served within the last second.
-    fn reads_in_flight(&self) -> Result<f64, Failure> {
+    fn reads_in_flight(&self) -> Result<f64> {
         Ok(sum_of_samples(&self.api.text("/metrics")?, "apiserver_current_inflight_requests", "readOnly"))
     }
 
-    fn wait_for_metric(&self, name: &str, label: &str, least: f64) -> Result<(), Failure> {
+    fn wait_for_metric(&self, name: &str, label: &str, least: f64) -> Result<()> {
         eventually(&format!("{name} reaches {least}"), DEADLINE, || {
             let value = self.collector.metric(name, label)?;
             Ok(if value >= least { Poll::Done(()) } else { Poll::NotYet(value.to_string()) })
         })
     }
 
-    pub(super) fn measure(&mut self) -> Result<(), Failure> {
+    pub fn measure(&mut self) -> Result<()> {
         for _ in 0..SAMPLES {
             let took = self.cascade()?;
             self.cascades.push(took);
@@ -343,7 +323,7 @@ impl<'p> Attack<'p> {
 
     /// Waits until gc-daemon has patched finalizers `objects` times. Meanwhile, measures cascades in the namespace that
     /// is not attacked.
-    pub(super) fn wait_for_finalizers(&mut self, objects: usize) -> Result<(), Failure> {
+    pub fn wait_for_finalizers(&mut self, objects: usize) -> Result<()> {
         let start = Instant::now();
         while self.collector.metric("gc_patches_total", "op=\"finalizers\"")? < objects as f64 {
             if self.collected_within < start.elapsed() {
@@ -356,16 +336,16 @@ impl<'p> Attack<'p> {
     }
 
     /// Deletes an owner in the namespace that is not attacked, and returns the time until its dependent is gone.
-    fn cascade(&mut self) -> Result<Duration, Failure> {
+    fn cascade(&mut self) -> Result<Duration> {
         let number = self.cascades.len();
-        let owner = create(&self.api, OTHERS, &format!("owner-{number}"), &[])?;
-        create(&self.api, OTHERS, &format!("dependent-{number}"), &[owner])?;
+        let owner = self.api.create_owned(&kinds::config_map(), OTHERS, &format!("owner-{number}"), &[])?;
+        self.api.create_owned(&kinds::config_map(), OTHERS, &format!("dependent-{number}"), &[owner])?;
         let path = |name: &str| kinds::config_map().path(OTHERS, &format!("{name}-{number}"));
         self.api.delete(&path("owner"), Policy::Background)?;
         let start = Instant::now();
         let collector = &mut self.collector;
         eventually_to(Duration::from_millis(5), "others' cascade", DEADLINE, || {
-            collector.check_alive()?;
+            collector.process.check_alive()?;
             self.api.is_gone(&path("dependent"))
         })?;
         Ok(start.elapsed())
@@ -373,31 +353,25 @@ impl<'p> Attack<'p> {
 
     /// Waits until the attacker's garbage is deleted. Meanwhile, measures cascades in the namespace that is not
     /// attacked.
-    fn wait_until_collected(&mut self) -> Result<(), Failure> {
+    fn wait_until_collected(&mut self) -> Result<()> {
         let path = format!("{}?limit=1", kinds::config_map().path(self.namespace, ""));
         let start = Instant::now();
-        loop {
-            let list = self.api.get(&path)?.unwrap_or_default();
-            if list["items"].as_array().is_none_or(Vec::is_empty) {
-                break;
-            }
-            if self.collected_within < start.elapsed() {
-                let waited_s = self.collected_within.as_secs();
-                return Err(Failure::new(format!(
-                    "some of the attacker's garbage is left after {waited_s} s"
-                )));
-            }
+        while !self.api.list(&path)?.is_empty() {
+            let waited_s = self.collected_within.as_secs();
+            ensure(start.elapsed() <= self.collected_within, || {
+                format!("some of the attacker's garbage is left after {waited_s} s")
+            })?;
             self.measure()?;
         }
         self.notes.push(format!("the attacker's garbage gone {:.1} s later", start.elapsed().as_secs_f64()));
         Ok(())
     }
 
-    pub(super) fn finish(mut self) -> Result<Figures, Failure> {
+    pub fn finish(mut self) -> Result<Figures> {
         self.cascades.sort_unstable();
         let median = self.cascades.get(self.cascades.len() / 2).copied().unwrap_or_default();
         let longest = self.cascades.last().copied().unwrap_or_default();
-        let peak_bytes = self.collector.process().peak_bytes()?;
+        let peak_bytes = self.collector.process.peak_bytes()?;
         let grown = peak_bytes.saturating_sub(self.resident_before);
         self.api.delete(&kinds::config_map().path(self.namespace, ""), Policy::Background)?;
         let figures = format!(
@@ -415,13 +389,6 @@ impl<'p> Attack<'p> {
         self.notes.push(figures);
         Ok(Figures { faults: self.notes, peak_bytes, ..Figures::default() })
     }
-}
-
-/// Creates a ConfigMap and returns an owner reference to it.
-pub(super) fn create(api: &Api, namespace: &str, name: &str, owners: &[Value]) -> Result<Value, Failure> {
-    let (config_map, metadata) = (kinds::config_map(), json!({ "name": name, "ownerReferences": owners }));
-    let created = api.create_bare(&config_map, namespace, &metadata)?;
-    Ok(kinds::reference_to(&config_map, &created, false))
 }
 
 /// Owner references to `count` objects that never existed.

@@ -1,20 +1,19 @@
 //! A fake API server whose lists are much larger than what the client asked for.
 
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::chaos::IDLE_CPU_MAX;
-use crate::chaos::scenario_run::{Figures, Setup};
+use crate::chaos::scenario_run::{Figures, Setup, check_idle};
 use crate::collector::{Launcher, Program};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result, ensure};
 use crate::interrupt::sleep;
 use crate::kubeconfig;
+use crate::net;
 use crate::poll::{Poll, eventually};
 use crate::process::check_log;
 
@@ -41,19 +40,21 @@ enum List {
 
 /// Checks that gc-daemon's memory stays bounded when it receives a 300 MiB list. gc-daemon must keep only the metadata
 /// that the graph needs, and must reject an object that is too large.
-pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures> {
     let mut figures = Figures::default();
     for list in [List::OfManyObjects, List::OfOneObject] {
-        let server = Server::start(list)?;
+        let server = Arc::new(Server::default());
+        let serving = Arc::clone(&server);
+        let address = net::serve("hostile", move |stream| serving.serve(&stream, list))?;
         let dir = setup.dir.join(format!("{list:?}"));
         std::fs::create_dir(&dir).doing(|| format!("cannot create {}", dir.display()))?;
         let config = dir.join("kubeconfig");
-        kubeconfig::write(&config, &format!("http://{}", server.address), None, None)?;
+        kubeconfig::write(&config, &format!("http://{address}"), None, None)?;
         let mut launcher = Launcher::new(Program::Daemon(setup.daemon.into()), config, &dir);
         let start = Instant::now();
-        let mut collector = launcher.spawn()?;
+        let mut collector = launcher.spawn_with(|_| {})?;
         eventually("the list has been sent", DEADLINE, || {
-            collector.check_alive()?;
+            collector.process.check_alive()?;
             let sent = server.sent.load(Ordering::Relaxed);
             let is_listed = server.is_watched.load(Ordering::Relaxed);
             Ok(match list {
@@ -62,35 +63,32 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
                 _ => Poll::NotYet(format!("{sent} bytes sent")),
             })
         })?;
-        let (took, cpu) = (start.elapsed(), collector.process().cpu()?);
+        let (took, cpu) = (start.elapsed(), collector.process.cpu()?);
         figures.recovered = figures.recovered.max(Some((took, DEADLINE)));
         figures.faults.push(format!(
             "{list:?}: {} MiB in {:.1} s, {:.1} s of CPU, peak {} MiB",
             server.sent.load(Ordering::Relaxed) >> 20,
             took.as_secs_f64(),
             cpu.as_secs_f64(),
-            collector.process().peak_bytes()? >> 20
+            collector.process.peak_bytes()? >> 20
         ));
-        if cpu > LIST_CPU_MAX {
-            return Err(Failure::new(format!("a list cost {cpu:?}")));
-        }
+        ensure(cpu <= LIST_CPU_MAX, || format!("a list cost {cpu:?}"))?;
         sleep(IDLE)?;
-        let share = collector.process().cpu_share(IDLE)?;
+        let share = collector.process.cpu_share(IDLE)?;
         figures.idle_cpu = Some(figures.idle_cpu.unwrap_or_default().max(share));
-        figures.peak_bytes = figures.peak_bytes.max(collector.process().peak_bytes()?);
-        collector.check_alive()?;
-        check_log(collector.process().log())?;
-        if share > IDLE_CPU_MAX && list == List::OfManyObjects {
-            return Err(Failure::new(format!("an idle daemon uses {:.1} % of a processor", share * 100.0)));
+        figures.peak_bytes = figures.peak_bytes.max(collector.process.peak_bytes()?);
+        collector.process.check_alive()?;
+        check_log(&collector.process.log)?;
+        if list == List::OfManyObjects {
+            check_idle(share)?;
         }
     }
     Ok(figures)
 }
 
-/// A fake server that serves only ConfigMaps. It runs until this process exits.
+/// A fake server that serves only ConfigMaps.
+#[derive(Default)]
 struct Server {
-    address: SocketAddr,
-    list: List,
     /// How many bytes of lists were sent.
     sent: AtomicU64,
     /// The client has read a list to its end and started a watch.
@@ -100,28 +98,7 @@ struct Server {
 }
 
 impl Server {
-    fn start(list: List) -> Result<Arc<Server>, Failure> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).doing(|| "no free port".into())?;
-        let server = Arc::new(Server {
-            address: listener.local_addr().doing(|| "no free port".into())?,
-            list,
-            sent: AtomicU64::new(0),
-            is_watched: AtomicBool::new(false),
-            is_refused: AtomicBool::new(false),
-        });
-        let accepting = server.clone();
-        let accept = move || {
-            for stream in listener.incoming().map_while(Result::ok) {
-                let server = accepting.clone();
-                // Ignore errors, because the client may close the connection at any time.
-                thread::Builder::new().spawn(move || server.serve(&stream).ok()).ok();
-            }
-        };
-        thread::Builder::new().spawn(accept).doing(|| "cannot start a thread".into())?;
-        Ok(server)
-    }
-
-    fn serve(&self, stream: &TcpStream) -> io::Result<()> {
+    fn serve(&self, stream: &TcpStream, list: List) -> io::Result<()> {
         let mut reader = BufReader::new(stream);
         let mut writer = BufWriter::with_capacity(64 << 10, stream);
         loop {
@@ -147,19 +124,19 @@ impl Server {
                 self.is_watched.store(true, Ordering::Relaxed);
                 return reader.read_line(&mut line).map(drop);
             }
-            let sent = self.send_list(&mut writer).and_then(|()| writer.flush());
+            let sent = self.send_list(&mut writer, list).and_then(|()| writer.flush());
             self.is_refused.fetch_or(sent.is_err(), Ordering::Relaxed);
             return sent;
         }
     }
 
-    fn send_list(&self, writer: &mut impl Write) -> io::Result<()> {
+    fn send_list(&self, writer: &mut impl Write, list: List) -> io::Result<()> {
         let mut send = |bytes: &[u8]| {
             self.sent.fetch_add(bytes.len() as u64, Ordering::Relaxed);
             writer.write_all(bytes)
         };
         send(br#"{"kind":"ConfigMapList","apiVersion":"v1","metadata":{"resourceVersion":"9"},"items":["#)?;
-        match self.list {
+        match list {
             List::OfManyObjects => {
                 let filler = "x".repeat(FILLER_BYTES);
                 let count = LIST_BYTES / FILLER_BYTES as u64;

@@ -35,7 +35,7 @@ use crate::chaos::plan::Kind;
 use crate::chaos::scenario_run::{ScenarioRun, Setup};
 use crate::chaos::scenarios::{ALL, Run};
 use crate::dirs::RunDir;
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
 use crate::flags;
 use crate::interrupt;
 use crate::kinds;
@@ -74,7 +74,7 @@ const SHORT: (usize, Duration) = (1_200, Duration::from_secs(4));
 const LONG: (usize, Duration) = (4_000, Duration::from_secs(60));
 
 /// Runs the scenarios. Returns whether all passed.
-pub fn run(flags: &flags::Chaos) -> Result<bool, Failure> {
+pub fn run(flags: &flags::Chaos) -> Result<bool> {
     let mut chosen = suite::choose(ALL, |scenario| scenario.name, &flags.suite.only)?;
     if flags.suite.list {
         chosen.iter().for_each(|scenario| println!("{:<22} {}", scenario.name, scenario.sentence));
@@ -115,12 +115,8 @@ pub fn run(flags: &flags::Chaos) -> Result<bool, Failure> {
                     Run::WithUsers(fault) => ScenarioRun::play(&mut setup, &namespace, fault),
                     Run::Alone(run) => run(&mut setup),
                 }?;
-                if figures.peak_bytes > PEAK_BYTES_MAX {
-                    return Err(Failure::new(format!(
-                        "too much memory: {figures}\n# its logs: {}",
-                        dir.display()
-                    )));
-                }
+                let too_much = || format!("too much memory: {figures}\n# its logs: {}", dir.display());
+                ensure(figures.peak_bytes <= PEAK_BYTES_MAX, too_much)?;
                 Ok(figures.to_string())
             });
             tally.add(has_passed);

@@ -10,7 +10,7 @@ use rcgen::{
     SanType,
 };
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 use crate::rig::DAEMON_USER;
 
 /// Two server CAs and two client CAs, so that tests can rotate between them.
@@ -18,15 +18,17 @@ pub struct Pki {
     dir: PathBuf,
     servers: [Authority; 2],
     clients: [Authority; 2],
-    server_index: Cell<usize>,
-    client_index: Cell<usize>,
+    /// The index of the CA that signed the current server certificate.
+    pub server_index: Cell<usize>,
+    /// The index of the client CA that the server trusts.
+    pub client_index: Cell<usize>,
 }
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
 impl Pki {
     /// Creates the four CAs, and a server certificate that is signed by the first server CA.
-    pub fn new(dir: &Path) -> Result<Pki, Failure> {
+    pub fn new(dir: &Path) -> Result<Pki> {
         let servers = [authority("servers 0")?, authority("servers 1")?];
         let clients = [authority("clients 0")?, authority("clients 1")?];
         let pki =
@@ -57,65 +59,49 @@ impl Pki {
         self.servers[which].pem()
     }
 
-    /// The index of the CA that signed the current server certificate.
-    pub fn server_authority(&self) -> usize {
-        self.server_index.get()
-    }
-
-    /// The index of the client CA that the server trusts.
-    pub fn client_authority(&self) -> usize {
-        self.client_index.get()
-    }
-
     /// Creates a server certificate that is signed by the CA with index `which`. The server uses it after its next
     /// start.
-    pub fn set_server(&self, which: usize) -> Result<(), Failure> {
+    pub fn set_server(&self, which: usize) -> Result<()> {
         self.server_index.set(which);
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, "kube-apiserver");
         params.subject_alt_names.push(SanType::IpAddress(IpAddr::from([127, 0, 0, 1])));
         params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
-        self.issue(&params, &self.servers[which], &self.dir.join("server.crt"), &self.dir.join("server.key"))
+        issue(&params, &self.servers[which], &self.dir.join("server.crt"), &self.dir.join("server.key"))
     }
 
     /// Chooses the client CA that the server trusts after its next start.
-    pub fn set_client_authority(&self, which: usize) -> Result<(), Failure> {
+    pub fn set_client_authority(&self, which: usize) -> Result<()> {
         self.client_index.set(which);
         write(&self.dir.join("clients.crt"), &self.clients[which].pem())
     }
 
     /// Writes a client certificate and key for gc-daemon. The client CA with index `which` signs the certificate.
-    pub fn write_client(&self, which: usize, certificate: &Path, key: &Path) -> Result<(), Failure> {
+    pub fn write_client(&self, which: usize, certificate: &Path, key: &Path) -> Result<()> {
         let mut params = CertificateParams::default();
         // The common name is the user name, which alone determines gc-daemon's permissions.
         params.distinguished_name.push(DnType::CommonName, DAEMON_USER);
         params.extended_key_usages.push(ExtendedKeyUsagePurpose::ClientAuth);
-        self.issue(&params, &self.clients[which], certificate, key)
-    }
-
-    fn issue(
-        &self,
-        params: &CertificateParams,
-        authority: &Authority,
-        certificate: &Path,
-        key: &Path,
-    ) -> Result<(), Failure> {
-        let pair = KeyPair::generate().doing(|| "cannot generate a key".into())?;
-        let issued = params.signed_by(&pair, authority).doing(|| "cannot sign a certificate".into())?;
-        write(key, &pair.serialize_pem())?;
-        write(certificate, &issued.pem())
+        issue(&params, &self.clients[which], certificate, key)
     }
 }
 
+fn issue(params: &CertificateParams, authority: &Authority, certificate: &Path, key: &Path) -> Result<()> {
+    let pair = KeyPair::generate().doing(|| "cannot generate a key".into())?;
+    let issued = params.signed_by(&pair, authority).doing(|| "cannot sign a certificate".into())?;
+    write(key, &pair.serialize_pem())?;
+    write(certificate, &issued.pem())
+}
+
 /// Replaces a file atomically, like Kubernetes does with mounted files, so that no reader sees an incomplete file.
-pub fn write(path: &Path, text: &str) -> Result<(), Failure> {
+pub fn write(path: &Path, text: &str) -> Result<()> {
     let new = path.with_extension("new");
     fs::write(&new, text)
         .and_then(|()| fs::rename(&new, path))
         .doing(|| format!("cannot write {}", path.display()))
 }
 
-fn authority(name: &str) -> Result<Authority, Failure> {
+fn authority(name: &str) -> Result<Authority> {
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

@@ -27,7 +27,7 @@ impl Kind {
     pub fn resource(self) -> ApiResource {
         match self {
             Kind::ConfigMap => kinds::config_map(),
-            Kind::Secret => kinds::namespaced("", "v1", "secrets", "Secret"),
+            Kind::Secret => kinds::secret(),
             Kind::Widget => kinds::namespaced("gc-chaos.example", "v1", "widgets", "Widget"),
             Kind::ClusterRole => kinds::cluster_role(),
         }
@@ -74,11 +74,7 @@ pub fn families(random: &mut Random, objects: usize, prefix: &str) -> Vec<Family
     while planned < objects {
         let name = format!("{prefix}-{}", families.len());
         // Use each function in `MAKERS` once before choosing at random, so that even small scenarios cover them all.
-        let kind = if families.len() < MAKERS.len() {
-            families.len()
-        } else {
-            usize::try_from(random.below(MAKERS.len() as u64)).unwrap_or_default()
-        };
+        let kind = if families.len() < MAKERS.len() { families.len() } else { random.index(MAKERS.len()) };
         let mut maker = Maker { random, name, family: Vec::new() };
         MAKERS[kind](&mut maker);
         planned += maker.family.len();
@@ -88,8 +84,8 @@ pub fn families(random: &mut Random, objects: usize, prefix: &str) -> Vec<Family
 }
 
 const MAKERS: [fn(&mut Maker<'_>); 8] = [
-    |maker| maker.background_tree(),
-    |maker| maker.foreground_tree(),
+    |maker| maker.tree(Policy::Background),
+    |maker| maker.tree(Policy::Foreground),
     |maker| maker.orphans(),
     |maker| maker.chain(),
     |maker| maker.two_owners(),
@@ -105,19 +101,10 @@ struct Maker<'r> {
 }
 
 impl Maker<'_> {
-    /// Adds a tree whose root is deleted with the Background policy. The whole tree must be deleted.
-    fn background_tree(&mut self) {
-        self.tree(Policy::Background, false);
-    }
-
-    /// Adds a tree whose root is deleted with the Foreground policy. The whole tree must be deleted.
-    fn foreground_tree(&mut self) {
-        self.tree(Policy::Foreground, true);
-    }
-
-    fn tree(&mut self, policy: Policy, blocks: bool) {
-        let root = self.add(Kind::ConfigMap, &[], None);
-        self.family[root].deleted = Some(policy);
+    /// Adds a tree whose root is deleted with `policy`. The whole tree must be deleted.
+    fn tree(&mut self, policy: Policy) {
+        let blocks = policy == Policy::Foreground;
+        let root = self.deleted_owner(Kind::ConfigMap, policy);
         for _ in 0..3 {
             let middle = self.below(root, blocks);
             for _ in 0..6 {
@@ -128,21 +115,17 @@ impl Maker<'_> {
 
     /// Adds an owner that is deleted with the Orphan policy. Its dependents, and their dependents, must survive.
     fn orphans(&mut self) {
-        let root = self.add(Kind::ConfigMap, &[], None);
-        self.family[root].deleted = Some(Policy::Orphan);
+        let root = self.deleted_owner(Kind::ConfigMap, Policy::Orphan);
         for _ in 0..8 {
-            let kind = self.any();
-            let child = self.add(kind, &[member(root, true)], Some(&[]));
-            let kind = self.any();
-            self.add(kind, &[member(child, false)], Some(&[member(child, false)]));
+            let child = self.add_any(&[member(root, true)], Some(&[]));
+            self.add_any(&[member(child, false)], Some(&[member(child, false)]));
         }
     }
 
     /// Adds an owner that is deleted, with a chain of eight dependents below it. The whole chain must be deleted.
     fn chain(&mut self) {
-        let mut last = self.add(Kind::Widget, &[], None);
-        self.family[last].deleted =
-            Some(if self.random.below(2) == 0 { Policy::Background } else { Policy::Foreground });
+        let policy = self.cascading_policy();
+        let mut last = self.deleted_owner(Kind::Widget, policy);
         for _ in 0..8 {
             last = self.below(last, true);
         }
@@ -150,13 +133,11 @@ impl Maker<'_> {
 
     /// Adds two owners, one of which is deleted. Dependents that also reference the other owner must survive.
     fn two_owners(&mut self) {
-        let goes = self.add(Kind::ConfigMap, &[], None);
-        self.family[goes].deleted =
-            Some(if self.random.below(2) == 0 { Policy::Background } else { Policy::Foreground });
+        let policy = self.cascading_policy();
+        let goes = self.deleted_owner(Kind::ConfigMap, policy);
         let stays = self.add(Kind::Secret, &[], Some(&[]));
         for _ in 0..6 {
-            let kind = self.any();
-            self.add(kind, &[member(goes, true), member(stays, true)], Some(&[member(stays, true)]));
+            self.add_any(&[member(goes, true), member(stays, true)], Some(&[member(stays, true)]));
             self.below(goes, true);
         }
     }
@@ -166,19 +147,16 @@ impl Maker<'_> {
     fn untouched(&mut self) {
         let alone = self.add(Kind::ConfigMap, &[], Some(&[]));
         for _ in 0..3 {
-            let kind = self.any();
-            self.add(kind, &[member(alone, true)], Some(&[member(alone, true)]));
+            self.add_any(&[member(alone, true)], Some(&[member(alone, true)]));
         }
         for _ in 0..2 {
-            let kind = self.any();
-            self.add(kind, &[Owner::OfUnknownKind], Some(&[Owner::OfUnknownKind]));
+            self.add_any(&[Owner::OfUnknownKind], Some(&[Owner::OfUnknownKind]));
         }
     }
 
     /// Adds a cluster-scoped owner that is deleted. Its namespaced dependents must be deleted too.
     fn cluster_scoped_owner(&mut self) {
-        let root = self.add(Kind::ClusterRole, &[], None);
-        self.family[root].deleted = Some(Policy::Background);
+        let root = self.deleted_owner(Kind::ClusterRole, Policy::Background);
         for _ in 0..6 {
             self.below(root, true);
         }
@@ -187,24 +165,30 @@ impl Maker<'_> {
     /// Adds objects whose owner never existed, each with one dependent. All of them must be deleted.
     fn owner_never_existed(&mut self) {
         for _ in 0..3 {
-            let kind = self.any();
-            let child = self.add(kind, &[Owner::Nobody], None);
+            let child = self.add_any(&[Owner::Nobody], None);
             self.below(child, false);
         }
     }
 
     fn below(&mut self, owner: usize, blocks: bool) -> usize {
-        let kind = self.any();
-        self.add(kind, &[member(owner, blocks)], None)
+        self.add_any(&[member(owner, blocks)], None)
     }
 
-    /// A random namespaced kind.
-    fn any(&mut self) -> Kind {
-        match self.random.below(3) {
-            0 => Kind::ConfigMap,
-            1 => Kind::Secret,
-            _ => Kind::Widget,
-        }
+    /// Adds an object without owners, which a user deletes with `policy`.
+    fn deleted_owner(&mut self, kind: Kind, policy: Policy) -> usize {
+        let index = self.add(kind, &[], None);
+        self.family[index].deleted = Some(policy);
+        index
+    }
+
+    fn cascading_policy(&mut self) -> Policy {
+        if self.random.below(2) == 0 { Policy::Background } else { Policy::Foreground }
+    }
+
+    /// Adds an object of a random namespaced kind.
+    fn add_any(&mut self, owners: &[Owner], in_the_end: Option<&[Owner]>) -> usize {
+        let kind = [Kind::ConfigMap, Kind::Secret, Kind::Widget][self.random.index(3)];
+        self.add(kind, owners, in_the_end)
     }
 
     fn add(&mut self, kind: Kind, owners: &[Owner], in_the_end: Option<&[Owner]>) -> usize {

@@ -2,14 +2,16 @@
 //! parsing them, so TLS works through it, and a failure can hit any position in a list, a watch event or a handshake.
 
 use std::io::{ErrorKind, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use crate::failure::{Doing, Failure};
+use crate::failure::Result;
+use crate::net;
 use crate::random::Random;
+use crate::threads::{self, lock};
 
 /// How often a connection's threads check whether it was closed or a stall has ended.
 const TICK: Duration = Duration::from_millis(20);
@@ -38,7 +40,7 @@ pub enum Mode {
 
 /// A running proxy. Dropping it closes all connections.
 pub struct Proxy {
-    address: SocketAddr,
+    pub address: SocketAddr,
     shared: Arc<Shared>,
     accepting: Option<JoinHandle<()>>,
 }
@@ -70,10 +72,8 @@ struct Connection {
 
 impl Proxy {
     /// Starts a proxy on a free port of the loopback interface. It forwards everything at first.
-    pub fn start(upstream: SocketAddr, seed: u64) -> Result<Proxy, Failure> {
-        let listener =
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).doing(|| "no port for the proxy".into())?;
-        let address = listener.local_addr().doing(|| "no port for the proxy".into())?;
+    pub fn start(upstream: SocketAddr, seed: u64) -> Result<Proxy> {
+        let (listener, address) = net::listen()?;
         let state = State { mode: Mode::Pass, random: Random::new(seed), connections: Vec::new() };
         let shared = Arc::new(Shared {
             upstream,
@@ -81,18 +81,9 @@ impl Proxy {
             is_stopping: AtomicBool::new(false),
             accepted: AtomicU64::new(0),
         });
-        let accept = {
-            let shared = shared.clone();
-            move || shared.accept(&listener)
-        };
-        let thread = thread::Builder::new().name("proxy".into()).spawn(accept);
-        let accepting = Some(thread.doing(|| "cannot start a thread".into())?);
+        let acceptor = Arc::clone(&shared);
+        let accepting = Some(threads::spawn("proxy", move || acceptor.accept(&listener))?);
         Ok(Proxy { address, shared, accepting })
-    }
-
-    /// The address of the proxy.
-    pub fn address(&self) -> SocketAddr {
-        self.address
     }
 
     /// How many connections were accepted.
@@ -102,7 +93,7 @@ impl Proxy {
 
     /// Changes the mode, for existing and new connections.
     pub fn set(&self, mode: Mode) {
-        let mut state = self.shared.lock();
+        let mut state = lock(&self.shared.state);
         state.mode = mode;
         state.connections.retain(|connection| !connection.is_closed());
         let connections = state.connections.clone();
@@ -113,7 +104,7 @@ impl Proxy {
 
     /// Stops forwarding on all existing connections, but keeps them open. New connections are not affected.
     pub fn forget(&self) {
-        for connection in &self.shared.lock().connections {
+        for connection in &lock(&self.shared.state).connections {
             connection.is_silent.store(true, Ordering::Relaxed);
         }
     }
@@ -132,10 +123,6 @@ impl Drop for Proxy {
 }
 
 impl Shared {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn accept(self: &Arc<Shared>, listener: &TcpListener) {
         for client in listener.incoming() {
             if self.is_stopping.load(Ordering::Relaxed) {
@@ -144,7 +131,7 @@ impl Shared {
             self.accepted.fetch_add(1, Ordering::Relaxed);
             // A connection that cannot be proxied is dropped. gc-daemon must tolerate this like any injected fault.
             let Ok(client) = client else { continue };
-            if self.lock().mode != Mode::Cut {
+            if lock(&self.state).mode != Mode::Cut {
                 self.serve(client).ok();
             }
         }
@@ -164,7 +151,7 @@ impl Shared {
             is_closed: AtomicBool::new(false),
         });
         {
-            let mut state = self.lock();
+            let mut state = lock(&self.state);
             connection.take_budget(state.mode, &mut state.random);
             state.connections.push(connection.clone());
         }
@@ -200,36 +187,25 @@ impl Shared {
                 Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => continue,
                 Err(error) => return Err(error),
             };
-            let mode = self.lock().mode;
+            let mode = lock(&self.state).mode;
             if let (Mode::Far(latency), false) = (mode, is_from_server) {
                 thread::sleep(latency);
             }
-            while self.lock().mode == Mode::Stall && !connection.is_closed() {
+            while lock(&self.state).mode == Mode::Stall && !connection.is_closed() {
                 thread::sleep(TICK);
             }
-            let count = if is_from_server { self.spend(connection, count) } else { count };
+            let count = if is_from_server { connection.spend(count) } else { count };
             if !connection.is_silent.load(Ordering::Relaxed) {
                 to.write_all(&piece[..count])?;
             }
             if connection.left.load(Ordering::Relaxed) == 0 {
-                match self.lock().mode {
+                match lock(&self.state).mode {
                     Mode::FallSilent => connection.is_silent.store(true, Ordering::Relaxed),
                     _ => return Ok(()),
                 }
             }
         }
         Ok(())
-    }
-
-    /// Returns how many of `count` bytes may be forwarded, and subtracts them from the connection's byte budget.
-    fn spend(&self, connection: &Connection, count: usize) -> usize {
-        let left = connection.left.load(Ordering::Relaxed);
-        if left == UNLIMITED {
-            return count;
-        }
-        let count = count.min(usize::try_from(left).unwrap_or(usize::MAX));
-        connection.left.fetch_sub(count as u64, Ordering::Relaxed);
-        count
     }
 }
 
@@ -250,6 +226,17 @@ impl Connection {
         }
     }
 
+    /// Returns how many of `count` bytes may be forwarded, and subtracts them from the byte budget.
+    fn spend(&self, count: usize) -> usize {
+        let left = self.left.load(Ordering::Relaxed);
+        if left == UNLIMITED {
+            return count;
+        }
+        let count = count.min(usize::try_from(left).unwrap_or(usize::MAX));
+        self.left.fetch_sub(count as u64, Ordering::Relaxed);
+        count
+    }
+
     fn close(&self) {
         self.is_closed.store(true, Ordering::Relaxed);
         // Ignore errors, because either socket may be closed already.
@@ -267,21 +254,11 @@ mod tests {
     use super::*;
 
     fn echo() -> SocketAddr {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-        let address = listener.local_addr().unwrap();
-        let serve = move || {
-            for stream in listener.incoming() {
-                let mut stream = stream.unwrap();
-                let echo = move || std::io::copy(&mut stream.try_clone().unwrap(), &mut stream).ok();
-                thread::Builder::new().name("echo".into()).spawn(echo).unwrap();
-            }
-        };
-        thread::Builder::new().name("echoes".into()).spawn(serve).unwrap();
-        address
+        net::serve("echo", |stream| std::io::copy(&mut &stream, &mut &stream).map(drop)).unwrap()
     }
 
     fn connect(proxy: &Proxy) -> TcpStream {
-        let stream = TcpStream::connect(proxy.address()).unwrap();
+        let stream = TcpStream::connect(proxy.address).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
         stream
     }

@@ -1,17 +1,16 @@
 //! Restarts an API server with hundreds of CustomResourceDefinitions at random moments. For several seconds after each
 //! start, discovery returns no custom resources (S8). No object may be deleted because of that.
 
-use std::fmt;
 use std::time::{Duration, Instant};
 
 use gc_client::ApiResource;
 use serde_json::json;
 
 use crate::api::{Api, Policy};
-use crate::chaos::scenario_run::{Figures, Setup, server_is_ready};
-use crate::collector::{Collector, Launcher, Program, eventually_while_running};
+use crate::chaos::scenario_run::{Figures, Setup};
+use crate::collector::Supervisor;
 use crate::e2e::{HOLD, State};
-use crate::failure::Failure;
+use crate::failure::{Failure, Result, ensure};
 use crate::interrupt::sleep;
 use crate::kinds::{self, simple_definition};
 use crate::poll::{Poll, eventually};
@@ -53,8 +52,7 @@ struct Family {
 }
 
 struct Scene {
-    collector: Option<Collector>,
-    launcher: Launcher,
+    daemon: Supervisor,
     api: Api,
     rig: Rig,
     random: Random,
@@ -63,7 +61,7 @@ struct Scene {
 
 /// Checks that, despite restarts, orphaned dependents survive, and owners in foreground deletion wait for their
 /// blocking dependents.
-pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures> {
     let start = Instant::now();
     let mut scene = Scene::new(setup)?;
     let mut figures = Figures::default();
@@ -73,11 +71,9 @@ pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
         let restart = [Restart::Server, Restart::Together, Restart::Apart][round as usize % 3];
         let began = Instant::now();
         let outcome = scene.round(round, restart);
-        outcome.map_err(|failure| Failure::new(format!("round {round}, {restart:?}: {failure}")))?;
+        outcome.map_err(|failure| failure.context(format!("round {round}, {restart:?}")))?;
         eprintln!("chaos: round {round}, {restart:?}: {:.0} s", began.elapsed().as_secs_f64());
-        if let Some(collector) = &scene.collector {
-            figures.peak_bytes = figures.peak_bytes.max(collector.process().peak_bytes()?);
-        }
+        figures.peak_bytes = figures.peak_bytes.max(scene.daemon.running()?.process.peak_bytes()?);
     }
     let (rounds, families) = (setup.restarts, setup.restarts as usize * OWNERS);
     figures.faults.push(format!("{rounds} rounds of restarts in {:.0} s", start.elapsed().as_secs_f64()));
@@ -86,33 +82,28 @@ pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 }
 
 impl Scene {
-    fn new(setup: &Setup<'_>) -> Result<Scene, Failure> {
+    fn new(setup: &Setup<'_>) -> Result<Scene> {
         let rig = Rig::start(setup.rig.binaries().clone())?;
         let api = rig.api().clone();
         let resource = |n: usize| {
-            kinds::namespaced(
-                &format!("g{}.restarts.example", n / 10),
-                "v1",
-                &format!("things{n}"),
-                &format!("Thing{n}"),
-            )
+            let group = format!("g{}.restarts.example", n / 10);
+            kinds::namespaced(&group, "v1", &format!("things{n}"), &format!("Thing{n}"))
         };
         let resources: Vec<ApiResource> = (0..DEFINITIONS).map(resource).collect();
-        let definitions = kinds::custom_resource_definition().path("", "");
         for resource in &resources {
-            api.create(&definitions, &simple_definition(resource))?;
+            api.create_definition(&simple_definition(resource))?;
         }
         // Run gc-daemon as an administrator, so that it sees the earliest, incomplete discovery responses. Its service
         // account would be rejected until the server has loaded the RBAC roles.
-        let launcher = Launcher::new(Program::Daemon(setup.daemon.into()), rig.admin_kubeconfig(), setup.dir);
+        let daemon = Supervisor::new(setup.launcher(rig.admin_kubeconfig()));
         let random = Random::new(setup.seed);
-        let mut scene = Scene { collector: None, launcher, api, rig, random, resources };
+        let mut scene = Scene { daemon, api, rig, random, resources };
         scene.wait_until_served()?;
-        scene.collector = Some(scene.launcher.start()?);
+        scene.daemon.start()?;
         Ok(scene)
     }
 
-    fn round(&mut self, round: u32, restart: Restart) -> Result<(), Failure> {
+    fn round(&mut self, round: u32, restart: Restart) -> Result<()> {
         let orphaned = self.families(round, "orphaned")?;
         let blocked = self.families(round, "blocked")?;
         self.delete_and_restart(restart, &orphaned, &blocked)?;
@@ -122,19 +113,18 @@ impl Scene {
         }
         // The orphaned dependents must survive a restart of gc-daemon, although the new process does not know that
         // their owners were deleted with the Orphan policy.
-        self.restart_daemon()?;
+        self.daemon.respawn()?;
         self.settle(round)?;
         for family in &orphaned {
             self.expect_dependent(family, "its owner was deleted with Orphan", |state| !state.being_deleted)?;
         }
         for family in &blocked {
             self.expect_dependent(family, "it carries a finalizer", |_| true)?;
-            let owner = self.state(&family.owner)?;
-            if !owner.as_ref().is_some_and(|owner| owner.has("foregroundDeletion")) {
-                return Err(Failure::new(format!("ORDER: {} went before {family}", family.owner)));
-            }
+            let Family { owner, dependent, .. } = family;
+            let is_waiting = self.state(owner)?.is_some_and(|state| state.has("foregroundDeletion"));
+            ensure(is_waiting, || format!("ORDER: {owner} went before {dependent}"))?;
             let change = json!({ "metadata": { "finalizers": null } });
-            self.api.merge_patch(&family.dependent, &change)?;
+            self.api.merge_patch(dependent, &change)?;
         }
         for family in &blocked {
             self.wait_until_gone(&family.owner)?;
@@ -148,7 +138,7 @@ impl Scene {
         restart: Restart,
         orphaned: &[Family],
         blocked: &[Family],
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         let delete = |scene: &Scene| {
             let orphaned = orphaned.iter().map(|family| (family, Policy::Orphan));
             let blocked = blocked.iter().map(|family| (family, Policy::Foreground));
@@ -159,33 +149,33 @@ impl Scene {
         match restart {
             Restart::Server => {
                 delete(self)?;
-                self.restart_server()?;
+                self.rig.restart_apiserver()?;
                 self.change_a_definition()
             }
             Restart::Together => {
-                self.kill_daemon();
+                self.daemon.kill();
                 delete(self)?;
-                self.restart_server()?;
-                self.collector = Some(self.launcher.spawn()?);
+                self.rig.restart_apiserver()?;
+                self.daemon.respawn()?;
                 self.wait_random_time()?;
-                self.restart_daemon()
+                self.daemon.respawn()
             }
             Restart::Apart => {
-                self.restart_server()?;
-                server_is_ready(&mut self.rig, &self.api, DEADLINE)?;
+                self.rig.restart_apiserver()?;
+                self.rig.wait_until_ready(DEADLINE)?;
                 self.wait_random_time()?;
                 delete(self)?;
-                self.restart_daemon()?;
+                self.daemon.respawn()?;
                 self.wait_random_time()?;
-                self.restart_server()
+                self.rig.restart_apiserver()
             }
         }
     }
 
     /// Patches a CRD repeatedly, which makes gc-daemon run discovery. Otherwise gc-daemon would rarely run discovery
     /// while the server is starting.
-    fn change_a_definition(&mut self) -> Result<(), Failure> {
-        let path = kinds::custom_resource_definition().path("", &self.resources[0].to_string());
+    fn change_a_definition(&mut self) -> Result<()> {
+        let path = kinds::definition_path(&self.resources[0]);
         for change in 0..CHANGES {
             let annotations = json!({ "change": change.to_string() });
             // Ignore errors, because the server may still be starting.
@@ -197,15 +187,14 @@ impl Scene {
 
     /// Creates `OWNERS` ConfigMaps, each with one dependent of a random custom kind. If `what` is "blocked", the
     /// dependents have a finalizer.
-    fn families(&mut self, round: u32, what: &str) -> Result<Vec<Family>, Failure> {
+    fn families(&mut self, round: u32, what: &str) -> Result<Vec<Family>> {
         (0..OWNERS).map(|n| self.family(&format!("{what}-{round}-{n}"), what == "blocked")).collect()
     }
 
-    fn family(&mut self, name: &str, is_held: bool) -> Result<Family, Failure> {
+    fn family(&mut self, name: &str, is_held: bool) -> Result<Family> {
         let config_maps = kinds::config_map();
         let owner = self.api.create_bare(&config_maps, "default", &json!({ "name": name }))?;
-        let chosen = usize::try_from(self.random.below(self.resources.len() as u64)).unwrap_or_default();
-        let resource = &self.resources[chosen];
+        let resource = &self.resources[self.random.index(self.resources.len())];
         let reference = kinds::reference_to(&config_maps, &owner, true);
         let finalizers = if is_held { vec![HOLD] } else { Vec::new() };
         let metadata = json!({ "name": name, "ownerReferences": [reference], "finalizers": finalizers });
@@ -214,81 +203,47 @@ impl Scene {
         Ok(Family { owner, dependent: path, uid: dependent.uid })
     }
 
-    fn wait_random_time(&mut self) -> Result<(), Failure> {
+    fn wait_random_time(&mut self) -> Result<()> {
         sleep(Duration::from_millis(self.random.below(WAIT_MS_MAX)))
     }
 
-    fn kill_daemon(&mut self) {
-        if let Some(collector) = self.collector.take() {
-            collector.kill();
-        }
-    }
-
-    fn restart_daemon(&mut self) -> Result<(), Failure> {
-        self.kill_daemon();
-        self.collector = Some(self.launcher.spawn()?);
-        Ok(())
-    }
-
-    fn restart_server(&mut self) -> Result<(), Failure> {
-        self.rig.apiserver().kill();
-        self.rig.restart_apiserver()
-    }
-
-    fn wait_until_served(&mut self) -> Result<(), Failure> {
-        server_is_ready(&mut self.rig, &self.api, DEADLINE)?;
+    fn wait_until_served(&mut self) -> Result<()> {
+        self.rig.wait_until_ready(DEADLINE)?;
         for resource in &self.resources {
             let path = resource.path("default", "none");
-            eventually(&format!("{path} is served"), DEADLINE, || {
-                // Retry on errors: until the resource is served, the server returns a 404 without a `Status` body.
-                Ok(self
-                    .api
-                    .get(&path)
-                    .map_or_else(|failure| Poll::NotYet(failure.to_string()), |_| Poll::Done(())))
-            })?;
+            // Retry on errors: until the resource is served, the server returns a 404 without a `Status` body.
+            eventually(&format!("{path} is served"), DEADLINE, || Ok(Poll::done_if_ok(self.api.get(&path))))?;
         }
         Ok(())
     }
 
     /// Creates garbage and waits until it is deleted, which shows that gc-daemon has processed the earlier events.
-    fn settle(&mut self, round: u32) -> Result<(), Failure> {
+    fn settle(&mut self, round: u32) -> Result<()> {
         let name = format!("garbage-{round}");
         let family = self.family(&name, false)?;
         self.api.delete(&family.owner, Policy::Background)?;
         self.wait_until_gone(&family.dependent)
     }
 
-    fn state(&self, path: &str) -> Result<Option<State>, Failure> {
+    fn state(&self, path: &str) -> Result<Option<State>> {
         Ok(self.api.get(path)?.map(|object| State::of(&object)))
     }
 
-    fn wait_until_gone(&mut self, path: &str) -> Result<(), Failure> {
+    fn wait_until_gone(&mut self, path: &str) -> Result<()> {
         let (api, what) = (&self.api, format!("{path} is deleted"));
-        let gone = eventually_while_running(&mut self.collector, &what, DEADLINE, || {
+        let gone = self.daemon.eventually(&what, DEADLINE, || {
             // Retry on errors, because the API server may be restarting.
             Ok(api.is_gone(path).unwrap_or_else(|failure| Poll::NotYet(failure.to_string())))
         });
-        let log = self.collector.as_ref().map(Collector::log_tail).unwrap_or_default();
-        gone.map_err(|failure| Failure::new(format!("{failure}\n{log}")))
+        gone.map_err(|failure| failure.with_log(&self.daemon.log_tail()))
     }
 
-    fn expect_dependent(
-        &self,
-        family: &Family,
-        why: &str,
-        is: impl Fn(&State) -> bool,
-    ) -> Result<(), Failure> {
-        let state = self.state(&family.dependent)?.filter(|state| state.uid == family.uid);
-        match state {
+    fn expect_dependent(&self, family: &Family, why: &str, is: impl Fn(&State) -> bool) -> Result<()> {
+        let Family { dependent, uid, .. } = family;
+        match self.state(dependent)?.filter(|state| state.uid == *uid) {
             Some(state) if is(&state) => Ok(()),
-            Some(state) => Err(Failure::new(format!("WRONG DELETE: {family} is {state}, but {why}"))),
-            None => Err(Failure::new(format!("WRONG DELETE: {family} is gone, but {why}"))),
+            Some(state) => Err(Failure::new(format!("WRONG DELETE: {dependent} is {state}, but {why}"))),
+            None => Err(Failure::new(format!("WRONG DELETE: {dependent} is gone, but {why}"))),
         }
-    }
-}
-
-impl fmt::Display for Family {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.dependent)
     }
 }

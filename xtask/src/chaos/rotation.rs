@@ -11,10 +11,10 @@ use crate::api::Policy;
 use crate::chaos::RECOVERY;
 use crate::chaos::pki::write;
 use crate::chaos::plan::Kind;
-use crate::chaos::scenario_run::{ScenarioRun, Victim, changed_kubeconfig};
-use crate::failure::{Doing, Failure};
+use crate::chaos::scenario_run::{ScenarioRun, Victim};
+use crate::failure::{Doing, Failure, Result};
 use crate::interrupt::sleep;
-use crate::kinds;
+use crate::kubeconfig;
 
 /// How long a scenario leaves gc-daemon without access to the server before it takes the next step. Also the maximum
 /// random wait before a rotation.
@@ -26,14 +26,11 @@ const REVOCATION_DELAY: Duration = Duration::from_secs(12);
 const KEY_DELAY: Duration = Duration::from_millis(500);
 
 /// Revokes gc-daemon's token. Then writes an invalid token to the token file, and later a valid token.
-pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
+pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
     let file = run.setup.dir.join("token");
     let (secret, token) = new_token(run)?;
     write(&file, &token)?;
-    let kubeconfig = kubeconfig(run, json!({ "tokenFile": file }), None)?;
-    run.use_kubeconfig(kubeconfig);
-    run.start_daemon()?;
-    run.wait_random_time(IN_BETWEEN)?;
+    start_daemon(run, json!({ "tokenFile": file }), None)?;
     run.setup.api.delete(&secret, Policy::Background)?;
     sleep(REVOCATION_DELAY)?;
     let late = late_garbage(run)?;
@@ -47,15 +44,12 @@ pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
 
 /// The API server switches to another client CA. Later, gc-daemon gets a certificate from the new CA, and shortly
 /// afterwards the matching key.
-pub fn certificate(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
+pub fn certificate(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
     let [certificate, key] = ["client.crt", "client.key"].map(|name| run.setup.dir.join(name));
-    let before = run.setup.pki.client_authority();
+    let before = run.setup.pki.client_index.get();
     run.setup.pki.write_client(before, &certificate, &key)?;
     let user = json!({ "client-certificate": certificate, "client-key": key });
-    let kubeconfig = kubeconfig(run, user, None)?;
-    run.use_kubeconfig(kubeconfig);
-    run.start_daemon()?;
-    run.wait_random_time(IN_BETWEEN)?;
+    start_daemon(run, user, None)?;
     run.setup.pki.set_client_authority(1 - before)?;
     run.kill(Victim::ApiServer, Duration::ZERO)?;
     let late = late_garbage(run)?;
@@ -73,15 +67,12 @@ pub fn certificate(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
 }
 
 /// The API server gets a certificate from another CA. gc-daemon's CA file is updated only later.
-pub fn authority(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
+pub fn authority(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
     let file = run.setup.dir.join("authority.crt");
-    let before = run.setup.pki.server_authority();
+    let before = run.setup.pki.server_index.get();
     write(&file, &run.setup.pki.authority(before))?;
     let user = json!({ "token": new_token(run)?.1 });
-    let kubeconfig = kubeconfig(run, user, Some(&file))?;
-    run.use_kubeconfig(kubeconfig);
-    run.start_daemon()?;
-    run.wait_random_time(IN_BETWEEN)?;
+    start_daemon(run, user, Some(&file))?;
     run.setup.pki.set_server(1 - before)?;
     run.kill(Victim::ApiServer, Duration::ZERO)?;
     let late = late_garbage(run)?;
@@ -93,17 +84,17 @@ pub fn authority(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
 
 /// Creates a garbage object and returns its path. Called after gc-daemon has lost access, so the object can only be
 /// deleted once gc-daemon uses the new credentials.
-fn late_garbage(run: &mut ScenarioRun<'_, '_>) -> Result<String, Failure> {
+fn late_garbage(run: &mut ScenarioRun<'_, '_>) -> Result<String> {
     run.canary("default", Kind::Secret)
 }
 
 /// Checks that the garbage still exists, which confirms that gc-daemon has lost access.
-fn still_there(run: &ScenarioRun<'_, '_>, path: &str) -> Result<(), Failure> {
+fn still_there(run: &ScenarioRun<'_, '_>, path: &str) -> Result<()> {
     let found = run.setup.api.get(path)?;
     found.map(drop).ok_or_else(|| Failure::new("it collects with credentials that the server does not take"))
 }
 
-fn check_collection(run: &mut ScenarioRun<'_, '_>, path: &str) -> Result<(), Failure> {
+fn check_collection(run: &mut ScenarioRun<'_, '_>, path: &str) -> Result<()> {
     let took = run.wait_for_canary(path, RECOVERY)?;
     run.note(format!("collects {:.1} s after the replacement", took.as_secs_f64()));
     Ok(())
@@ -111,32 +102,25 @@ fn check_collection(run: &mut ScenarioRun<'_, '_>, path: &str) -> Result<(), Fai
 
 /// Creates a token for gc-daemon that is bound to a new Secret, and returns the Secret's path and the token. Deleting
 /// the Secret revokes the token.
-fn new_token(run: &mut ScenarioRun<'_, '_>) -> Result<(String, String), Failure> {
+fn new_token(run: &mut ScenarioRun<'_, '_>) -> Result<(String, String)> {
     let (api, secrets) = (run.setup.api, Kind::Secret.resource());
     let name = format!("token-{}", run.random.below(u64::MAX));
     api.create_bare(&secrets, "kube-system", &json!({ "name": name }))?;
-    let account = kinds::service_account().path("kube-system", "gc-daemon");
-    let request = json!({
-        "apiVersion": "authentication.k8s.io/v1",
-        "kind": "TokenRequest",
-        "spec": { "boundObjectRef": { "apiVersion": "v1", "kind": "Secret", "name": name } },
-    });
-    let created = api.create(&format!("{account}/token"), &request)?;
-    let token = created["status"]["token"].as_str().unwrap_or_default();
-    Ok((secrets.path("kube-system", &name), token.to_owned()))
+    let spec = json!({ "boundObjectRef": { "apiVersion": "v1", "kind": "Secret", "name": name } });
+    Ok((secrets.path("kube-system", &name), api.create_token("kube-system", "gc-daemon", &spec)?))
 }
 
-/// Writes a copy of gc-daemon's kubeconfig with the credentials in `user`. Also replaces the certificate authority if
-/// one is given.
-fn kubeconfig(
-    run: &ScenarioRun<'_, '_>,
-    user: Value,
-    authority: Option<&PathBuf>,
-) -> Result<PathBuf, Failure> {
-    changed_kubeconfig(run.setup, |kubeconfig| {
+/// Starts gc-daemon with the credentials in `user`, and waits for a random time. If `authority` is given, gc-daemon
+/// trusts that CA file.
+fn start_daemon(run: &mut ScenarioRun<'_, '_>, user: Value, authority: Option<&PathBuf>) -> Result<()> {
+    let path = run.setup.dir.join("daemon.kubeconfig");
+    kubeconfig::change(&run.setup.rig.daemon_kubeconfig(), &path, |kubeconfig| {
         kubeconfig["users"][0]["user"] = user;
         if let Some(file) = authority {
             kubeconfig["clusters"][0]["cluster"]["certificate-authority"] = json!(file);
         }
-    })
+    })?;
+    run.daemon.launcher.kubeconfig = path;
+    run.daemon.start()?;
+    run.wait_random_time(IN_BETWEEN)
 }

@@ -6,22 +6,20 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
-
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::chaos::comparison::compare;
 use crate::chaos::pki::Pki;
 use crate::chaos::plan::{Family, KINDS, Kind, families};
 use crate::chaos::proxy::Proxy;
 use crate::chaos::users::Users;
 use crate::chaos::{IDLE_CPU_MAX, PEAK_BYTES_MAX, QUIET_CPU_MAX, RECOVERY, REQUESTS_MAX};
-use crate::collector::{Collector, Launcher, Program, eventually_while_running};
-use crate::failure::{Doing, Failure};
+use crate::collector::{Launcher, Program, Supervisor};
+use crate::failure::{Doing, Failure, Result, ensure};
 use crate::interrupt::sleep;
 use crate::kinds;
 use crate::kubeconfig;
-use crate::poll::{Poll, eventually};
-use crate::process::{Process, check_log};
+use crate::poll::Poll;
+use crate::process::check_log;
 use crate::random::Random;
 use crate::rig::{Audit, Delete, Rig};
 
@@ -57,6 +55,20 @@ pub struct Setup<'g> {
     pub restarts: u32,
 }
 
+impl Setup<'_> {
+    /// A launcher for gc-daemon that logs into the scenario's directory.
+    pub fn launcher(&self, kubeconfig: PathBuf) -> Launcher {
+        Launcher::new(Program::Daemon(self.daemon.into()), kubeconfig, self.dir)
+    }
+
+    /// Writes a kubeconfig that makes gc-daemon connect through `proxy`, and returns its path.
+    pub fn proxied_kubeconfig(&self, proxy: &Proxy) -> Result<PathBuf> {
+        let path = self.dir.join("daemon.kubeconfig");
+        kubeconfig::redirect(&self.rig.daemon_kubeconfig(), &path, proxy.address)?;
+        Ok(path)
+    }
+}
+
 /// A running scenario, into which faults are injected.
 pub struct ScenarioRun<'s, 'g> {
     pub setup: &'s mut Setup<'g>,
@@ -64,9 +76,9 @@ pub struct ScenarioRun<'s, 'g> {
     pub random: Random,
     /// The proxy between gc-daemon and the API server, for scenarios that use it.
     pub proxy: Proxy,
-    launcher: Launcher,
-    collector: Option<Collector>,
-    recovery: Duration,
+    pub daemon: Supervisor,
+    /// How long gc-daemon may take to reach the planned state.
+    pub recovery: Duration,
     figures: Figures,
 }
 
@@ -113,7 +125,7 @@ impl fmt::Display for Figures {
 }
 
 /// A function that makes gc-daemon or its servers fail.
-pub type Fault = fn(&mut ScenarioRun<'_, '_>) -> Result<(), Failure>;
+pub type Fault = fn(&mut ScenarioRun<'_, '_>) -> Result<()>;
 
 /// The process that a fault affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,7 +137,7 @@ pub enum Victim {
 
 impl ScenarioRun<'_, '_> {
     /// Runs a scenario, including its checks.
-    pub fn play(setup: &mut Setup<'_>, namespace: &str, fault: Fault) -> Result<Figures, Failure> {
+    pub fn play(setup: &mut Setup<'_>, namespace: &str, fault: Fault) -> Result<Figures> {
         let mut random = Random::new(setup.seed);
         let plan = families(&mut random, setup.objects, namespace);
         let api = setup.api.clone();
@@ -133,74 +145,64 @@ impl ScenarioRun<'_, '_> {
         let began = Instant::now();
         let audited = fs::metadata(setup.rig.audit_log()).map_or(0, |metadata| metadata.len());
         let proxy = Proxy::start(setup.rig.address(), random.below(u64::MAX))?;
-        let launcher = launcher(setup, setup.rig.daemon_kubeconfig());
-        let figures = Figures::default();
+        let daemon = Supervisor::new(setup.launcher(setup.rig.daemon_kubeconfig()));
         let mut run =
-            ScenarioRun { setup, random, proxy, launcher, collector: None, recovery: RECOVERY, figures };
+            ScenarioRun { setup, random, proxy, daemon, recovery: RECOVERY, figures: Figures::default() };
         let over = Duration::from_secs_f64(run.setup.objects as f64 / OBJECTS_PER_SECOND);
         let users = Users::new(&api, namespace, &plan, over);
         let outcome = run.with_users(&users, fault).and_then(|()| {
-            run.recover(namespace, &plan, &users)?;
-            run.rest(namespace, &plan, &users)?;
+            run.recover(&users)?;
+            run.rest(&users)?;
             run.check(&plan, audited, began.elapsed())
         });
-        outcome.map_err(|failure| {
-            let tail = run.collector.as_ref().map(Collector::log_tail).unwrap_or_default();
-            Failure::new(format!("{failure}\n{tail}"))
-        })?;
-        clean_up(&api, namespace, &plan)?;
+        outcome.map_err(|failure| failure.with_log(&run.daemon.log_tail()))?;
+        users.clean_up()?;
         Ok(run.figures)
     }
 
-    fn with_users(&mut self, users: &Users<'_>, fault: Fault) -> Result<(), Failure> {
+    fn with_users(&mut self, users: &Users<'_>, fault: Fault) -> Result<()> {
         users.run_during(|| {
             let outcome = fault(self);
             // An error during fault injection may leave a server paused, which would block the users.
             if outcome.is_err() {
-                self.setup.rig.apiserver().signal("CONT").ok();
-                self.setup.rig.etcd().signal("CONT").ok();
+                self.setup.rig.apiserver.signal("CONT").ok();
+                self.setup.rig.etcd.signal("CONT").ok();
             }
             outcome
         })
     }
 
-    fn recover(&mut self, namespace: &str, plan: &[Family], users: &Users<'_>) -> Result<(), Failure> {
-        let (api, start) = (self.setup.api.clone(), Instant::now());
-        let what = "everything is as planned";
-        let alive = eventually_while_running(&mut self.collector, what, self.recovery, || {
-            let comparison = compare(&api, namespace, plan, users)?;
-            match comparison.is_done() {
-                true => Ok(Poll::Done(comparison.alive)),
-                false if !comparison.wronged.is_empty() => Err(Failure::new(comparison.describe())),
-                false => Ok(Poll::NotYet(comparison.describe())),
-            }
+    fn recover(&mut self, users: &Users<'_>) -> Result<()> {
+        let start = Instant::now();
+        let alive = self.daemon.eventually("everything is as planned", self.recovery, || {
+            let comparison = compare(users)?;
+            ensure(comparison.wronged.is_empty(), || comparison.describe())?;
+            let (is_done, alive) = (comparison.is_done(), comparison.alive);
+            Ok(if is_done { Poll::Done(alive) } else { Poll::NotYet(comparison.describe()) })
         })?;
-        let planned: usize = plan.iter().map(Vec::len).sum();
+        let planned: usize = users.families.iter().map(Vec::len).sum();
         self.figures.recovered = Some((start.elapsed(), self.recovery));
         self.figures.objects = (planned - alive, alive);
         Ok(())
     }
 
     /// After the recovery, checks that gc-daemon becomes idle and that the objects still match the plan.
-    fn rest(&mut self, namespace: &str, plan: &[Family], users: &Users<'_>) -> Result<(), Failure> {
-        let api = self.setup.api.clone();
+    fn rest(&mut self, users: &Users<'_>) -> Result<()> {
         // Wait until gc-daemon has caught up. For each kind, create a garbage object and wait for its deletion, which
         // shows that gc-daemon has processed the earlier events of that kind.
         for kind in KINDS {
-            self.collects(namespace, kind, RECOVERY)?;
+            self.collects(users.namespace, kind)?;
         }
-        let share = self.daemon()?.cpu_share(IDLE)?;
+        let share = self.daemon.running()?.process.cpu_share(IDLE)?;
         self.figures.idle_cpu = Some(share);
-        if share > IDLE_CPU_MAX {
-            return Err(Failure::new(format!("an idle daemon uses {:.1} % of a processor", share * 100.0)));
-        }
-        let comparison = compare(&api, namespace, plan, users)?;
-        if comparison.is_done() { Ok(()) } else { Err(Failure::new(comparison.describe())) }
+        check_idle(share)?;
+        let comparison = compare(users)?;
+        ensure(comparison.is_done(), || comparison.describe())
     }
 
-    fn check(&mut self, plan: &[Family], audited: u64, lasted: Duration) -> Result<(), Failure> {
+    fn check(&mut self, plan: &[Family], audited: u64, lasted: Duration) -> Result<()> {
         self.note_peak()?;
-        self.collector.take();
+        self.daemon.kill();
         logs(self.setup.dir)?.iter().try_for_each(|log| check_log(log))?;
         let may_go = plan.iter().flatten().filter(|member| member.in_the_end.is_none());
         let mut may_go: BTreeSet<(String, String)> =
@@ -216,95 +218,59 @@ impl ScenarioRun<'_, '_> {
         let objects: usize = plan.iter().map(Vec::len).sum();
         let lasted_s = usize::try_from(lasted.as_secs()).unwrap_or(usize::MAX);
         let requests_max = REQUESTS_MAX.0 * objects + REQUESTS_MAX.1 * lasted_s;
-        if audit.requests > requests_max {
-            return Err(Failure::new(format!("{} requests, more than {requests_max}", audit.requests)));
-        }
-        Ok(())
+        let requests = audit.requests;
+        ensure(requests <= requests_max, || format!("{requests} requests, more than {requests_max}"))
     }
-}
 
-impl ScenarioRun<'_, '_> {
     /// Adds a note, such as the description of a fault, to the printed results.
     pub fn note(&mut self, what: impl Into<String>) {
         self.figures.faults.push(what.into());
     }
 
-    /// Sets how long gc-daemon may take to reach the planned state. The default is `RECOVERY`.
-    pub fn recovers_within(&mut self, limit: Duration) {
-        self.recovery = limit;
-    }
-
-    /// Changes the kubeconfig for later starts of gc-daemon.
-    pub fn use_kubeconfig(&mut self, kubeconfig: PathBuf) {
-        self.launcher = launcher(self.setup, kubeconfig);
-    }
-
-    /// Makes gc-daemon connect through the proxy after its next start.
-    pub fn use_proxy(&mut self) -> Result<(), Failure> {
-        let path = proxied_kubeconfig(self.setup, &self.proxy)?;
-        self.use_kubeconfig(path);
-        Ok(())
-    }
-
-    /// Starts gc-daemon and waits until it is ready.
-    pub fn start_daemon(&mut self) -> Result<(), Failure> {
-        self.collector = Some(self.launcher.start()?);
-        Ok(())
-    }
-
     /// Creates garbage and waits until it is deleted.
-    pub fn collects(&mut self, namespace: &str, kind: Kind, deadline: Duration) -> Result<(), Failure> {
+    pub fn collects(&mut self, namespace: &str, kind: Kind) -> Result<()> {
         let path = self.canary(namespace, kind)?;
-        self.wait_for_canary(&path, deadline).map(drop)
+        self.wait_for_canary(&path, RECOVERY).map(drop)
     }
 
     /// Creates a canary: an object whose owner never existed, so gc-daemon must delete it. Returns the canary's path.
-    pub fn canary(&mut self, namespace: &str, kind: Kind) -> Result<String, Failure> {
+    pub fn canary(&mut self, namespace: &str, kind: Kind) -> Result<String> {
         let resource = kind.resource();
         let nobody =
             kinds::owner_reference(&resource, "nobody", "00000000-dead-4bad-8bad-000000000002", false);
-        let canary = json!({ "name": CANARY, "ownerReferences": [nobody] });
-        self.setup.api.create_bare(&resource, namespace, &canary)?;
+        self.setup.api.create_owned(&resource, namespace, CANARY, &[nobody])?;
         Ok(resource.path(namespace, CANARY))
     }
 
     /// Waits until an object is deleted, and returns how long that took.
-    pub fn wait_for_canary(&mut self, path: &str, deadline: Duration) -> Result<Duration, Failure> {
+    pub fn wait_for_canary(&mut self, path: &str, deadline: Duration) -> Result<Duration> {
         let (api, start) = (self.setup.api, Instant::now());
         let what = format!("{path}, which has no owner, is deleted");
-        eventually_while_running(&mut self.collector, &what, deadline, || api.is_gone(path))?;
+        self.daemon.eventually(&what, deadline, || api.is_gone(path))?;
         Ok(start.elapsed())
     }
 
-    fn daemon(&self) -> Result<&Process, Failure> {
-        self.collector.as_ref().map(Collector::process).ok_or_else(|| Failure::new("no daemon runs"))
-    }
-
-    fn note_peak(&mut self) -> Result<(), Failure> {
-        let peak = self.daemon()?.peak_bytes()?;
+    fn note_peak(&mut self) -> Result<()> {
+        let peak = self.daemon.running()?.process.peak_bytes()?;
         self.figures.peak_bytes = self.figures.peak_bytes.max(peak);
         Ok(())
     }
 
     /// Waits for the duration `lasts` during a fault. Fails if gc-daemon's CPU usage shows that it retries in a busy
     /// loop.
-    pub fn quiet(&mut self, lasts: Duration) -> Result<(), Failure> {
+    pub fn quiet(&mut self, lasts: Duration) -> Result<()> {
         let settling = UNTIL_QUIET.min(lasts / 2);
         sleep(settling)?;
-        let share = self.daemon()?.cpu_share(lasts.saturating_sub(settling))?;
+        let share = self.daemon.running()?.process.cpu_share(lasts.saturating_sub(settling))?;
         let most = self.figures.quiet_cpu.unwrap_or_default().max(share);
         self.figures.quiet_cpu = Some(most);
-        if share > QUIET_CPU_MAX {
-            let percent = share * 100.0;
-            return Err(Failure::new(format!(
-                "gc-daemon retries too often and uses {percent:.1} % of a CPU"
-            )));
-        }
-        Ok(())
+        ensure(share <= QUIET_CPU_MAX, || {
+            format!("gc-daemon retries too often and uses {:.1} % of a CPU", share * 100.0)
+        })
     }
 
     /// Sleeps for 50 ms plus a random time below `at_most`.
-    pub fn wait_random_time(&mut self, at_most: Duration) -> Result<(), Failure> {
+    pub fn wait_random_time(&mut self, at_most: Duration) -> Result<()> {
         let ms = u64::try_from(at_most.as_millis()).unwrap_or(u64::MAX);
         sleep(Duration::from_millis(50 + self.random.below(ms)))
     }
@@ -313,98 +279,56 @@ impl ScenarioRun<'_, '_> {
 /// Injects faults.
 impl ScenarioRun<'_, '_> {
     /// Sends SIGKILL to a process, and starts it again after the time `away`.
-    pub fn kill(&mut self, victim: Victim, away: Duration) -> Result<(), Failure> {
+    pub fn kill(&mut self, victim: Victim, away: Duration) -> Result<()> {
         match victim {
             Victim::Daemon => {
                 self.note_peak()?;
-                if let Some(collector) = self.collector.take() {
-                    collector.kill();
-                }
+                self.daemon.kill();
                 sleep(away)?;
-                self.collector = Some(self.launcher.spawn()?);
-                return Ok(());
+                return self.daemon.respawn();
             }
             Victim::Etcd => {
-                self.setup.rig.etcd().kill();
+                self.setup.rig.etcd.kill();
                 self.quiet(away)?;
                 self.setup.rig.restart_etcd()?;
             }
             Victim::ApiServer => {
-                self.setup.rig.apiserver().kill();
+                self.setup.rig.apiserver.kill();
                 self.quiet(away)?;
                 self.setup.rig.restart_apiserver()?;
             }
         }
-        self.server_is_ready()
+        self.setup.rig.wait_until_ready(READY_DEADLINE)
     }
 
     /// Pauses a process with SIGSTOP, and resumes it with SIGCONT.
-    pub fn pause(&mut self, victim: Victim, lasts: Duration) -> Result<(), Failure> {
+    pub fn pause(&mut self, victim: Victim, lasts: Duration) -> Result<()> {
         self.signal(victim, "STOP")?;
         let outcome = if victim == Victim::Daemon { sleep(lasts) } else { self.quiet(lasts) };
         self.signal(victim, "CONT")?;
         outcome
     }
 
-    fn signal(&mut self, victim: Victim, name: &str) -> Result<(), Failure> {
+    fn signal(&mut self, victim: Victim, name: &str) -> Result<()> {
         match victim {
-            Victim::Daemon => self.daemon()?.signal(name),
-            Victim::Etcd => self.setup.rig.etcd().signal(name),
-            Victim::ApiServer => self.setup.rig.apiserver().signal(name),
+            Victim::Daemon => self.daemon.running()?.process.signal(name),
+            Victim::Etcd => self.setup.rig.etcd.signal(name),
+            Victim::ApiServer => self.setup.rig.apiserver.signal(name),
         }
     }
-
-    /// Waits until the API server is ready again.
-    pub fn server_is_ready(&mut self) -> Result<(), Failure> {
-        server_is_ready(self.setup.rig, self.setup.api, READY_DEADLINE)
-    }
-}
-
-/// Waits until a restarted API server is ready.
-pub fn server_is_ready(rig: &mut Rig, api: &Api, deadline: Duration) -> Result<(), Failure> {
-    eventually("the API server is ready again", deadline, || {
-        rig.check_alive()?;
-        Ok(match api.text("/readyz") {
-            Ok(_) => Poll::Done(()),
-            Err(failure) => Poll::NotYet(failure.to_string()),
-        })
-    })
 }
 
 /// The name of the garbage objects that test whether gc-daemon is collecting.
 const CANARY: &str = "canary";
 
-fn launcher(setup: &Setup<'_>, kubeconfig: PathBuf) -> Launcher {
-    Launcher::new(Program::Daemon(setup.daemon.into()), kubeconfig, setup.dir)
-}
-
-/// Writes a kubeconfig that makes gc-daemon connect through the proxy.
-pub fn proxied_kubeconfig(setup: &Setup<'_>, proxy: &Proxy) -> Result<PathBuf, Failure> {
-    changed_kubeconfig(setup, |it| kubeconfig::set_server(it, proxy.address()))
-}
-
-/// Writes a changed copy of gc-daemon's kubeconfig into the scenario's directory.
-pub fn changed_kubeconfig(setup: &Setup<'_>, change: impl FnOnce(&mut Value)) -> Result<PathBuf, Failure> {
-    let path = setup.dir.join("daemon.kubeconfig");
-    kubeconfig::change(&setup.rig.daemon_kubeconfig(), &path, change)?;
-    Ok(path)
+/// Checks the CPU usage of an idle gc-daemon, which is given as a share of one core.
+pub fn check_idle(share: f64) -> Result<()> {
+    ensure(share <= IDLE_CPU_MAX, || format!("an idle daemon uses {:.1} % of a processor", share * 100.0))
 }
 
 /// The logs of all gc-daemon processes of a scenario.
-fn logs(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
+fn logs(dir: &Path) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(dir).doing(|| format!("cannot read {}", dir.display()))?;
     let paths = entries.filter_map(|entry| Some(entry.ok()?.path()));
     Ok(paths.filter(|path| path.extension().is_some_and(|extension| extension == "log")).collect())
-}
-
-/// Deletes the surviving objects, so that they do not stay in gc-daemon's graph during later scenarios.
-pub fn clean_up(api: &Api, namespace: &str, plan: &[Family]) -> Result<(), Failure> {
-    for kind in KINDS.into_iter().filter(|kind| kind.resource().namespaced) {
-        api.delete(&kind.resource().path(namespace, ""), Policy::Background)?;
-    }
-    let cluster_scoped = plan.iter().flatten().filter(|member| !member.kind.resource().namespaced);
-    for member in cluster_scoped.filter(|member| member.in_the_end.is_some()) {
-        api.delete(&member.kind.resource().path("", &member.name), Policy::Background)?;
-    }
-    Ok(())
 }

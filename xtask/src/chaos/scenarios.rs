@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use crate::chaos::RECOVERY;
 use crate::chaos::plan::Kind;
 use crate::chaos::proxy::Mode;
 use crate::chaos::scenario_run::{Fault, Figures, ScenarioRun, Setup, Victim};
 use crate::chaos::{fairness, hostile, restarts, rotation, tenant};
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::interrupt::sleep;
 
 /// The limit for the random wait before a fault. It is short, so that the users are still active when the fault begins.
@@ -28,7 +27,7 @@ pub struct Scenario {
 pub enum Run {
     /// Injects a fault while users create and delete objects.
     WithUsers(Fault),
-    Alone(fn(&mut Setup<'_>) -> Result<Figures, Failure>),
+    Alone(fn(&mut Setup<'_>) -> Result<Figures>),
 }
 
 pub const ALL: &[Scenario] = &[
@@ -37,7 +36,7 @@ pub const ALL: &[Scenario] = &[
     with_users("proxy-truncates", "connections are closed, truncated and paused", proxy_truncates),
     long("proxy-falls-silent", "connections end in the middle of a response, but stay open", |run| {
         // Allow extra time, because gc-daemon notices a dead watch only when its next bookmark is overdue.
-        run.recovers_within(Duration::from_secs(120));
+        run.recovery = Duration::from_secs(120);
         through_proxy(run)?;
         run.set_proxy(Mode::FallSilent)
     }),
@@ -75,7 +74,7 @@ pub const ALL: &[Scenario] = &[
 const fn alone(
     name: &'static str,
     sentence: &'static str,
-    run: fn(&mut Setup<'_>) -> Result<Figures, Failure>,
+    run: fn(&mut Setup<'_>) -> Result<Figures>,
 ) -> Scenario {
     Scenario { name, sentence, run: Run::Alone(run), is_long: false }
 }
@@ -90,21 +89,20 @@ const fn long(name: &'static str, sentence: &'static str, fault: Fault) -> Scena
 
 /// gc-daemon, etcd and the API server are each killed once and paused once, in random order. gc-daemon must recover
 /// from each fault before the next one, so that a later fault cannot hide a failure.
-fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
-    run.start_daemon()?;
+fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
+    run.daemon.start()?;
     let mut faults = Vec::new();
     for victim in [Victim::Daemon, Victim::Etcd, Victim::ApiServer] {
         faults.extend([(victim, "killed"), (victim, "paused")]);
     }
     while !faults.is_empty() {
-        let next = usize::try_from(run.random.below(faults.len() as u64)).unwrap_or_default();
-        let (victim, what) = faults.swap_remove(next);
+        let (victim, what) = faults.swap_remove(run.random.index(faults.len()));
         run.wait_random_time(FAULT_DELAY_MAX)?;
         match what {
             "killed" => run.kill(victim, FAULT_DELAY_MAX)?,
             _ => run.pause(victim, run.setup.pause)?,
         }
-        run.collects("default", Kind::ConfigMap, RECOVERY)?;
+        run.collects("default", Kind::ConfigMap)?;
         run.note(format!("{victim:?} {what}"));
     }
     Ok(())
@@ -112,40 +110,37 @@ fn mixed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
 
 /// The API server is down for 20 s, so the back-off between watch retries grows long. gc-daemon must still delete
 /// garbage soon after the server is ready again.
-fn apiserver_killed(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
+fn apiserver_killed(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
     const AWAY: Duration = Duration::from_secs(20);
     const COLLECTS_WITHIN: Duration = Duration::from_secs(12);
-    run.start_daemon()?;
+    run.daemon.start()?;
     run.wait_random_time(FAULT_DELAY_MAX)?;
     run.kill(Victim::ApiServer, AWAY)?;
     let canary = run.canary("default", Kind::ConfigMap)?;
     let took = run.wait_for_canary(&canary, COLLECTS_WITHIN)?;
-    run.note(format!(
-        "the first garbage after {} s is deleted in {:.1} s",
-        AWAY.as_secs(),
-        took.as_secs_f64()
-    ));
+    let (away_s, took_s) = (AWAY.as_secs(), took.as_secs_f64());
+    run.note(format!("the first garbage after {away_s} s is deleted in {took_s:.1} s"));
     Ok(())
 }
 
-fn through_proxy(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
-    run.use_proxy()?;
-    run.start_daemon()?;
+fn through_proxy(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
+    run.daemon.launcher.kubeconfig = run.setup.proxied_kubeconfig(&run.proxy)?;
+    run.daemon.start()?;
     run.wait_random_time(FAULT_DELAY_MAX)
 }
 
-fn proxy_truncates(run: &mut ScenarioRun<'_, '_>) -> Result<(), Failure> {
+fn proxy_truncates(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
     through_proxy(run)?;
     for mode in [Mode::Cut, Mode::Truncate, Mode::Stall] {
         run.set_proxy(mode)?;
-        run.collects("default", Kind::ConfigMap, RECOVERY)?;
+        run.collects("default", Kind::ConfigMap)?;
     }
     Ok(())
 }
 
 impl ScenarioRun<'_, '_> {
     /// Switches the proxy to `mode` for the duration `Setup::pause`, then back to normal.
-    fn set_proxy(&mut self, mode: Mode) -> Result<(), Failure> {
+    fn set_proxy(&mut self, mode: Mode) -> Result<()> {
         let (pause, before) = (self.setup.pause, self.proxy.accepted());
         self.proxy.set(mode);
         let outcome = if mode == Mode::Stall { self.quiet(pause) } else { sleep(pause) };

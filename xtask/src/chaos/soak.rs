@@ -14,11 +14,10 @@ use crate::api::{Api, Policy};
 use crate::cargo::build_release_daemon;
 use crate::chaos::comparison::compare;
 use crate::chaos::plan::{Kind, families};
-use crate::chaos::scenario_run::{clean_up, server_is_ready};
 use crate::chaos::users::Users;
-use crate::collector::{Collector, Duty, Launcher, Program, eventually_while_running};
+use crate::collector::{Duty, Launcher, Program, Supervisor};
 use crate::dirs::RunDir;
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::flags;
 use crate::interrupt;
 use crate::kinds;
@@ -43,15 +42,16 @@ const MEMORY_GROWTH_MAX: f64 = (1 << 20) as f64;
 const COUNT_GROWTH_MAX: f64 = 10.0;
 
 /// Runs the soak test for `--minutes`. Returns true if no leak was found.
-pub fn run(flags: &flags::Soak) -> Result<bool, Failure> {
+pub fn run(flags: &flags::Soak) -> Result<bool> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let dir = RunDir::new("gc-soak")?;
     let rig = Rig::start(binaries_of(&flags.servers, &[])?)?;
-    let api = rig.api().clone();
-    api.define(&Kind::Widget.resource(), &kinds::simple_definition(&Kind::Widget.resource()))?;
-    let launcher = Launcher::new(Program::Daemon(daemon), rig.daemon_kubeconfig(), dir.path());
-    let collector = Some(launcher.for_duty(Duty::Namespaces).start()?);
-    let mut soak = Soak { collector, api, rig, random: Random::new(0) };
+    rig.api().define(&Kind::Widget.resource(), &kinds::simple_definition(&Kind::Widget.resource()))?;
+    let mut daemon =
+        Supervisor::new(Launcher::new(Program::Daemon(daemon), rig.daemon_kubeconfig(), dir.path()));
+    daemon.launcher.settings.duty = Duty::Namespaces;
+    daemon.start()?;
+    let mut soak = Soak { daemon, rig, random: Random::new(0) };
 
     let (start, mut samples) = (Instant::now(), Vec::new());
     while start.elapsed() < Duration::from_secs(60 * flags.minutes) {
@@ -67,8 +67,7 @@ pub fn run(flags: &flags::Soak) -> Result<bool, Failure> {
 }
 
 struct Soak {
-    collector: Option<Collector>,
-    api: Api,
+    daemon: Supervisor,
     rig: Rig,
     random: Random,
 }
@@ -77,45 +76,36 @@ struct Soak {
 type Sample = BTreeMap<String, f64>;
 
 impl Soak {
-    fn round(&mut self, round: usize) -> Result<(), Failure> {
+    fn round(&mut self, round: usize) -> Result<()> {
         let namespace = format!("soak-{round}");
-        let api = self.api.clone();
+        let api = self.rig.api().clone();
         api.create_namespace(&namespace)?;
         let new_kinds = define_new_kinds(&api, &namespace, round)?;
         let plan = families(&mut self.random, OBJECTS.0, &namespace);
         let users = Users::new(&api, &namespace, &plan, OBJECTS.1);
         users.run_during(|| if round % 2 == 1 { self.restart_server() } else { Ok(()) })?;
-        self.wait_until("everything is as planned", || {
-            let comparison = compare(&api, &namespace, &plan, &users)?;
+        self.daemon.eventually("everything is as planned", DEADLINE, || {
+            let comparison = compare(&users)?;
             Ok(if comparison.is_done() { Poll::Done(()) } else { Poll::NotYet(comparison.describe()) })
         })?;
         for kind in &new_kinds {
             api.undefine(kind)?;
         }
-        clean_up(&api, &namespace, &plan)?;
+        users.clean_up()?;
         let path = kinds::namespace().path("", &namespace);
         api.delete(&path, Policy::Background)?;
-        self.wait_until("the namespace is deleted", || api.is_gone(&path))
+        self.daemon.eventually("the namespace is deleted", DEADLINE, || api.is_gone(&path))
     }
 
-    fn restart_server(&mut self) -> Result<(), Failure> {
+    fn restart_server(&mut self) -> Result<()> {
         thread::sleep(OBJECTS.1 / 2);
-        self.rig.apiserver().kill();
         self.rig.restart_apiserver()?;
-        server_is_ready(&mut self.rig, &self.api, DEADLINE)
+        self.rig.wait_until_ready(DEADLINE)
     }
 
-    fn wait_until(
-        &mut self,
-        what: &str,
-        look: impl FnMut() -> Result<Poll<()>, Failure>,
-    ) -> Result<(), Failure> {
-        eventually_while_running(&mut self.collector, what, DEADLINE, look)
-    }
-
-    fn sample(&self) -> Result<Sample, Failure> {
-        let collector = self.collector.as_ref().ok_or_else(|| Failure::new("no daemon runs"))?;
-        let process = collector.process();
+    fn sample(&mut self) -> Result<Sample> {
+        let collector = self.daemon.running()?;
+        let process = &collector.process;
         let mut sample = Sample::from([
             (MEMORY.to_owned(), process.anonymous_bytes()? as f64),
             ("threads".to_owned(), process.threads()? as f64),
@@ -138,7 +128,7 @@ const LIMITED: [&str; 5] =
     ["absent_owners", "journal", "orphaned_owners", "unconfirmed_absences", "waiting_owners"];
 
 /// Creates CRDs with new names, and one dependent object of each new kind.
-fn define_new_kinds(api: &Api, namespace: &str, round: usize) -> Result<Vec<ApiResource>, Failure> {
+fn define_new_kinds(api: &Api, namespace: &str, round: usize) -> Result<Vec<ApiResource>> {
     let owner = api.create_bare(&kinds::config_map(), namespace, &json!({ "name": "owner" }))?;
     let reference = kinds::reference_to(&kinds::config_map(), &owner, true);
     let kind = |number: usize| {

@@ -8,10 +8,10 @@ use gc_client::ApiResource;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::chaos::fairness::{ATTACKERS, Attack, absent_owner_references, create, reference};
+use crate::chaos::fairness::{ATTACKERS, Attack, absent_owner_references, reference};
 use crate::chaos::scenario_run::{Figures, Setup};
 use crate::e2e::HOLD;
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::kinds;
 use crate::poll::Poll;
 use crate::threads::in_parallel;
@@ -21,7 +21,7 @@ const LASTS: Duration = Duration::from_secs(10);
 
 /// The attacker creates 300 objects, each owned by all earlier ones. Finalizers keep the objects in foreground deletion
 /// while the attacker changes them repeatedly. After each change, gc-daemon searches them for an ownership cycle.
-pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 300;
     let mut attack = Attack::start(setup, "fair-nested", false)?;
     let path = |i: usize| kinds::config_map().path("fair-nested", &format!("held-{i}"));
@@ -46,7 +46,7 @@ pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 
 /// Six objects with 10,000 owner references each are in foreground deletion. gc-daemon removes a finalizer from each,
 /// and the API server needs seconds for each such patch.
-pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 6;
     const OWNERS: usize = 10_000;
     let mut attack = Attack::start(setup, "fair-large", false)?;
@@ -68,7 +68,7 @@ pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 }
 
 /// Six objects have as many owner references as fit into etcd. One of their owners is deleted with the Orphan policy.
-pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 6;
     const OWNERS: usize = 45_000;
     let mut attack = Attack::start(setup, "fair-huge", false)?;
@@ -93,12 +93,12 @@ pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 
 /// An owner outside the attacker's namespace is deleted with the Orphan policy, while the attacker keeps adding
 /// references to it. The references are invalid, because they cross namespaces.
-pub fn foreign_dependents(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn foreign_dependents(setup: &mut Setup<'_>) -> Result<Figures> {
     orphan_under_attack(setup, "fair-foreign", &kinds::config_map(), "default")
 }
 
 /// Like `foreign_dependents`, but the owner is cluster-scoped, so the attacker's references are valid.
-pub fn cluster_scoped_owner(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn cluster_scoped_owner(setup: &mut Setup<'_>) -> Result<Figures> {
     orphan_under_attack(setup, "fair-cluster", &kinds::cluster_role(), "")
 }
 
@@ -109,7 +109,7 @@ fn orphan_under_attack(
     namespace: &'static str,
     resource: &ApiResource,
     owner_namespace: &str,
-) -> Result<Figures, Failure> {
+) -> Result<Figures> {
     const OBJECTS: usize = 50;
     const NAME_BYTES: usize = 30_000;
     // Allow 30 s, because orphaning the dependents of a cluster-scoped owner takes several cluster-wide searches, a few
@@ -152,7 +152,7 @@ fn orphan_under_attack(
 
 /// 750 objects have 30,000 owner references in total, all with the same UID but each with a different invalid name. The
 /// attacker repeatedly adds a reference with that UID to another object and removes it again.
-pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 750;
     const NAMES: usize = 40;
     // Create the objects before gc-daemon starts, so that its initial list contains all invalid names.
@@ -160,7 +160,8 @@ pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
     in_parallel(ATTACKERS, OBJECTS, |i| {
         let names = (0..NAMES).map(|name| format!("/{i}-{name}"));
         let owners: Vec<Value> = names.map(|name| reference(&kinds::config_map(), &name, 0)).collect();
-        create(setup.api, "fair-impossible", &format!("dependent-{i}"), &owners).map(drop)
+        let name = format!("dependent-{i}");
+        setup.api.create_owned(&kinds::config_map(), "fair-impossible", &name, &owners)
     })?;
     let mut attack = Attack::start(setup, "fair-impossible", false)?;
     attack.create("changing", &[])?;
@@ -175,13 +176,12 @@ pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 }
 
 /// A hundred owners with the same 300 dependents are deleted at once with the Orphan policy.
-pub fn shared_dependents(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn shared_dependents(setup: &mut Setup<'_>) -> Result<Figures> {
     const OWNERS: usize = 100;
     const DEPENDENTS: usize = 300;
     let mut attack = Attack::start(setup, "fair-shared", false)?;
-    let owners: Result<Vec<Value>, Failure> =
-        (0..OWNERS).map(|i| attack.create(&format!("owner-{i}"), &[])).collect();
-    let owners = owners?;
+    let owners = (0..OWNERS).map(|i| attack.create(&format!("owner-{i}"), &[]));
+    let owners = owners.collect::<Result<Vec<Value>>>()?;
     in_parallel(ATTACKERS, DEPENDENTS, |i| attack.create(&format!("dependent-{i}"), &owners).map(drop))?;
     in_parallel(ATTACKERS, OWNERS, |i| {
         let path = kinds::config_map().path(attack.namespace, &format!("owner-{i}"));
@@ -192,7 +192,7 @@ pub fn shared_dependents(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 }
 
 /// Two hundred objects have an owner that cannot be read, because its name is too long for a URL.
-pub fn long_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn long_names(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 200;
     const NAME_BYTES: usize = 70_000;
     let mut attack = Attack::start(setup, "fair-names", false)?;
@@ -207,7 +207,7 @@ pub fn long_names(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
 
 /// An owner is deleted, and its dependents are as large as the API server allows. The server cannot add a
 /// deletionTimestamp to them, so it answers each DELETE with 500.
-pub fn full_objects(setup: &mut Setup<'_>) -> Result<Figures, Failure> {
+pub fn full_objects(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 24;
     let mut attack = Attack::start(setup, "fair-full", false)?;
     let config_map = kinds::config_map();

@@ -1,19 +1,18 @@
 //! The users of a scenario: threads that create and delete the planned objects while faults happen.
 
 use std::sync::Mutex;
-use std::sync::PoisonError;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::api::Api;
-use crate::chaos::plan::{Family, Member, Owner};
-use crate::failure::{Doing, Failure};
-use crate::interrupt;
+use crate::api::{Api, Policy};
+use crate::chaos::plan::{Family, KINDS, Owner};
+use crate::failure::{Failure, Result};
 use crate::kinds;
-use crate::threads::in_parallel;
+use crate::poll::retry;
+use crate::threads::{self, in_parallel, lock};
 
 /// The number of users. More users would only add load, and this test is about faults.
 const USERS: usize = 4;
@@ -30,9 +29,9 @@ const ABSENT_OWNER_UID: &str = "00000000-dead-4bad-8bad-000000000000";
 
 /// The threads that create and delete the objects of a plan, and the UIDs of the objects that they have created so far.
 pub struct Users<'p> {
-    api: Api,
-    namespace: String,
-    families: &'p [Family],
+    pub api: &'p Api,
+    pub namespace: &'p str,
+    pub families: &'p [Family],
     /// The UIDs of the created objects, by family and index.
     uids: Vec<Mutex<Vec<String>>>,
     next: AtomicUsize,
@@ -42,33 +41,20 @@ pub struct Users<'p> {
 
 impl<'p> Users<'p> {
     /// Creates users that will create and delete `families` in `namespace`.
-    pub fn new(api: &Api, namespace: &str, families: &'p [Family], over: Duration) -> Users<'p> {
+    pub fn new(api: &'p Api, namespace: &'p str, families: &'p [Family], over: Duration) -> Users<'p> {
         let uids = families.iter().map(|_| Mutex::default()).collect();
-        Users {
-            api: api.clone(),
-            namespace: namespace.into(),
-            families,
-            uids,
-            next: AtomicUsize::new(0),
-            over,
-        }
-    }
-
-    /// Creates and deletes everything in the plan.
-    fn run(&self) -> Result<(), Failure> {
-        let began = Instant::now();
-        in_parallel(USERS, USERS, |_| self.work(began)).map(drop)
+        Users { api, namespace, families, uids, next: AtomicUsize::new(0), over }
     }
 
     /// Runs the users in background threads and `fault` on the calling thread, because processes must be started on the
     /// main thread (see [`crate::process`]).
-    pub fn run_during(&self, fault: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+    pub fn run_during(&self, fault: impl FnOnce() -> Result<()>) -> Result<()> {
         thread::scope(|scope| {
-            let thread = thread::Builder::new().name("users".into());
-            let thread =
-                thread.spawn_scoped(scope, || self.run()).doing(|| "cannot start a thread".into())?;
+            let began = Instant::now();
+            let run = move || in_parallel(USERS, USERS, |_| self.work(began)).map(drop);
+            let users = threads::spawn_scoped(scope, "users", run)?;
             let outcome = fault();
-            let users = thread.join().unwrap_or_else(|_| Err(Failure::new("the users' thread has panicked")));
+            let users = threads::join(users).and_then(|outcome| outcome);
             outcome.and(users)
         })
     }
@@ -76,11 +62,10 @@ impl<'p> Users<'p> {
     /// The UID of an object, or `None` if the object has not been created yet. The string is empty if the object was
     /// deleted before its UID could be read.
     pub fn uid(&self, family: usize, index: usize) -> Option<String> {
-        let uids = self.uids[family].lock().unwrap_or_else(PoisonError::into_inner);
-        uids.get(index).cloned()
+        lock(&self.uids[family]).get(index).cloned()
     }
 
-    fn work(&self, began: Instant) -> Result<(), Failure> {
+    fn work(&self, began: Instant) -> Result<()> {
         loop {
             let turn = self.next.fetch_add(1, Ordering::Relaxed);
             if turn >= self.families.len() + DELETE_LAG {
@@ -97,47 +82,53 @@ impl<'p> Users<'p> {
         }
     }
 
-    fn create(&self, family: usize) -> Result<(), Failure> {
+    fn create(&self, family: usize) -> Result<()> {
         for member in &self.families[family] {
             let resource = member.kind.resource();
-            let metadata = self.metadata(family, member);
-            let path = resource.path(&self.namespace, &member.name);
-            let created =
-                retry_for_a_while(|| match self.api.create_bare(&resource, &self.namespace, &metadata) {
+            let owners: Vec<Value> = member.owners.iter().map(|it| self.reference(family, it)).collect();
+            let metadata = json!({ "name": member.name, "ownerReferences": owners });
+            let path = resource.path(self.namespace, &member.name);
+            let created = retry(RETRY_INTERVAL, RETRY_TIME_MAX, || {
+                match self.api.create_bare(&resource, self.namespace, &metadata) {
                     // A conflict means that an earlier try created the object, but its response was lost.
                     Err(failure) if failure.is_conflict() => self.api.get(&path),
                     other => other.map(Some),
-                })?;
+                }
+            })?;
             // `None` means that the object was created and deleted before it could be read.
             let uid = created.and_then(|created| created["metadata"]["uid"].as_str().map(str::to_owned));
-            self.uids[family].lock().unwrap_or_else(PoisonError::into_inner).push(uid.unwrap_or_default());
+            lock(&self.uids[family]).push(uid.unwrap_or_default());
         }
         Ok(())
     }
 
-    fn delete(&self, family: usize) -> Result<(), Failure> {
+    fn delete(&self, family: usize) -> Result<()> {
         // Wait for the family's last object, because another thread may still be creating it.
         let members = &self.families[family];
-        let start = Instant::now();
-        while self.uid(family, members.len() - 1).is_none() {
-            interrupt::check()?;
-            if start.elapsed() > RETRY_TIME_MAX {
-                return Err(Failure::new("a family has not been created in time"));
-            }
-            thread::sleep(RETRY_INTERVAL);
-        }
+        retry(RETRY_INTERVAL, RETRY_TIME_MAX, || {
+            self.uid(family, members.len() - 1)
+                .ok_or_else(|| Failure::new("a family has not been created in time"))
+        })?;
         for member in members {
             if let Some(policy) = member.deleted {
-                let path = member.kind.resource().path(&self.namespace, &member.name);
-                retry_for_a_while(|| self.api.delete(&path, policy))?;
+                let path = member.kind.resource().path(self.namespace, &member.name);
+                retry(RETRY_INTERVAL, RETRY_TIME_MAX, || self.api.delete(&path, policy))?;
             }
         }
         Ok(())
     }
 
-    fn metadata(&self, family: usize, member: &Member) -> Value {
-        let owners: Vec<Value> = member.owners.iter().map(|owner| self.reference(family, owner)).collect();
-        json!({ "name": member.name, "ownerReferences": owners })
+    /// Deletes the surviving objects, so that they do not stay in gc-daemon's graph during later scenarios.
+    pub fn clean_up(&self) -> Result<()> {
+        for kind in KINDS.into_iter().filter(|kind| kind.resource().namespaced) {
+            self.api.delete(&kind.resource().path(self.namespace, ""), Policy::Background)?;
+        }
+        let cluster_scoped =
+            self.families.iter().flatten().filter(|member| !member.kind.resource().namespaced);
+        for member in cluster_scoped.filter(|member| member.in_the_end.is_some()) {
+            self.api.delete(&member.kind.resource().path("", &member.name), Policy::Background)?;
+        }
+        Ok(())
     }
 
     pub fn reference(&self, family: usize, owner: &Owner) -> Value {
@@ -154,19 +145,6 @@ impl<'p> Users<'p> {
                 let unknown = kinds::namespaced("gc-chaos-unknown.example", "v1", "unknowns", "Unknown");
                 kinds::owner_reference(&unknown, "somebody", "00000000-dead-4bad-8bad-000000000001", false)
             }
-        }
-    }
-}
-
-/// Retries a request until it succeeds, for at most [`RETRY_TIME_MAX`].
-fn retry_for_a_while<T>(mut request: impl FnMut() -> Result<T, Failure>) -> Result<T, Failure> {
-    let start = Instant::now();
-    loop {
-        interrupt::check()?;
-        match request() {
-            Ok(value) => return Ok(value),
-            Err(failure) if start.elapsed() > RETRY_TIME_MAX => return Err(failure),
-            Err(_) => thread::sleep(RETRY_INTERVAL),
         }
     }
 }

@@ -20,7 +20,7 @@ use crate::cargo::build_release_daemon;
 use crate::collector::{Collector, Duty, Launcher, Program};
 use crate::conformance::report::Outcome;
 use crate::dirs::{self, RunDir};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
 use crate::flags::{CollectorKind, Conformance};
 use crate::kinds;
 use crate::poll::{Poll, eventually};
@@ -46,7 +46,7 @@ const PODS_INTERVAL: Duration = Duration::from_millis(500);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Runs the tests. Returns whether all passed.
-pub fn run(flags: &Conformance) -> Result<bool, Failure> {
+pub fn run(flags: &Conformance) -> Result<bool> {
     let run_dir = RunDir::new("gc-conformance")?;
     let mut suite = Suite::start(flags, &run_dir)?;
     let outcome = suite.run(flags, &run_dir);
@@ -69,7 +69,7 @@ struct Suite {
 
 impl Suite {
     /// Builds all programs, and then starts the servers. The builds come first, because they are slow and can fail.
-    fn start(flags: &Conformance, run_dir: &RunDir) -> Result<Suite, Failure> {
+    fn start(flags: &Conformance, run_dir: &RunDir) -> Result<Suite> {
         let programs = [rig::Program::KubeControllerManager, rig::Program::E2eTest];
         let binaries = rig::binaries_of(&flags.servers, &programs)?;
         let binary = binaries.path(rig::Program::E2eTest);
@@ -80,14 +80,13 @@ impl Suite {
         let rig = Rig::start(binaries)?;
         create_ready_node(rig.api())?;
         let program = daemon.map_or_else(|| Program::Reference(rig.reference()), Program::Daemon);
-        let launcher = Launcher::new(program, rig.daemon_kubeconfig(), run_dir.path());
-        let mut launcher = launcher.for_duty(Duty::Namespaces);
-        let collector = launcher.start()?;
+        let mut launcher = Launcher::new(program, rig.daemon_kubeconfig(), run_dir.path());
+        let collector = launcher.start_with(|settings| settings.duty = Duty::Namespaces)?;
         let controllers = start_controllers(&rig, run_dir)?;
         Ok(Suite { collector, controllers, rig, binary })
     }
 
-    fn run(&mut self, flags: &Conformance, run_dir: &RunDir) -> Result<Outcome, Failure> {
+    fn run(&mut self, flags: &Conformance, run_dir: &RunDir) -> Result<Outcome> {
         let seed = flags.seed.map_or_else(Random::fresh_seed, u64::from);
         let [log, report] = [run_dir.file("suite.log"), run_dir.file("report.json")];
         eprintln!("conformance: --seed {seed}; logs in {}", run_dir.path().display());
@@ -120,29 +119,29 @@ impl Suite {
     }
 
     /// Waits until the tests finish. Fails as soon as a server exits, because the remaining tests would only time out.
-    fn wait_for(&mut self, suite: &mut Process) -> Result<ExitStatus, Failure> {
+    fn wait_for(&mut self, suite: &mut Process) -> Result<ExitStatus> {
         let start = Instant::now();
         let (mut last_printed, mut ran) = (start, start);
         eventually("the suite ends", SUITE_DEADLINE, || {
-            self.rig.check_alive()?;
+            self.rig.apiserver.check_alive()?;
             self.controllers.check_alive()?;
-            self.collector.check_alive()?;
+            self.collector.process.check_alive()?;
             if ran.elapsed() >= PODS_INTERVAL {
                 ran = Instant::now();
                 run_pods(self.rig.api())?;
             }
             if last_printed.elapsed() >= PROGRESS_INTERVAL {
                 last_printed = Instant::now();
-                let finished = count_finished_specs(suite.log());
+                let finished = count_finished_specs(&suite.log);
                 eprintln!("conformance: {finished} specs have ended, {} s", start.elapsed().as_secs());
             }
-            Ok(suite.ended()?.map_or_else(|| Poll::NotYet("still running".into()), Poll::Done))
+            suite.poll()
         })
     }
 }
 
 /// Marks pending Pods that have no owner as `Running`, in place of a kubelet.
-fn run_pods(api: &Api) -> Result<(), Failure> {
+fn run_pods(api: &Api) -> Result<()> {
     for pod in api.list("/api/v1/pods?fieldSelector=status.phase%3DPending")? {
         let metadata = &pod["metadata"];
         if metadata["ownerReferences"].is_null()
@@ -166,7 +165,7 @@ fn count_finished_specs(log: &Path) -> usize {
 
 /// Creates a Ready Node that has no kubelet. An admission plugin adds the `not-ready` taint to every new Node, so this
 /// function removes the taint afterwards with a patch.
-fn create_ready_node(api: &Api) -> Result<(), Failure> {
+fn create_ready_node(api: &Api) -> Result<()> {
     let node = json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": "conformance" } });
     api.create("/api/v1/nodes", &node)?;
     let resources = json!({ "cpu": "64", "memory": "256Gi", "pods": ALLOCATABLE_PODS });
@@ -175,17 +174,12 @@ fn create_ready_node(api: &Api) -> Result<(), Failure> {
         "capacity": resources,
         "allocatable": resources,
     } });
-    let patches = [("/status", status), ("", json!({ "spec": { "taints": null } }))];
-    for (subresource, patch) in patches {
-        let path = format!("/api/v1/nodes/conformance{subresource}");
-        let patched = api.merge_patch(&path, &patch)?;
-        patched.ok_or_else(|| Failure::new(format!("{path} has gone")))?;
-    }
-    Ok(())
+    api.change("/api/v1/nodes/conformance/status", &status)?;
+    api.change("/api/v1/nodes/conformance", &json!({ "spec": { "taints": null } }))
 }
 
 /// Starts kube-controller-manager, and waits until one of its controllers has created an object.
-fn start_controllers(rig: &Rig, run_dir: &RunDir) -> Result<Process, Failure> {
+fn start_controllers(rig: &Rig, run_dir: &RunDir) -> Result<Process> {
     let reference = rig.reference();
     let mut command = tied(&reference.binary);
     command.args([CONTROLLERS, "--leader-elect=false", "-v=2"]);
@@ -205,6 +199,6 @@ fn start_controllers(rig: &Rig, run_dir: &RunDir) -> Result<Process, Failure> {
         process.check_alive()?;
         Ok(rig.api().get(&path)?.map_or_else(|| Poll::NotYet("not there".into()), |_| Poll::Done(())))
     });
-    works.map_err(|failure| Failure::new(format!("{failure}\n{}", process.log_tail())))?;
+    works.map_err(|failure| failure.with_log(&process.log_tail()))?;
     Ok(process)
 }

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
+use crate::json::Fields;
 use crate::suite::Tally;
 
 /// The results of a run.
@@ -16,7 +17,7 @@ pub struct Outcome {
 }
 
 /// Parses a report. Selected specs that never ran count as failed, so a run that stops early does not pass.
-pub fn read(json: &str) -> Result<Outcome, Failure> {
+pub fn read(json: &str) -> Result<Outcome> {
     let reports: Value =
         serde_json::from_str(json).doing(|| "the suite's report is not valid JSON".into())?;
     let report = &reports[0];
@@ -56,8 +57,8 @@ fn has_run(spec: &Value) -> bool {
 
 /// The full name of a spec, including its Ginkgo containers. A setup or cleanup step is named after its type.
 fn name(spec: &Value) -> String {
-    let containers = spec["ContainerHierarchyTexts"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let texts = containers.iter().chain([&spec["LeafNodeText"]]).filter_map(Value::as_str);
+    let containers = spec["ContainerHierarchyTexts"].elements();
+    let texts = containers.chain([&spec["LeafNodeText"]]).filter_map(Value::as_str);
     let words: Vec<&str> = texts.filter(|text| !text.is_empty()).collect();
     if words.is_empty() { spec["LeafNodeType"].as_str().unwrap_or("?").into() } else { words.join(" ") }
 }
@@ -68,7 +69,7 @@ const REASON_CHARS: usize = 200;
 /// Describes why a spec failed: its state, and the truncated first line of its failure message.
 fn reason(spec: &Value) -> String {
     let state = spec["State"].as_str().unwrap_or("no state");
-    let message = spec["Failure"]["Message"].as_str().unwrap_or_default();
+    let message = spec["Failure"]["Message"].text();
     let first_line = message.lines().next().unwrap_or_default();
     let beginning: String = first_line.chars().take(REASON_CHARS).collect();
     if beginning.is_empty() { state.into() } else { format!("{state}: {beginning}") }

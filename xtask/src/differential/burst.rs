@@ -15,11 +15,11 @@ use crate::differential::model::{
 /// A builder for a *burst*: a sequence of steps that run without waiting for the collector.
 pub struct Burst {
     /// The objects that may exist after the steps so far.
-    objects: Snapshot,
+    pub objects: Snapshot,
     /// All owner references that have existed since the start of the burst: dependent, owner, `blockOwnerDeletion`.
     edges: BTreeSet<(u32, u32, bool)>,
     done: BTreeMap<u32, Done>,
-    steps: Vec<Step>,
+    pub steps: Vec<Step>,
     circumstances: Circumstances,
 }
 
@@ -66,22 +66,10 @@ impl Burst {
         burst
     }
 
-    pub fn objects(&self) -> &Snapshot {
-        &self.objects
-    }
-
     /// The existing objects that are referenced as an owner.
     pub fn owners(&self) -> Vec<u32> {
         let owners: BTreeSet<u32> = self.edges.iter().map(|edge| edge.1).collect();
         owners.into_iter().filter(|owner| self.objects.contains_key(owner)).collect()
-    }
-
-    pub fn steps(&self) -> &[Step] {
-        &self.steps
-    }
-
-    pub fn into_steps(self) -> Vec<Step> {
-        self.steps
     }
 
     /// Whether a step can follow without making the result depend on timing.
@@ -244,14 +232,9 @@ impl Burst {
             }
         }
     }
-}
 
-impl Burst {
     fn owner(&self, reference: &Reference) -> Option<&Object> {
-        match reference.uid {
-            Uid::Object(number) => self.objects.get(&number),
-            Uid::Nobody(_) => None,
-        }
+        self.objects.get(&reference.uid.number()?)
     }
 
     fn is_surely_solid(&self, dependent: Place, reference: &Reference) -> bool {
@@ -394,8 +377,5 @@ impl Burst {
 }
 
 fn numbers(owners: &[Reference]) -> impl Iterator<Item = u32> + '_ {
-    owners.iter().filter_map(|reference| match reference.uid {
-        Uid::Object(number) => Some(number),
-        Uid::Nobody(_) => None,
-    })
+    owners.iter().filter_map(|reference| reference.uid.number())
 }

@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::chaos::proxy::{Mode, Proxy};
 use crate::collector::{Collector, Launcher, Program};
 use crate::differential::side::Side;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 use crate::interrupt;
 use crate::kubeconfig;
 use crate::rig::{Audit, Rig};
@@ -46,28 +46,21 @@ pub struct UserDeletions<'a> {
 
 impl DryRun {
     /// Starts the dry run, and the proxy for kube-controller-manager.
-    pub fn start(rig: &Rig, daemon: PathBuf, dir: &Path) -> Result<DryRun, Failure> {
+    pub fn start(rig: &Rig, daemon: PathBuf, dir: &Path) -> Result<DryRun> {
         let proxy = Proxy::start(rig.address(), 0)?;
         proxy.set(Mode::Far(LATENCY));
         let kubeconfig = dir.join("delayed.kubeconfig");
-        kubeconfig::change(&rig.daemon_kubeconfig(), &kubeconfig, |it| {
-            kubeconfig::set_server(it, proxy.address());
-        })?;
-        let mut launcher =
-            Launcher::new(Program::Daemon(daemon), rig.daemon_kubeconfig(), dir).with_flags(&["--dry-run"]);
-        let daemon = launcher.start()?;
+        kubeconfig::redirect(&rig.daemon_kubeconfig(), &kubeconfig, proxy.address)?;
+        let mut launcher = Launcher::new(Program::Daemon(daemon), rig.daemon_kubeconfig(), dir);
+        let daemon = launcher.start_with(|settings| settings.add_flags(&["--dry-run"]))?;
         Ok(DryRun { daemon, audit_log: rig.audit_log(), kubeconfig, _proxy: proxy, compared: 0 })
     }
 
     /// Returns a message for each history in which the announced deletions differ from the actual deletions.
-    pub fn check(
-        &mut self,
-        side: &Side,
-        users: &[UserDeletions<'_>],
-    ) -> Result<BTreeMap<String, String>, Failure> {
+    pub fn check(&mut self, side: &Side, users: &[UserDeletions<'_>]) -> Result<BTreeMap<String, String>> {
         let start = Instant::now();
         loop {
-            self.daemon.check_alive()?;
+            self.daemon.process.check_alive()?;
             let (deletions, wrong) = self.differences(side, users)?;
             if wrong.is_empty() || DEADLINE <= start.elapsed() {
                 self.compared += deletions;
@@ -82,7 +75,7 @@ impl DryRun {
         &self,
         side: &Side,
         users: &[UserDeletions<'_>],
-    ) -> Result<(usize, BTreeMap<String, String>), Failure> {
+    ) -> Result<(usize, BTreeMap<String, String>)> {
         let audit = Audit::read(&self.audit_log, 0)?;
         let carried_out = audit.deletes.iter().filter(|delete| delete.is_accepted || delete.is_abandoned);
         let deleted: BTreeSet<&str> =

@@ -15,7 +15,7 @@ use crate::api::Api;
 use crate::differential::model::GROUP;
 use crate::differential::pair::Pair;
 use crate::differential::side::Side;
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
@@ -39,10 +39,10 @@ pub fn definitions() -> Vec<(ApiResource, Value)> {
 }
 
 /// Runs the test. Returns a failure message if either collector deviates from the behavior in the module documentation.
-pub fn run(pair: &mut Pair) -> Result<Option<String>, Failure> {
+pub fn run(pair: &Pair) -> Result<Option<String>> {
     let mut reference_deleted = false;
     let mut failure = None;
-    let [reference, ours] = pair.sides();
+    let Pair { left: reference, right: ours } = pair;
     for number in 0..TRIES {
         if !reference_deleted {
             reference_deleted = !dependent_survives(reference, number)?;
@@ -63,15 +63,14 @@ pub fn run(pair: &mut Pair) -> Result<Option<String>, Failure> {
 }
 
 /// Whether a dependent survives when its owner reference uses a version that is no longer served.
-fn dependent_survives(side: &Side, number: u32) -> Result<bool, Failure> {
+fn dependent_survives(side: &Side, number: u32) -> Result<bool> {
     let api = side.api();
     let [v1, v2] = [resource(number, "v1"), resource(number, "v2")];
     let owner = api.create_bare(&v2, "default", &json!({ "name": "owner" }))?;
     serve_v1(api, &v1, false)?;
     let name = format!("child-of-{}", v1.resource);
-    let reference = kinds::reference_to(&v1, &owner, false);
     let configs = kinds::config_map();
-    api.create_bare(&configs, "default", &json!({ "name": name, "ownerReferences": [reference] }))?;
+    api.create_owned(&configs, "default", &name, &[kinds::reference_to(&v1, &owner, false)])?;
     let path = configs.path("default", &name);
     let gone = eventually("the dependent goes", DECIDED_DEADLINE, || api.is_gone(&path));
     let is_there = gone.is_err() && api.get(&path)?.is_some();
@@ -83,7 +82,7 @@ fn dependent_survives(side: &Side, number: u32) -> Result<bool, Failure> {
 }
 
 /// Sets whether `v1` is served, and waits until the server has applied the change.
-fn serve_v1(api: &Api, v1: &ApiResource, served: bool) -> Result<(), Failure> {
+fn serve_v1(api: &Api, v1: &ApiResource, served: bool) -> Result<()> {
     let path = kinds::definition_path(v1);
     let versions = [version("v1", served), version("v2", true)];
     api.merge_patch(&path, &json!({ "spec": { "versions": versions } }))?;

@@ -73,7 +73,8 @@ pub struct Generator {
     /// those differently (see the script "late" in `intended`).
     orphaned: BTreeSet<u32>,
     ended: BTreeSet<Place>,
-    features: BTreeSet<Feature>,
+    /// The situations that have occurred so far.
+    pub features: BTreeSet<Feature>,
 }
 
 /// How a history ends if objects still have finalizers of other controllers.
@@ -152,11 +153,6 @@ impl Generator {
         }
     }
 
-    /// The situations that have occurred so far.
-    pub fn features(&self) -> &BTreeSet<Feature> {
-        &self.features
-    }
-
     /// Generates the next burst from the existing objects. Returns `None` at the end of the history. The burst may be
     /// empty, in which case the test only waits for the collectors.
     pub fn burst(&mut self, now: &Snapshot) -> Option<Vec<Step>> {
@@ -186,7 +182,7 @@ impl Generator {
             Ending::OneByOne if self.bursts < BURSTS_MAX => {
                 let burst = Burst::new(now, self.circumstances());
                 let allowed: Vec<Step> = releases.iter().filter(|step| burst.allows(step)).cloned().collect();
-                self.pick(&allowed).cloned()
+                self.random.pick(&allowed).cloned()
             }
             Ending::Held | Ending::AtOnce | Ending::OneByOne => None,
         };
@@ -249,26 +245,21 @@ impl Generator {
             && let Some(step) = self.child_of_gone_widget(&burst)
             && burst.allows(&step)
         {
-            self.note(&step, burst.objects());
+            self.note(&step, &burst.objects);
             burst.push(step);
         }
         let size = self.burst_size(now);
         let mut rejected = 0;
-        while burst.steps().len() < size && rejected < REJECTED_MAX {
-            let Some(step) = self.propose(&burst) else {
-                rejected += 1;
-                continue;
-            };
-            if burst.allows(&step) {
-                self.note(&step, burst.objects());
+        while burst.steps.len() < size && rejected < REJECTED_MAX {
+            if let Some(step) = self.propose(&burst).filter(|step| burst.allows(step)) {
+                self.note(&step, &burst.objects);
                 burst.push(step);
             } else {
                 rejected += 1;
             }
         }
-        let steps = burst.into_steps();
-        self.steps_left = self.steps_left.saturating_sub(steps.len());
-        steps
+        self.steps_left = self.steps_left.saturating_sub(burst.steps.len());
+        burst.steps
     }
 
     fn burst_size(&mut self, now: &Snapshot) -> usize {
@@ -333,17 +324,17 @@ impl Generator {
         let dice = self.random.below(100);
         if self.is_undefined() {
             // While the kind is not served, only create objects and change owner references.
-            let (number, object) = self.any(burst.objects(), |_| true)?;
-            return if dice < 60 { self.create(burst) } else { self.own(burst, number, &object) };
+            let (number, object) = any(&mut self.random, &burst.objects, |_, _| true)?;
+            return if dice < 60 { self.create(burst) } else { self.own(burst, number, object) };
         }
-        if burst.objects().len() < 4 || (dice < 20 && burst.objects().len() < OBJECTS_MAX) {
+        if burst.objects.len() < 4 || (dice < 20 && burst.objects.len() < OBJECTS_MAX) {
             return self.create(burst);
         }
-        let (number, object) = self.any(burst.objects(), |_| true)?;
+        let (number, object) = any(&mut self.random, &burst.objects, |_, _| true)?;
         match dice {
             0..57 if self.random.below(2) == 0 => {
                 // Prefer deleting owners, because that starts a cascade.
-                let owner = *self.pick(&burst.owners())?;
+                let owner = *self.random.pick(&burst.owners())?;
                 Some(self.delete(burst, owner))
             }
             0..57 => Some(self.delete(burst, number)),
@@ -352,13 +343,14 @@ impl Generator {
                 Some(Step::EndNamespace { place })
             }
             60..68 => {
-                let objects = burst.objects();
-                let (number, object) = self.any(objects, |object| is_deleting_around(object, objects))?;
-                self.own(burst, number, &object)
+                let objects = &burst.objects;
+                let (number, object) =
+                    any(&mut self.random, objects, |_, object| is_deleting_around(object, objects))?;
+                self.own(burst, number, object)
             }
-            68..78 => self.own(burst, number, &object),
-            78..84 => Some(self.toggle(number, &object)),
-            84..90 => Some(self.hold(number)),
+            68..78 => self.own(burst, number, object),
+            78..84 => Some(self.toggle(number, object)),
+            84..90 => Some(Step::Hold { number, finalizer: self.finalizer() }),
             90..97 if self.ending != Ending::OneByOne => self.release(burst),
             _ => Some(Step::Touch { number }),
         }
@@ -370,7 +362,8 @@ impl Generator {
         let place = Place::One;
         let owner = self.gone_widget(place)?;
         let free = self.free_names(burst, Kind::ConfigMap, place);
-        let identity = Identity { kind: Kind::ConfigMap, place, name: (*self.pick(&free)?).to_owned() };
+        let name = (*self.random.pick(&free)?).to_owned();
+        let identity = Identity { kind: Kind::ConfigMap, place, name };
         let (number, finalizers) = (self.next_number(), Vec::new());
         Some(Step::Create { number, identity, owners: vec![owner], finalizers })
     }
@@ -381,7 +374,7 @@ impl Generator {
 
     fn free_names(&self, burst: &Burst, kind: Kind, place: Place) -> Vec<&'static str> {
         let taken = |name: &str| {
-            let mut objects = burst.objects().values().map(|object| &object.identity);
+            let mut objects = burst.objects.values().map(|object| &object.identity);
             objects.any(|other| other.kind == kind && other.place == place && other.name == name)
         };
         NAMES.into_iter().filter(|name| !taken(name)).collect()
@@ -389,14 +382,14 @@ impl Generator {
 
     fn create(&mut self, burst: &Burst) -> Option<Step> {
         let unserved = self.is_undefined().then_some(Kind::Widget);
-        let kind = Some(*self.pick(&Kind::ALL)?).filter(|kind| unserved != Some(*kind))?;
+        let kind = Some(*self.random.pick(&Kind::ALL)?).filter(|kind| unserved != Some(*kind))?;
         let place = match kind.is_namespaced() {
             true if self.random.below(4) == 0 => Place::Two,
             true => Place::One,
             false => Place::Cluster,
         };
         let free = self.free_names(burst, kind, place);
-        let name = (*self.pick(&free)?).to_owned();
+        let name = (*self.random.pick(&free)?).to_owned();
         let number = self.next_number();
         let owners = self.references(burst, number, place, &[]);
         let finalizers = if self.random.below(4) == 0 { vec![self.finalizer()] } else { Vec::new() };
@@ -407,7 +400,7 @@ impl Generator {
     /// an object that is already terminating, if there is any.
     fn delete(&mut self, burst: &Burst, number: u32) -> Step {
         let again = if self.random.below(4) == 0 {
-            self.any(burst.objects(), |object| object.deleting).map(|(number, _)| number)
+            any(&mut self.random, &burst.objects, |_, object| object.deleting).map(|(number, _)| number)
         } else {
             None
         };
@@ -437,20 +430,15 @@ impl Generator {
         Step::Own { number, owners }
     }
 
-    fn hold(&mut self, number: u32) -> Step {
-        Step::Hold { number, finalizer: self.finalizer() }
-    }
-
     fn release(&mut self, burst: &Burst) -> Option<Step> {
-        let (number, object) = self.any(burst.objects(), Object::is_held)?;
+        let (number, object) = any(&mut self.random, &burst.objects, |_, object| object.is_held())?;
         let held: Vec<&String> =
             object.finalizers.iter().filter(|name| HOLDS.contains(&name.as_str())).collect();
-        Some(Step::Release { number, finalizer: (*self.pick(&held)?).clone() })
+        Some(Step::Release { number, finalizer: (*self.random.pick(&held)?).clone() })
     }
 
     fn finalizer(&mut self) -> String {
-        let which = usize::from(self.random.below(2) == 0);
-        HOLDS.get(which).copied().unwrap_or_default().into()
+        HOLDS[usize::from(self.random.below(2) == 0)].into()
     }
 
     /// Generates up to three owner references with distinct UIDs. `present` contains the dependent's current
@@ -463,9 +451,9 @@ impl Generator {
         place: Place,
         present: &[Reference],
     ) -> Vec<Reference> {
-        let count = [0, 1, 1, 1, 1, 2, 2, 2, 3, 3].get(usize::try_from(self.random.below(10)).unwrap_or(0));
+        let count = [0, 1, 1, 1, 1, 2, 2, 2, 3, 3][self.random.index(10)];
         let mut references: Vec<Reference> = Vec::new();
-        for _ in 0..count.copied().unwrap_or(1) {
+        for _ in 0..count {
             let Some(mut reference) = self.reference(burst, dependent, place) else { continue };
             if self.may_name_other_version(&reference) && self.random.below(4) == 0 {
                 reference = reference.by_other_version();
@@ -508,43 +496,31 @@ impl Generator {
     }
 
     fn right(&mut self, burst: &Burst, dependent: u32, place: Place) -> Option<Reference> {
-        let orphaned = self.orphaned.clone();
-        let fits = |number: u32, object: &Object| {
-            let owner = object.identity.place;
-            number != dependent && !orphaned.contains(&number) && (owner == place || owner == Place::Cluster)
-        };
-        let fitting: Vec<u32> = burst
-            .objects()
-            .iter()
-            .filter(|(number, object)| fits(**number, object))
-            .map(|(number, _)| *number)
-            .collect();
-        let number = *self.pick(&fitting)?;
-        Some(Reference::to(number, &burst.objects().get(&number)?.identity))
+        let (number, object) = any(&mut self.random, &burst.objects, |number, object| {
+            let is_near = [place, Place::Cluster].contains(&object.identity.place);
+            number != dependent && !self.orphaned.contains(&number) && is_near
+        })?;
+        Some(Reference::to(number, &object.identity))
     }
 
     fn gone_owner(&mut self, burst: &Burst, place: Place) -> Option<Reference> {
-        let gone = |number: &u32| !burst.objects().contains_key(number) && !self.orphaned.contains(number);
-        let gone: Vec<u32> = self
-            .identities
-            .iter()
-            .filter(|(number, identity)| {
-                gone(number) && (identity.place != Place::Two || place == Place::Two)
-            })
-            .filter(|(_, identity)| place != Place::Cluster || identity.place == Place::Cluster)
-            .map(|(number, _)| *number)
-            .collect();
-        let number = *self.pick(&gone)?;
-        Some(Reference::to(number, self.identities.get(&number)?))
+        self.former_owner(|number, identity| {
+            !burst.objects.contains_key(&number)
+                && (identity.place != Place::Two || place == Place::Two)
+                && (place != Place::Cluster || identity.place == Place::Cluster)
+        })
     }
 
     fn gone_widget(&mut self, place: Place) -> Option<Reference> {
-        let is_gone = |(number, identity): &(&u32, &Identity)| {
-            identity.kind == Kind::Widget && identity.place == place && !self.orphaned.contains(number)
-        };
-        let gone: Vec<u32> = self.identities.iter().filter(is_gone).map(|(number, _)| *number).collect();
-        let number = *self.pick(&gone)?;
-        Some(Reference::to(number, self.identities.get(&number)?))
+        self.former_owner(|_, identity| identity.kind == Kind::Widget && identity.place == place)
+    }
+
+    /// A reference to a random object that has existed at some time, fits, and was not deleted with the Orphan policy.
+    fn former_owner(&mut self, fits: impl Fn(u32, &Identity) -> bool) -> Option<Reference> {
+        let (number, identity) = any(&mut self.random, &self.identities, |number, identity| {
+            fits(number, identity) && !self.orphaned.contains(&number)
+        })?;
+        Some(Reference::to(number, identity))
     }
 
     fn nobody(&mut self, place: Place) -> Reference {
@@ -556,44 +532,21 @@ impl Generator {
 
     /// Generates a reference with the UID of an existing object, but usually with a wrong name, kind or namespace.
     fn wrong(&mut self, burst: &Burst, dependent: u32, place: Place) -> Option<Reference> {
-        let orphaned = self.orphaned.clone();
-        let (number, object) = self
-            .any_numbered(burst.objects(), |number, _| number != dependent && !orphaned.contains(&number))?;
+        let fits = |number, _: &Object| number != dependent && !self.orphaned.contains(&number);
+        let (number, object) = any(&mut self.random, &burst.objects, fits)?;
         let right = Reference::to(number, &object.identity);
         match self.random.below(4) {
-            0 => Some(Reference { name: (*self.pick(&NAMES)?).into(), ..right }),
+            0 => Some(Reference { name: (*self.random.pick(&NAMES)?).into(), ..right }),
             1 => {
                 let kinds: Vec<Kind> =
                     Kind::ALL.into_iter().filter(|kind| *kind != object.identity.kind).collect();
-                let kind = *self.pick(&kinds)?;
+                let kind = *self.random.pick(&kinds)?;
                 let resource = kind.resource();
                 Some(Reference { api_version: resource.api_version(), kind: resource.kind, ..right })
             }
             // Reference an owner outside the dependent's namespace. This is invalid unless the owner is cluster-scoped.
             _ => (object.identity.place != place).then_some(right),
         }
-    }
-
-    fn any(&mut self, objects: &Snapshot, fits: impl Fn(&Object) -> bool) -> Option<(u32, Object)> {
-        self.any_numbered(objects, |_, object| fits(object))
-    }
-
-    fn any_numbered(
-        &mut self,
-        objects: &Snapshot,
-        fits: impl Fn(u32, &Object) -> bool,
-    ) -> Option<(u32, Object)> {
-        let fitting: Vec<u32> = objects
-            .iter()
-            .filter(|(number, object)| fits(**number, object))
-            .map(|(number, _)| *number)
-            .collect();
-        let number = *self.pick(&fitting)?;
-        Some((number, objects.get(&number)?.clone()))
-    }
-
-    fn pick<'t, T>(&mut self, from: &'t [T]) -> Option<&'t T> {
-        pick(&mut self.random, from)
     }
 }
 
@@ -636,11 +589,8 @@ fn of_text(text: &str) -> Vec<Vec<Step>> {
 
 /// Whether the object is being deleted, or one of its owners is.
 fn is_deleting_around(object: &Object, now: &Snapshot) -> bool {
-    let is_deleting = |reference: &Reference| match reference.uid {
-        Uid::Object(number) => now.get(&number).is_some_and(|owner| owner.deleting),
-        Uid::Nobody(_) => false,
-    };
-    object.deleting || object.owners.iter().any(is_deleting)
+    let mut owners = object.owners.iter().filter_map(|reference| now.get(&reference.uid.number()?));
+    object.deleting || owners.any(|owner| owner.deleting)
 }
 
 /// Generates the scripted bursts that start about half of the histories, and returns them in reverse order. These
@@ -662,7 +612,7 @@ fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     for (name, number) in NAMES.into_iter().zip(1..=3 + u32::from(random.below(2) == 0)) {
         let blocking = |(above, number)| Reference { block: true, ..Reference::to(number, above) };
         let owners = chain.last().zip(number.checked_sub(1)).map(blocking).into_iter().collect();
-        let kind = pick(random, kinds).copied().unwrap_or(Kind::ConfigMap);
+        let kind = random.pick(kinds).copied().unwrap_or(Kind::ConfigMap);
         let identity = Identity { kind, place, name: name.into() };
         chain.push(identity.clone());
         creates.push(Step::Create { number, identity, owners, finalizers: Vec::new() });
@@ -679,9 +629,15 @@ fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     }
 }
 
-pub(super) fn pick<'t, T>(random: &mut Random, from: &'t [T]) -> Option<&'t T> {
-    let index = random.below(u64::try_from(from.len()).unwrap_or_default());
-    from.get(usize::try_from(index).unwrap_or_default())
+/// A random entry of `all` that fits.
+fn any<'a, T>(
+    random: &mut Random,
+    all: &'a BTreeMap<u32, T>,
+    fits: impl Fn(u32, &T) -> bool,
+) -> Option<(u32, &'a T)> {
+    let entries = all.iter().map(|(number, it)| (*number, it));
+    let fitting: Vec<(u32, &T)> = entries.filter(|(number, it)| fits(*number, it)).collect();
+    random.pick(&fitting).copied()
 }
 
 /// The steps that remove all finalizers of other controllers. Afterwards, only an unresolvable owner reference can
@@ -710,7 +666,7 @@ mod tests {
         for seed in 0..50 {
             let mut generator = Generator { bursts: BURSTS_MAX, opening: Vec::new(), ..Generator::new(seed) };
             assert!(generator.burst(&Snapshot::new()).is_none());
-            assert_eq!(generator.features(), &BTreeSet::new(), "seed {seed}");
+            assert_eq!(generator.features, BTreeSet::new(), "seed {seed}");
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::differential::evidence;
 use crate::differential::model::{Snapshot, Step, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
 use crate::differential::parse;
-use crate::failure::Failure;
+use crate::failure::Result;
 
 /// How long the objects must stay unchanged between two bursts of a script. This is longer than in random histories,
 /// which also wait until both servers have the same objects. In a script, the servers may differ.
@@ -156,7 +156,7 @@ const SCRIPTS: &[Script] = &[
 ];
 
 /// Runs all scripts and the test in [`evidence`]. Returns how many of them had an unexpected result.
-pub fn run(pair: &mut Pair) -> Result<u64, Failure> {
+pub fn run(pair: &mut Pair) -> Result<u64> {
     let mut failed = run_scripts(pair)?;
     if let Some(failure) = evidence::run(pair)? {
         println!("FAILED difference evidence: {failure}");
@@ -166,19 +166,17 @@ pub fn run(pair: &mut Pair) -> Result<u64, Failure> {
     Ok(failed)
 }
 
-fn run_scripts(pair: &mut Pair) -> Result<u64, Failure> {
+fn run_scripts(pair: &mut Pair) -> Result<u64> {
     let names: Vec<String> = SCRIPTS.iter().map(|script| script.name.to_owned()).collect();
-    let mut left: BTreeMap<&str, std::vec::IntoIter<Vec<Step>>> = BTreeMap::new();
+    let mut left = BTreeMap::new();
     for script in SCRIPTS {
         left.insert(script.name, parse::bursts(script.steps)?.into_iter());
     }
     pair.begin(&names)?;
     let mut refused = BTreeMap::new();
     loop {
-        let next = |(name, bursts): (&&str, &mut std::vec::IntoIter<Vec<Step>>)| {
-            bursts.next().map(|steps| ((*name).to_owned(), steps))
-        };
-        let bursts: Vec<(String, Vec<Step>)> = left.iter_mut().filter_map(next).collect();
+        let next = left.iter_mut().filter_map(|(name, bursts)| Some(((*name).to_owned(), bursts.next()?)));
+        let bursts: Vec<(String, Vec<Step>)> = next.collect();
         if bursts.is_empty() {
             break;
         }

@@ -63,14 +63,14 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use crate::cargo::{build_cli, build_daemon};
-use crate::collector::Program;
+use crate::collector::{Launcher, Program};
 use crate::differential::dry_runs::{DryRun, UserDeletions};
 use crate::differential::generate::{Class, Feature, Generator};
 use crate::differential::model::{Snapshot, Step, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
 use crate::differential::side::Side;
 use crate::dirs::{self, RunDir};
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::flags::{self, CollectorKind};
 use crate::interrupt;
 use crate::rig::{Rig, binaries};
@@ -93,7 +93,7 @@ const SETTLE_TIMES_WITH_DEFINITIONS: SettleTimes =
     SettleTimes { stale: Duration::from_secs(100), deadline: Duration::from_secs(150), ..SETTLE_TIMES };
 
 /// Runs the scripts and the histories. Returns whether all passed.
-pub fn run(flags: &flags::Differential) -> Result<bool, Failure> {
+pub fn run(flags: &flags::Differential) -> Result<bool> {
     let run_dir = RunDir::new("gc-differential")?;
     let (mut pair, dry_run) = start(flags, &run_dir)?;
     let mut checks = Checks { cli: flags.previews.then(build_cli).transpose()?, dry_run };
@@ -120,10 +120,10 @@ struct Checks {
 
 /// Starts both servers and their collectors sequentially, because processes must be started on the main thread (see
 /// [`crate::process`]).
-fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<DryRun>), Failure> {
+fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<DryRun>)> {
     let daemon = flags.daemon.clone().map_or_else(build_daemon, Ok)?;
-    let (mut sides, mut dry_run) = (Vec::new(), None);
-    for (name, collector) in [("reference", CollectorKind::Reference), ("ours", flags.collector)] {
+    let mut dry_run = None;
+    let mut start_side = |name, collector| {
         let rig = Rig::start(binaries()?)?;
         let dir = run_dir.subdirectory(name)?;
         let mut kubeconfig = rig.daemon_kubeconfig();
@@ -136,9 +136,10 @@ fn start(flags: &flags::Differential, run_dir: &RunDir) -> Result<(Pair, Option<
             CollectorKind::Reference => Program::Reference(rig.reference()),
             CollectorKind::Daemon => Program::Daemon(daemon.clone()),
         };
-        sides.push(Side::start(name, rig, program, kubeconfig, &dir)?);
-    }
-    let pair = Pair::new(sides).ok_or_else(|| Failure::new("there are two sides"))?;
+        Side::start(name, rig, Launcher::new(program, kubeconfig, &dir))
+    };
+    let left = start_side("reference", CollectorKind::Reference)?;
+    let pair = Pair { left, right: start_side("ours", flags.collector)? };
     Ok((pair, dry_run))
 }
 
@@ -162,7 +163,7 @@ fn compare(
     pair: &mut Pair,
     checks: &mut Checks,
     counts: &mut Counts,
-) -> Result<(), Failure> {
+) -> Result<()> {
     let start = Instant::now();
     if flags.collector == CollectorKind::Daemon {
         counts.tally.failed += intended::run(pair)?;
@@ -207,7 +208,7 @@ fn run_batch(
     checks: &mut Checks,
     print: bool,
     counts: &mut Counts,
-) -> Result<(), Failure> {
+) -> Result<()> {
     let times = if class == Class::Definitions { SETTLE_TIMES_WITH_DEFINITIONS } else { SETTLE_TIMES };
     let mut histories: Vec<History> = (seeds.iter())
         .map(|&seed| History {
@@ -243,24 +244,18 @@ fn run_batch(
     }
     if let Some(dry_run) = &mut checks.dry_run {
         let users: Vec<UserDeletions<'_>> = histories.iter().map(History::users).collect();
-        let [left, _] = pair.sides();
-        let mut wrong = dry_run.check(left, &users)?;
-        for history in &mut histories {
-            history.failure = history.failure.take().or_else(|| wrong.remove(&history.name));
-        }
+        let wrong = dry_run.check(&pair.left, &users)?;
+        add_failures(&mut histories, wrong);
     }
     if let Some(program) = &checks.cli {
         let passed = histories.iter().filter(|history| history.failure.is_none());
         let passed: Vec<(u64, String)> = passed.map(|history| (history.seed, history.name.clone())).collect();
-        let mut wrong = previews::check(pair, program, &passed, times)?;
-        for history in &mut histories {
-            history.failure = history.failure.take().or_else(|| wrong.remove(&history.name));
-        }
+        add_failures(&mut histories, previews::check(pair, program, &passed, times)?);
     }
     pair.end(&names)?;
     for history in &histories {
         counts.tally.add(history.failure.is_none());
-        for feature in history.generator.features() {
+        for feature in &history.generator.features {
             *counts.histories_with.entry(*feature).or_default() += 1;
         }
         if print || history.failure.is_some() {
@@ -268,6 +263,13 @@ fn run_batch(
         }
     }
     Ok(())
+}
+
+/// Records the failures in `wrong`, whose keys are names of histories. A history keeps its first failure.
+fn add_failures(histories: &mut [History], mut wrong: BTreeMap<String, String>) {
+    for history in histories {
+        history.failure = history.failure.take().or_else(|| wrong.remove(&history.name));
+    }
 }
 
 impl History {

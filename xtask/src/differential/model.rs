@@ -2,12 +2,13 @@
 //! of creation, because their UIDs differ between the two servers.
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Display, Write as _};
+use std::fmt::{self, Display};
 
 use gc_client::ApiResource;
 use serde_json::{Value, json};
 
 use crate::api::Policy;
+use crate::json::Fields;
 use crate::kinds;
 
 /// The API group of the custom resources in histories.
@@ -41,12 +42,10 @@ impl Kind {
     pub fn resource(self) -> ApiResource {
         match self {
             Kind::ConfigMap => kinds::config_map(),
-            Kind::Secret => kinds::namespaced("", "v1", "secrets", "Secret"),
+            Kind::Secret => kinds::secret(),
             Kind::Widget => kinds::namespaced(GROUP, "v1", "widgets", "Widget"),
             Kind::ClusterRole => kinds::cluster_role(),
-            Kind::Gadget => {
-                ApiResource { namespaced: false, ..kinds::namespaced(GROUP, "v1", "gadgets", "Gadget") }
-            }
+            Kind::Gadget => kinds::cluster_scoped(GROUP, "v1", "gadgets", "Gadget"),
         }
     }
 
@@ -120,6 +119,14 @@ pub enum Uid {
 }
 
 impl Uid {
+    /// The number of the object, unless it never existed.
+    pub fn number(self) -> Option<u32> {
+        match self {
+            Uid::Object(number) => Some(number),
+            Uid::Nobody(_) => None,
+        }
+    }
+
     /// A made-up UID for an owner that never existed.
     pub fn of_nobody(number: u32) -> String {
         format!("00000000-dead-4bad-8bad-{number:012}")
@@ -195,7 +202,7 @@ impl Reference {
 
     /// Reads a reference from a server's JSON.
     pub fn from_json(history: &str, value: &Value, uid: Uid) -> Reference {
-        let text = |field: &str| value[field].as_str().unwrap_or_default().to_owned();
+        let text = |field: &str| value[field].text().to_owned();
         let flag = |field: &str| value[field].as_bool().unwrap_or_default();
         let name = text("name");
         let name = name.strip_prefix(&format!("{history}-")).unwrap_or(&name).to_owned();
@@ -253,34 +260,18 @@ pub type Snapshot = BTreeMap<u32, Object>;
 
 /// Describes the objects, one per line.
 pub fn text(snapshot: &Snapshot) -> String {
-    let mut text = String::new();
-    for (number, object) in snapshot {
-        // Writing to a `String` does not fail.
-        writeln!(text, "{}", Line(*number, object)).ok();
-    }
-    text
+    let line = |(number, Object { identity, owners, finalizers, deleting }): (&u32, &Object)| {
+        describe(*number, identity, owners, finalizers) + if *deleting { " deleting\n" } else { "\n" }
+    };
+    snapshot.iter().map(line).collect()
 }
 
-struct Line<'a>(u32, &'a Object);
-
-impl Display for Line<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Line(number, object) = self;
-        write!(f, "{}", Created(*number, &object.identity))?;
-        write_list(f, "owners", &object.owners)?;
-        write_list(f, "finalizers", &object.finalizers)?;
-        f.write_str(if object.deleting { " deleting" } else { "" })
-    }
-}
-
-struct Created<'a>(u32, &'a Identity);
-
-impl Display for Created<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Created(number, Identity { kind, place, name }) = self;
-        write!(f, "{}/{name}#{number}", kind.short())?;
-        if *place == Place::Cluster { Ok(()) } else { write!(f, " {place}") }
-    }
+/// For example `cm/a#1 @one owners=[cm/b#2]`.
+fn describe(number: u32, identity: &Identity, owners: &[Reference], finalizers: &[String]) -> String {
+    let Identity { kind, place, name } = identity;
+    let place = if *place == Place::Cluster { String::new() } else { format!(" {place}") };
+    let (owners, finalizers) = (list("owners", owners), list("finalizers", finalizers));
+    format!("{}/{name}#{number}{place}{owners}{finalizers}", kind.short())
 }
 
 impl Display for Reference {
@@ -301,12 +292,10 @@ impl Display for Reference {
     }
 }
 
-fn write_list<T: Display>(f: &mut fmt::Formatter<'_>, name: &str, items: &[T]) -> fmt::Result {
-    if items.is_empty() {
-        return Ok(());
-    }
+/// ` name=[a, b]`, or nothing if there are no items.
+fn list<T: Display>(name: &str, items: &[T]) -> String {
     let items: Vec<String> = items.iter().map(T::to_string).collect();
-    write!(f, " {name}=[{}]", items.join(", "))
+    if items.is_empty() { String::new() } else { format!(" {name}=[{}]", items.join(", ")) }
 }
 
 /// An action of a user or of another controller, or an event that affects the collector.
@@ -339,17 +328,12 @@ impl Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Step::Create { number, identity, owners, finalizers } => {
-                write!(f, "create  {}", Created(*number, identity))?;
-                write_list(f, "owners", owners)?;
-                write_list(f, "finalizers", finalizers)
+                write!(f, "create  {}", describe(*number, identity, owners, finalizers))
             }
             Step::Delete { number, policy: None } => write!(f, "delete  #{number}"),
             Step::Delete { number, policy: Some(policy) } => write!(f, "delete  #{number} {policy:?}"),
             Step::Own { number, owners } if owners.is_empty() => write!(f, "own     #{number} nothing"),
-            Step::Own { number, owners } => {
-                write!(f, "own     #{number}")?;
-                write_list(f, "owners", owners)
-            }
+            Step::Own { number, owners } => write!(f, "own     #{number}{}", list("owners", owners)),
             Step::Hold { number, finalizer } => write!(f, "hold    #{number} {finalizer}"),
             Step::Release { number, finalizer } => write!(f, "release #{number} {finalizer}"),
             Step::Touch { number } => write!(f, "touch   #{number}"),

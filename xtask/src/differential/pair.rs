@@ -6,11 +6,14 @@ use std::time::{Duration, Instant};
 
 use crate::differential::model::{Snapshot, Step};
 use crate::differential::side::Side;
-use crate::failure::{Doing, Failure};
+use crate::failure::Result;
 use crate::interrupt;
+use crate::threads;
 
 /// The pause between two polls of the servers. Each poll lists five kinds on both servers.
 const PAUSE: Duration = Duration::from_millis(100);
+
+static NOTHING: Snapshot = Snapshot::new();
 
 /// The timeouts of a wait for the objects to stop changing.
 #[derive(Clone, Copy, Debug)]
@@ -25,12 +28,12 @@ pub struct SettleTimes {
 
 /// The two servers under comparison. `left` has kube-controller-manager as its collector, and `right` has gc-daemon.
 pub struct Pair {
-    left: Side,
-    right: Side,
+    pub left: Side,
+    pub right: Side,
 }
 
 /// The objects on both servers after they have stopped changing.
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 pub struct Settled {
     left: BTreeMap<String, Snapshot>,
     right: BTreeMap<String, Snapshot>,
@@ -39,46 +42,31 @@ pub struct Settled {
 impl Settled {
     /// The objects of a history on kube-controller-manager's server.
     pub fn left(&self, history: &str) -> &Snapshot {
-        static NOTHING: Snapshot = Snapshot::new();
         self.left.get(history).unwrap_or(&NOTHING)
     }
 
     /// The objects of a history on gc-daemon's server.
     pub fn right(&self, history: &str) -> &Snapshot {
-        static NOTHING: Snapshot = Snapshot::new();
         self.right.get(history).unwrap_or(&NOTHING)
     }
 }
 
 impl Pair {
-    /// Creates a pair from kube-controller-manager's side and gc-daemon's side, in that order. Returns `None` if there
-    /// are fewer than two sides.
-    pub fn new(sides: Vec<Side>) -> Option<Pair> {
-        let mut sides = sides.into_iter();
-        Some(Pair { left: sides.next()?, right: sides.next()? })
-    }
-
-    /// Both sides, with kube-controller-manager's first.
-    pub fn sides(&mut self) -> [&mut Side; 2] {
-        [&mut self.left, &mut self.right]
-    }
-
     /// Describes where the logs are.
     pub fn logs(&self) -> String {
         format!("{}\n{}", self.left.logs(), self.right.logs())
     }
 
     /// Creates the namespaces of `histories`.
-    pub fn begin(&mut self, histories: &[String]) -> Result<(), Failure> {
+    pub fn begin(&mut self, histories: &[String]) -> Result<()> {
         self.both(|side| histories.iter().try_for_each(|history| side.begin(history))).map(|_| ())
     }
 
     /// Deletes the remaining objects and the namespaces of `histories`.
-    pub fn end(&mut self, histories: &[String]) -> Result<(), Failure> {
+    pub fn end(&mut self, histories: &[String]) -> Result<()> {
         self.both(|side| {
             let left = side.snapshots()?;
-            let nothing = Snapshot::new();
-            histories.iter().try_for_each(|history| side.end(history, left.get(history).unwrap_or(&nothing)))
+            histories.iter().try_for_each(|history| side.end(history, left.get(history).unwrap_or(&NOTHING)))
         })
         .map(|_| ())
     }
@@ -89,7 +77,7 @@ impl Pair {
     /// If any burst contains a [`Step::Kill`], every burst first runs its steps before the kill. The kill and the
     /// remaining steps follow. The collectors are then restarted on the calling thread, because a child process dies
     /// with the thread that started it (see [`crate::process`]).
-    pub fn execute(&mut self, bursts: &[(String, Vec<Step>)]) -> Result<BTreeMap<String, String>, Failure> {
+    pub fn execute(&mut self, bursts: &[(String, Vec<Step>)]) -> Result<BTreeMap<String, String>> {
         let is_kill = |step: &Step| *step == Step::Kill;
         let parts = |(history, steps): &(String, Vec<Step>)| {
             let (before, after) = steps.split_at(steps.iter().position(is_kill).unwrap_or(steps.len()));
@@ -99,15 +87,13 @@ impl Pair {
         let mut refused = self.execute_at_once(&before)?;
         if after.iter().any(|(_, steps)| !steps.is_empty()) {
             refused.extend(self.execute_at_once(&after)?);
-            self.sides().into_iter().try_for_each(Side::start_collector)?;
+            self.left.supervisor.start()?;
+            self.right.supervisor.start()?;
         }
         Ok(refused)
     }
 
-    fn execute_at_once(
-        &mut self,
-        bursts: &[(String, Vec<Step>)],
-    ) -> Result<BTreeMap<String, String>, Failure> {
+    fn execute_at_once(&mut self, bursts: &[(String, Vec<Step>)]) -> Result<BTreeMap<String, String>> {
         let (mut refused, right) = self.both(|side| {
             let mut refused = BTreeMap::new();
             for (history, steps) in bursts {
@@ -125,7 +111,7 @@ impl Pair {
 
     /// Waits until both sides have the same objects in `histories`, nothing has changed for `times.quiet`, and both
     /// collectors are idle. A timeout is not an error: the caller must compare the returned objects.
-    pub fn settle(&mut self, histories: &[String], times: SettleTimes) -> Result<Settled, Failure> {
+    pub fn settle(&mut self, histories: &[String], times: SettleTimes) -> Result<Settled> {
         let is_equal = |now: &Settled| histories.iter().all(|name| now.left(name) == now.right(name));
         self.settle_when(is_equal, times)
     }
@@ -137,7 +123,7 @@ impl Pair {
         &mut self,
         is_good: impl Fn(&Settled) -> bool,
         SettleTimes { quiet, stale, deadline }: SettleTimes,
-    ) -> Result<Settled, Failure> {
+    ) -> Result<Settled> {
         let start = Instant::now();
         let mut now = self.look()?;
         let mut since = Instant::now();
@@ -145,7 +131,7 @@ impl Pair {
             interrupt::check()?;
             thread::sleep(PAUSE);
             let next = self.look()?;
-            if next.left != now.left || next.right != now.right {
+            if next != now {
                 since = Instant::now();
             }
             now = next;
@@ -156,12 +142,12 @@ impl Pair {
         }
     }
 
-    fn is_idle(&mut self) -> Result<bool, Failure> {
+    fn is_idle(&mut self) -> Result<bool> {
         let (left, right) = self.both(|side| side.is_idle())?;
         Ok(left && right)
     }
 
-    fn look(&mut self) -> Result<Settled, Failure> {
+    fn look(&mut self) -> Result<Settled> {
         let (left, right) = self.both(|side| {
             side.check_alive()?;
             side.snapshots()
@@ -170,16 +156,12 @@ impl Pair {
     }
 
     /// Runs a function for both sides at the same time.
-    fn both<T: Send>(
-        &mut self,
-        act: impl Fn(&mut Side) -> Result<T, Failure> + Sync,
-    ) -> Result<(T, T), Failure> {
+    fn both<T: Send>(&mut self, act: impl Fn(&mut Side) -> Result<T> + Sync) -> Result<(T, T)> {
         let (left, right) = (&mut self.left, &mut self.right);
         thread::scope(|scope| {
-            let builder = thread::Builder::new().name("left".into());
-            let other = builder.spawn_scoped(scope, || act(left)).doing(|| "cannot start a thread".into())?;
+            let other = threads::spawn_scoped(scope, "left", || act(left))?;
             let right = act(right);
-            let left = other.join().map_err(|_| Failure::new("a thread of this program panicked"))?;
+            let left = threads::join(other)?;
             Ok((left?, right?))
         })
     }

@@ -2,10 +2,10 @@
 
 use crate::api::Policy;
 use crate::differential::model::{Identity, Kind, OTHER_VERSION, Place, Reference, Step, Uid};
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 
 /// Parses bursts with one step per line. `(wait)` ends a burst.
-pub fn bursts(text: &str) -> Result<Vec<Vec<Step>>, Failure> {
+pub fn bursts(text: &str) -> Result<Vec<Vec<Step>>> {
     let mut bursts = vec![Vec::new()];
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
         if line == "(wait)" {
@@ -23,12 +23,8 @@ fn step(line: &str) -> Option<Step> {
     let (object, rest) = rest.trim_start().split_once(' ').unwrap_or((rest.trim_start(), ""));
     if verb == "create" {
         let (identity, number) = created(object, rest)?;
-        return Some(Step::Create {
-            number,
-            identity,
-            owners: owners(rest)?,
-            finalizers: list(rest, "finalizers"),
-        });
+        let (owners, finalizers) = (owners(rest)?, list(rest, "finalizers"));
+        return Some(Step::Create { number, identity, owners, finalizers });
     }
     match (verb, object) {
         ("end", _) => return Some(Step::EndNamespace { place: place(object)? }),
@@ -39,7 +35,8 @@ fn step(line: &str) -> Option<Step> {
     }
     let number = object.strip_prefix('#')?.parse().ok()?;
     Some(match verb {
-        "delete" => Step::Delete { number, policy: policy(rest)? },
+        "delete" if rest.is_empty() => Step::Delete { number, policy: None },
+        "delete" => Step::Delete { number, policy: Some(policy(rest)?) },
         "own" => Step::Own { number, owners: owners(rest)? },
         "hold" => Step::Hold { number, finalizer: rest.into() },
         "release" => Step::Release { number, finalizer: rest.into() },
@@ -60,14 +57,8 @@ fn place(text: &str) -> Option<Place> {
     [Place::One, Place::Two, Place::Cluster].into_iter().find(|place| place.to_string() == text)
 }
 
-fn policy(text: &str) -> Option<Option<Policy>> {
-    Some(match text {
-        "" => None,
-        "Background" => Some(Policy::Background),
-        "Foreground" => Some(Policy::Foreground),
-        "Orphan" => Some(Policy::Orphan),
-        _ => return None,
-    })
+fn policy(text: &str) -> Option<Policy> {
+    Policy::ALL.into_iter().find(|policy| format!("{policy:?}") == text)
 }
 
 fn owners(rest: &str) -> Option<Vec<Reference>> {

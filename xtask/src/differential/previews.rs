@@ -7,13 +7,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::api::Policy;
-use crate::differential::generate::{Class, pick, releases};
+use crate::differential::generate::{Class, releases};
 use crate::differential::model::{Snapshot, Step, Uid, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::random::Random;
-
-const POLICIES: [Policy; 3] = [Policy::Background, Policy::Foreground, Policy::Orphan];
 
 /// The longest back-off that an object can have in a collector's queue at the end of a history.
 const BACK_OFF: Duration = Duration::from_secs(60);
@@ -33,7 +31,7 @@ pub fn check(
     program: &Path,
     seeds: &[(u64, String)],
     times: SettleTimes,
-) -> Result<BTreeMap<String, String>, Failure> {
+) -> Result<BTreeMap<String, String>> {
     let names: Vec<String> = seeds.iter().map(|(_, name)| name.clone()).collect();
     // Remove other controllers' finalizers first, because the preview assumes that they will be removed.
     let settled = pair.settle(&names, times)?;
@@ -44,8 +42,7 @@ pub fn check(
     for (seed, history) in seeds.iter().filter(|(seed, _)| Class::of(*seed) != Class::Definitions) {
         let before = before.left(history);
         let Some((number, policy)) = choose(before, *seed) else { continue };
-        let [left, _] = pair.sides();
-        let mut predicted = left.preview(program, history, number, policy)?;
+        let mut predicted = pair.left.preview(program, history, number, policy)?;
         predicted.retain(|it| is_living(before, *it));
         deletions.push(Deletion { history: history.clone(), number, policy, predicted });
     }
@@ -84,7 +81,7 @@ fn choose(before: &Snapshot, seed: u64) -> Option<(u32, Policy)> {
     let owners: Vec<u32> = living.iter().copied().filter(is_owner).collect();
     let mut random = Random::new(seed);
     let from = if owners.is_empty() { &living } else { &owners };
-    Some((*pick(&mut random, from)?, *pick(&mut random, &POLICIES)?))
+    Some((*random.pick(from)?, *random.pick(&Policy::ALL)?))
 }
 
 fn is_living(snapshot: &Snapshot, number: u32) -> bool {

@@ -1,7 +1,7 @@
 //! One of the two servers, with its collector.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
@@ -9,12 +9,14 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
-use crate::collector::{Collector, Launcher, Program};
+use crate::collector::{Collector, Launcher, Supervisor};
 use crate::differential::evidence;
 use crate::differential::model::{
     Identity, Kind, OTHER_VERSION, Object, Place, Reference, Snapshot, Step, Uid, full_name,
 };
-use crate::failure::{Doing, Failure};
+use crate::e2e::State;
+use crate::failure::{Doing, Failure, Result};
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;
@@ -30,10 +32,8 @@ const CONFLICTS_MAX: u32 = 50;
 pub struct Side {
     /// The name of this side in error messages.
     pub name: &'static str,
-    /// `None` after [`Step::Kill`].
-    collector: Option<Collector>,
-    launcher: Launcher,
-    api: Api,
+    /// Has no collector after [`Step::Kill`].
+    pub supervisor: Supervisor,
     histories: BTreeMap<String, Known>,
     /// Whether the kind Widget is defined, see [`Step::Undefine`].
     is_defined: bool,
@@ -50,73 +50,51 @@ struct Known {
 
 impl Side {
     /// Creates all CRDs and then starts the collector, so that its first discovery finds them.
-    pub fn start(
-        name: &'static str,
-        rig: Rig,
-        program: Program,
-        kubeconfig: PathBuf,
-        logs: &Path,
-    ) -> Result<Side, Failure> {
-        let api = rig.api().clone();
+    pub fn start(name: &'static str, rig: Rig, launcher: Launcher) -> Result<Side> {
+        let api = rig.api();
         for kind in [Kind::Widget, Kind::Gadget] {
-            define_kind(&api, kind)?;
+            define_kind(api, kind)?;
         }
         for (resource, definition) in evidence::definitions() {
             api.define(&resource, &definition)?;
         }
+        let mut supervisor = Supervisor::new(launcher);
         // The default rate limit would slow down kube-controller-manager. This test compares results, not speed.
-        let flags = ["--kube-api-qps=10000", "--kube-api-burst=10000"];
-        let mut launcher = Launcher::new(program, kubeconfig, logs).with_flags(&flags);
-        let collector = Some(launcher.start()?);
-        Ok(Side { name, collector, launcher, api, histories: BTreeMap::new(), is_defined: true, rig })
+        supervisor.launcher.settings.add_flags(&["--kube-api-qps=10000", "--kube-api-burst=10000"]);
+        supervisor.start()?;
+        Ok(Side { name, supervisor, histories: BTreeMap::new(), is_defined: true, rig })
     }
 
-    /// Kills the collector with SIGKILL.
-    pub fn kill_collector(&mut self) {
-        if let Some(collector) = self.collector.take() {
-            collector.kill();
-        }
-    }
-
-    /// Starts a new collector process.
-    pub fn start_collector(&mut self) -> Result<(), Failure> {
-        self.collector = Some(self.launcher.start()?);
-        Ok(())
-    }
-
-    fn collector(&mut self) -> Result<&mut Collector, Failure> {
-        let name = self.name;
-        self.collector.as_mut().ok_or_else(|| Failure::new(format!("{name}: no collector runs")))
+    fn collector(&mut self) -> Result<&mut Collector> {
+        self.supervisor.running().map_err(|failure| failure.context(self.name))
     }
 
     /// A client with the permissions of an administrator.
     pub fn api(&self) -> &Api {
-        &self.api
+        self.rig.api()
     }
 
     /// The location of the server's logs, followed by the last lines of the collector's log.
     pub fn logs(&self) -> String {
-        let log = self.collector.as_ref().map(Collector::log_tail).unwrap_or_default();
+        let log = self.supervisor.log_tail();
         format!("{}: server's logs in {}\n{log}", self.name, self.rig.dir().display())
     }
 
     /// Returns an error if the server or the collector has exited.
-    pub fn check_alive(&mut self) -> Result<(), Failure> {
-        self.rig.check_alive()?;
-        self.collector()?.check_alive()
+    pub fn check_alive(&mut self) -> Result<()> {
+        self.rig.apiserver.check_alive()?;
+        self.collector()?.process.check_alive()
     }
 
     /// Whether all queues of the garbage collector are empty.
-    pub fn is_idle(&mut self) -> Result<bool, Failure> {
+    pub fn is_idle(&mut self) -> Result<bool> {
         Ok(self.collector()?.metric("workqueue_depth", "name=\"garbage_collector")? == 0.0)
     }
-}
 
-impl Side {
     /// Creates the namespaces of a history.
-    pub fn begin(&mut self, history: &str) -> Result<(), Failure> {
+    pub fn begin(&mut self, history: &str) -> Result<()> {
         for place in [Place::One, Place::Two] {
-            self.api.create_namespace(&place.namespace(history))?;
+            self.api().create_namespace(&place.namespace(history))?;
         }
         self.histories.insert(history.into(), Known::default());
         Ok(())
@@ -124,30 +102,30 @@ impl Side {
 
     /// Deletes a history's remaining objects and its namespaces. No namespace controller runs, so the namespaces stay
     /// `Terminating`.
-    pub fn end(&mut self, history: &str, left: &Snapshot) -> Result<(), Failure> {
+    pub fn end(&mut self, history: &str, left: &Snapshot) -> Result<()> {
         for object in left.values() {
             let path = object.identity.path(history);
             // Errors are ignored, because the collector may delete the object first.
             let nothing = json!({ "metadata": { "finalizers": null, "ownerReferences": null } });
-            self.api.merge_patch(&path, &nothing).ok();
-            self.api.delete(&path, Policy::Background).ok();
+            self.api().merge_patch(&path, &nothing).ok();
+            self.api().delete(&path, Policy::Background).ok();
         }
         self.histories.remove(history);
         [Place::One, Place::Two].into_iter().try_for_each(|place| self.end_namespace(history, place))
     }
 
     /// Deletes a namespace, ignoring the 409 that the server returns if it is already terminating.
-    fn end_namespace(&self, history: &str, place: Place) -> Result<(), Failure> {
+    fn end_namespace(&self, history: &str, place: Place) -> Result<()> {
         let path = kinds::namespace().path("", &place.namespace(history));
-        unless_conflict(self.api.delete(&path, Policy::Background).map(|_| ()))
+        unless_conflict(self.api().delete(&path, Policy::Background))
     }
 
     /// The objects of all running histories.
-    pub fn snapshots(&self) -> Result<BTreeMap<String, Snapshot>, Failure> {
+    pub fn snapshots(&self) -> Result<BTreeMap<String, Snapshot>> {
         let mut all: BTreeMap<String, Snapshot> =
             self.histories.keys().map(|history| (history.clone(), Snapshot::new())).collect();
         for kind in Kind::ALL.into_iter().filter(|kind| self.is_defined || *kind != Kind::Widget) {
-            for item in &self.api.list(&kind.resource().path("", ""))? {
+            for item in &self.api().list(&kind.resource().path("", ""))? {
                 let Some(history) = history_of(kind, item) else { continue };
                 let Some((known, snapshot)) = self.histories.get(&history).zip(all.get_mut(&history)) else {
                     continue;
@@ -171,11 +149,10 @@ impl Side {
         history: &str,
         number: u32,
         policy: Policy,
-    ) -> Result<BTreeSet<u32>, Failure> {
-        let known = self.histories.get(history);
-        let Some(identity) = known.and_then(|known| known.identities.get(&number)) else {
-            return Err(Failure::new(format!("{history} has no object {number}")));
-        };
+    ) -> Result<BTreeSet<u32>> {
+        let unknown = || Failure::new(format!("{history} has no object {number}"));
+        let known = self.histories.get(history).ok_or_else(unknown)?;
+        let identity = known.identities.get(&number).ok_or_else(unknown)?;
         let resource = identity.kind.resource();
         let name = full_name(resource.namespaced, history, &identity.name);
         let mut command = Command::new(program);
@@ -189,27 +166,24 @@ impl Side {
         let preview: Value = serde_json::from_slice(&output.stdout).map_err(|error| {
             Failure::new(format!("{command:?}: {error}: {}", String::from_utf8_lossy(&output.stderr)))
         })?;
-        let deleted = preview["deleted"].as_array().into_iter().flatten().filter_map(|it| it["uid"].as_str());
-        Ok(deleted.filter_map(|uid| known?.numbers.get(uid).copied()).collect())
+        let deleted = preview["deleted"].elements().filter_map(|it| it["uid"].as_str());
+        Ok(deleted.filter_map(|uid| known.numbers.get(uid).copied()).collect())
     }
 
     /// Executes a step. A step whose object was deleted or replaced has no effect, and is not an error.
-    pub fn execute(&mut self, history: &str, step: &Step) -> Result<(), Failure> {
+    pub fn execute(&mut self, history: &str, step: &Step) -> Result<()> {
         match step {
             Step::Create { number, identity, owners, finalizers } => {
                 self.create(history, *number, identity, owners, finalizers)
             }
             Step::Delete { number, policy } => {
                 let Some((path, uid)) = self.find(history, *number) else { return Ok(()) };
-                let mut options = json!({
-                    "apiVersion": "v1",
-                    "kind": "DeleteOptions",
-                    "preconditions": { "uid": uid },
-                });
+                let mut options =
+                    json!({ "apiVersion": "v1", "kind": "DeleteOptions", "preconditions": { "uid": uid } });
                 if let Some(policy) = policy {
                     options["propagationPolicy"] = json!(format!("{policy:?}"));
                 }
-                unless_conflict(self.api.delete_with(&path, &options).map(|_| ()))
+                unless_conflict(self.api().delete_with(&path, &options))
             }
             Step::Own { number, owners } => {
                 let owners = self.owners(history, owners)?;
@@ -220,23 +194,23 @@ impl Side {
                 let now = Timestamp::now().as_nanosecond().to_string();
                 self.patch(history, *number, json!({ "labels": { "touched": now } }))
             }
-            Step::Hold { number, finalizer } => self.change_finalizers(history, *number, |names| {
-                names.push(finalizer.clone());
-            }),
-            Step::Release { number, finalizer } => self.change_finalizers(history, *number, |names| {
-                names.retain(|name| name != finalizer);
-            }),
+            Step::Hold { number, finalizer } => {
+                self.change_finalizers(history, *number, |names| names.push(finalizer.clone()))
+            }
+            Step::Release { number, finalizer } => {
+                self.change_finalizers(history, *number, |names| names.retain(|name| name != finalizer))
+            }
             Step::EndNamespace { place } => {
                 self.end_namespace(history, *place)?;
                 for kind in Kind::ALL.into_iter().filter(|kind| kind.is_namespaced()) {
                     // A DELETE on the collection path deletes all objects of the kind in this namespace.
-                    self.api
+                    self.api()
                         .delete(&kind.resource().path(&place.namespace(history), ""), Policy::Background)?;
                 }
                 Ok(())
             }
             Step::Kill => {
-                self.kill_collector();
+                self.supervisor.kill();
                 Ok(())
             }
             Step::Undefine => self.redefine(false),
@@ -246,20 +220,20 @@ impl Side {
 
     /// Creates or deletes the CRD of widgets, and waits until the collector notices. All histories share the CRD, so
     /// only the first call for each change has an effect.
-    fn redefine(&mut self, is_defined: bool) -> Result<(), Failure> {
+    fn redefine(&mut self, is_defined: bool) -> Result<()> {
         if std::mem::replace(&mut self.is_defined, is_defined) == is_defined {
             return Ok(());
         }
         let resource = Kind::Widget.resource();
         let before = self.collector()?.watched()?;
         if is_defined {
-            define_kind(&self.api, Kind::Widget)?;
+            define_kind(self.api(), Kind::Widget)?;
         } else {
-            self.api.undefine(&resource)?;
+            self.api().undefine(&resource)?;
         }
         let collector = self.collector()?;
         eventually("the collector sees that resources have changed", DISCOVERED_DEADLINE, || {
-            collector.check_alive()?;
+            collector.process.check_alive()?;
             let has_changed = collector.watched()? != before;
             Ok(if has_changed { Poll::Done(()) } else { Poll::NotYet("not yet".into()) })
         })
@@ -272,15 +246,15 @@ impl Side {
         identity: &Identity,
         owners: &[Reference],
         finalizers: &[String],
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         let resource = identity.kind.resource();
         let metadata = json!({
             "name": full_name(resource.namespaced, history, &identity.name),
             "ownerReferences": self.owners(history, owners)?,
             "finalizers": finalizers,
         });
-        let created = self.api.create_bare(&resource, &identity.place.namespace(history), &metadata)?;
-        let uid = created["metadata"]["uid"].as_str().unwrap_or_default().to_owned();
+        let created = self.api().create_bare(&resource, &identity.place.namespace(history), &metadata)?;
+        let uid = created.meta("uid").to_owned();
         let known = self.known(history)?;
         known.uids.insert(number, uid.clone());
         known.numbers.insert(uid, number);
@@ -288,7 +262,7 @@ impl Side {
         Ok(())
     }
 
-    fn known(&mut self, history: &str) -> Result<&mut Known, Failure> {
+    fn known(&mut self, history: &str) -> Result<&mut Known> {
         let unknown = || Failure::new(format!("no history {history} is under way"));
         self.histories.get_mut(history).ok_or_else(unknown)
     }
@@ -298,7 +272,7 @@ impl Side {
         Some((known.identities.get(&number)?.path(history), known.uids.get(&number)?.clone()))
     }
 
-    fn owners(&mut self, history: &str, owners: &[Reference]) -> Result<Vec<Value>, Failure> {
+    fn owners(&mut self, history: &str, owners: &[Reference]) -> Result<Vec<Value>> {
         let known = self.known(history)?;
         let to_json = |reference: &Reference| {
             let uid = match reference.uid {
@@ -310,30 +284,23 @@ impl Side {
         Ok(owners.iter().map(to_json).collect())
     }
 
-    fn patch(&self, history: &str, number: u32, mut metadata: Value) -> Result<(), Failure> {
+    fn patch(&self, history: &str, number: u32, mut metadata: Value) -> Result<()> {
         let Some((path, uid)) = self.find(history, number) else { return Ok(()) };
         // The UID acts as a precondition, so that a new object with the same name is not patched.
         metadata["uid"] = json!(uid);
-        unless_conflict(self.api.merge_patch(&path, &json!({ "metadata": metadata })).map(|_| ()))
+        unless_conflict(self.api().merge_patch(&path, &json!({ "metadata": metadata })))
     }
 
-    fn change_finalizers(
-        &self,
-        history: &str,
-        number: u32,
-        change: impl Fn(&mut Vec<String>),
-    ) -> Result<(), Failure> {
+    fn change_finalizers(&self, history: &str, number: u32, change: impl Fn(&mut Vec<String>)) -> Result<()> {
         let Some((path, uid)) = self.find(history, number) else { return Ok(()) };
         for _ in 0..CONFLICTS_MAX {
-            let object = self.api.get(&path)?.unwrap_or_default();
-            let metadata = &object["metadata"];
-            if metadata["uid"] != json!(uid) {
+            let mut state = State::of(&self.api().get(&path)?.unwrap_or_default());
+            if state.uid != uid {
                 return Ok(());
             }
-            let mut names = texts(&metadata["finalizers"]);
-            change(&mut names);
-            let patch = json!({ "resourceVersion": metadata["resourceVersion"], "finalizers": names });
-            match self.api.merge_patch(&path, &json!({ "metadata": patch })) {
+            change(&mut state.finalizers);
+            let patch = json!({ "resourceVersion": state.resource_version, "finalizers": state.finalizers });
+            match self.api().merge_patch(&path, &json!({ "metadata": patch })) {
                 Err(failure) if failure.is_conflict() => {}
                 other => return other.map(|_| ()),
             }
@@ -343,22 +310,16 @@ impl Side {
 }
 
 impl Known {
-    fn object(&self, history: &str, item: &Value) -> Result<(u32, Object), Failure> {
+    fn object(&self, history: &str, item: &Value) -> Result<(u32, Object)> {
         let metadata = &item["metadata"];
-        let uid = metadata["uid"].as_str().unwrap_or_default();
+        let uid = metadata["uid"].text();
         let unknown = || Failure::new(format!("an object that no history made: {item}"));
         let number = *self.numbers.get(uid).ok_or_else(unknown)?;
-        let reference = |value: &Value| {
-            Reference::from_json(history, value, self.uid(value["uid"].as_str().unwrap_or_default()))
-        };
-        let owners = metadata["ownerReferences"].as_array().into_iter().flatten().map(reference).collect();
-        let object = Object {
-            identity: self.identities.get(&number).cloned().ok_or_else(unknown)?,
-            owners,
-            finalizers: texts(&metadata["finalizers"]),
-            deleting: metadata["deletionTimestamp"].is_string(),
-        };
-        Ok((number, object))
+        let reference = |value: &Value| Reference::from_json(history, value, self.uid(value["uid"].text()));
+        let owners = metadata["ownerReferences"].elements().map(reference).collect();
+        let identity = self.identities.get(&number).cloned().ok_or_else(unknown)?;
+        let State { finalizers, being_deleted: deleting, .. } = State::of(item);
+        Ok((number, Object { identity, owners, finalizers, deleting }))
     }
 
     fn uid(&self, uid: &str) -> Uid {
@@ -367,11 +328,6 @@ impl Known {
             None => Uid::Nobody(uid.rsplit('-').next().and_then(|n| n.parse().ok()).unwrap_or_default()),
         }
     }
-}
-
-fn texts(value: &Value) -> Vec<String> {
-    let items = value.as_array().into_iter().flatten();
-    items.filter_map(|item| item.as_str().map(str::to_owned)).collect()
 }
 
 /// The name of the history that created an object. It is the prefix of the object's namespace, or of the object's name
@@ -384,15 +340,15 @@ fn history_of(kind: Kind, item: &Value) -> Option<String> {
 
 /// Treats 409 Conflict as success. It means that the object was replaced by another one with the same name, or is
 /// already being deleted.
-fn unless_conflict(result: Result<(), Failure>) -> Result<(), Failure> {
+fn unless_conflict<T>(result: Result<T>) -> Result<()> {
     match result {
         Err(failure) if failure.is_conflict() => Ok(()),
-        other => other,
+        other => other.map(drop),
     }
 }
 
 /// Creates the CRD of `kind` with the versions `v1` and `OTHER_VERSION`. Collectors watch `v1`.
-fn define_kind(api: &Api, kind: Kind) -> Result<(), Failure> {
+fn define_kind(api: &Api, kind: Kind) -> Result<()> {
     let versions = [kinds::version("v1", true), kinds::version(OTHER_VERSION, false)];
     let resource = kind.resource();
     api.define(&resource, &kinds::definition(&resource, &versions))

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use crate::api::Api;
 use crate::e2e::world::HOLD;
-use crate::failure::Failure;
+use crate::failure::Result;
+use crate::json::Fields;
 
 /// Identifies an object. The object need not exist on the server.
 #[derive(Clone, Debug)]
@@ -25,17 +26,26 @@ pub struct Object {
 }
 
 impl Object {
-    /// An object that has never existed.
-    pub fn nonexistent(resource: &ApiResource, namespace: &str) -> Object {
-        let namespace = if resource.namespaced { namespace } else { "" };
+    /// `namespace` is ignored for a cluster-scoped resource.
+    pub fn new(resource: &ApiResource, namespace: &str, name: &str, uid: &str) -> Object {
         Object {
             api_version: resource.api_version(),
             kind: resource.kind.clone(),
-            namespace: namespace.into(),
-            name: "nobody".into(),
-            uid: "00000000-dead-4bad-8bad-000000000000".into(),
-            path: resource.path(namespace, "nobody"),
+            namespace: if resource.namespaced { namespace.into() } else { String::new() },
+            name: name.into(),
+            uid: uid.into(),
+            path: resource.path(namespace, name),
         }
+    }
+
+    /// An object that has never existed.
+    pub fn nonexistent(resource: &ApiResource, namespace: &str) -> Object {
+        Object::new(resource, namespace, "nobody", "00000000-dead-4bad-8bad-000000000000")
+    }
+
+    /// The current state of the object, or `None` if it was deleted or replaced.
+    pub fn state(&self, api: &Api) -> Result<Option<State>> {
+        Ok(api.get(&self.path)?.map(|value| State::of(&value)).filter(|state| state.uid == self.uid))
     }
 
     pub fn reference(&self, block_owner_deletion: bool) -> Value {
@@ -75,14 +85,12 @@ impl State {
     /// Reads the state from an object's metadata.
     pub fn of(object: &Value) -> State {
         let metadata = &object["metadata"];
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let each = |value: &Value| value.as_array().cloned().unwrap_or_default();
         State {
-            uid: text(&metadata["uid"]),
-            resource_version: text(&metadata["resourceVersion"]),
+            uid: object.meta("uid").into(),
+            resource_version: object.meta("resourceVersion").into(),
             being_deleted: metadata["deletionTimestamp"].is_string(),
-            finalizers: each(&metadata["finalizers"]).iter().map(text).collect(),
-            owners: each(&metadata["ownerReferences"]).iter().map(|owner| text(&owner["uid"])).collect(),
+            finalizers: metadata["finalizers"].elements().map(|name| name.text().into()).collect(),
+            owners: metadata["ownerReferences"].elements().map(|it| it["uid"].text().into()).collect(),
         }
     }
 
@@ -175,8 +183,7 @@ impl<'w> Draft<'w> {
         self
     }
 
-    pub fn create(self) -> Result<Object, Failure> {
-        let path = self.resource.path(&self.namespace, &self.name);
+    pub fn create(self) -> Result<Object> {
         let mut object = self.body;
         object["apiVersion"] = json!(self.resource.api_version());
         object["kind"] = json!(self.resource.kind);
@@ -187,16 +194,9 @@ impl<'w> Draft<'w> {
             "finalizers": self.finalizers,
         });
         if !self.resource.namespaced || !self.finalizers.is_empty() {
-            self.leftovers.push(path.clone());
+            self.leftovers.push(self.resource.path(&self.namespace, &self.name));
         }
         let created = self.api.create(&self.resource.path(&self.namespace, ""), &object)?;
-        Ok(Object {
-            api_version: self.resource.api_version(),
-            kind: self.resource.kind,
-            namespace: self.namespace,
-            name: self.name,
-            uid: State::of(&created).uid,
-            path,
-        })
+        Ok(Object::new(&self.resource, &self.namespace, &self.name, created.meta("uid")))
     }
 }

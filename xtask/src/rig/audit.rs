@@ -8,7 +8,8 @@ use std::path::Path;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
+use crate::json::Fields;
 use crate::rig::DAEMON_USER;
 
 /// The prefix of every event in the log.
@@ -42,13 +43,13 @@ pub struct Delete {
 
 impl Audit {
     /// Reads the log, starting at the byte offset `from`.
-    pub fn read(path: &Path, from: u64) -> Result<Audit, Failure> {
+    pub fn read(path: &Path, from: u64) -> Result<Audit> {
         let mut log = File::open(path).doing(|| format!("cannot open {}", path.display()))?;
         log.seek(SeekFrom::Start(from)).doing(|| "cannot read the audit log".into())?;
         Audit::parse(BufReader::new(log))
     }
 
-    fn parse(log: impl BufRead) -> Result<Audit, Failure> {
+    fn parse(log: impl BufRead) -> Result<Audit> {
         let mut audit = Audit::default();
         let mut seen = BTreeSet::new();
         for line in log.lines() {
@@ -59,7 +60,7 @@ impl Audit {
             let events = events.filter_map(Result::<Value, _>::ok);
             for event in events.filter(|event| event["user"]["username"] == DAEMON_USER) {
                 // Deduplicate by audit ID, because a watch is logged both when it begins and when it ends.
-                let id = event["auditID"].as_str().unwrap_or_default().to_owned();
+                let id = event["auditID"].text().to_owned();
                 audit.requests += usize::from(seen.insert(id));
                 if event["verb"] == "delete" || event["verb"] == "deletecollection" {
                     audit.deletes.extend(Delete::of(&event)?);
@@ -71,7 +72,7 @@ impl Audit {
 
     /// Returns an error if a DELETE request lacked the UID or the resourceVersion precondition (D11). Such a request
     /// could delete an object that was replaced or changed after the check.
-    pub fn check_preconditions(&self) -> Result<(), Failure> {
+    pub fn check_preconditions(&self) -> Result<()> {
         let is_conditional = |delete: &&Delete| {
             let preconditions = &delete.options["preconditions"];
             ["uid", "resourceVersion"].iter().all(|field| preconditions[field].is_string())
@@ -86,7 +87,7 @@ impl Audit {
 }
 
 impl Delete {
-    fn of(event: &Value) -> Result<Option<Delete>, Failure> {
+    fn of(event: &Value) -> Result<Option<Delete>> {
         let options = event["requestObject"].clone();
         let code = event["responseStatus"]["code"].as_u64();
         // Skip requests that have no body and were refused. They occur when the collector is killed or disconnected
@@ -94,13 +95,13 @@ impl Delete {
         if options.is_null() && code >= Some(400) {
             return Ok(None);
         }
-        let text = |field: &str| event["objectRef"][field].as_str().unwrap_or_default().to_owned();
+        let text = |field: &str| event["objectRef"][field].text().to_owned();
         let time = |field: &str| {
-            let time = event[field].as_str().unwrap_or_default();
+            let time = event[field].text();
             time.parse().doing(|| format!("{field} {time:?} in the audit log"))
         };
         Ok(Some(Delete {
-            id: event["auditID"].as_str().unwrap_or_default().to_owned(),
+            id: event["auditID"].text().to_owned(),
             resource: text("resource"),
             namespace: text("namespace"),
             name: text("name"),

@@ -12,15 +12,16 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::dirs;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result, ensure};
 use crate::flags::{Servers, Storage};
-use crate::poll::{Poll, eventually};
+use crate::json::Fields;
+use crate::poll::eventually;
 use crate::process::{Process, is_installed, output, tied};
 
 /// The patch release that is built for each minor version. `docs/compatibility.md` has the test results for these
 /// releases.
 const RELEASES: [&str; 4] = ["v1.34.4", "v1.35.4", "v1.36.3", "v1.37.2"];
-const DEFAULT_RELEASE: &str = RELEASES[2];
+pub const DEFAULT_RELEASE: &str = RELEASES[2];
 const KUBERNETES: &str = "k8s.io/kubernetes";
 const KINE_VERSION: &str = "v0.17.6";
 
@@ -115,25 +116,18 @@ impl Binaries {
         self.module(program).dir().join(program.file_name())
     }
 
-    pub fn kube_controller_manager(&self) -> PathBuf {
-        self.path(Program::KubeControllerManager)
-    }
-
     /// Builds the programs that are not cached yet. If another process is building, waits for it.
-    fn build_missing(&self, programs: &[Program]) -> Result<(), Failure> {
+    fn build_missing(&self, programs: &[Program]) -> Result<()> {
         let is_missing = |program: &Program| !self.path(*program).is_file();
         if !programs.iter().any(is_missing) {
             return Ok(());
         }
         let _lock = lock()?;
-        for program in programs.iter().copied().filter(is_missing) {
-            self.build(program)?;
-        }
-        Ok(())
+        programs.iter().copied().filter(is_missing).try_for_each(|program| self.build(program))
     }
 
     /// Builds `program` under a temporary name and then renames it, so that an interrupted build never looks finished.
-    fn build(&self, program: Program) -> Result<(), Failure> {
+    fn build(&self, program: Program) -> Result<()> {
         let module = self.module(program);
         let source = module.write_source()?;
         let (name, path) = (program.file_name(), self.path(program));
@@ -142,7 +136,7 @@ impl Binaries {
         let release = if module.path == KUBERNETES { module.version } else { DEFAULT_RELEASE };
         let flags = format!("-s -w {}", version_stamp(release)?);
         let verb: &[&str] = if program == Program::E2eTest {
-            write_package(&source, "e2e/main_test.go", E2E_GO)?;
+            write(&source.join("e2e/main_test.go"), E2E_GO)?;
             &["test", "-c", "-vet=off"]
         } else {
             &["build", "-v"]
@@ -167,7 +161,7 @@ impl Binaries {
 
 /// Returns the binaries that `servers` selects. First builds the storage, kube-apiserver and the programs in `more`,
 /// unless they are cached.
-pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries, Failure> {
+pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries> {
     let Release(version) = servers.kubernetes.clone().unwrap_or_default();
     let binaries = Binaries { version, storage: servers.storage.unwrap_or_default() };
     let storage = match binaries.storage {
@@ -181,17 +175,17 @@ pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries, Fail
 
 /// Returns the binaries of the default Kubernetes release: kube-apiserver, etcd and kube-controller-manager. Builds
 /// them if necessary.
-pub fn binaries() -> Result<Binaries, Failure> {
+pub fn binaries() -> Result<Binaries> {
     binaries_of(&Servers::default(), &[Program::KubeControllerManager])
 }
 
 /// Builds the benchmark of client-go's work queue, with the client-go of the default Kubernetes release, and returns
 /// its path. The build takes seconds.
-pub fn queue() -> Result<PathBuf, Failure> {
+pub fn queue() -> Result<PathBuf> {
     let _lock = lock()?;
     let module = Module { path: KUBERNETES, version: DEFAULT_RELEASE };
     let source = module.write_source()?;
-    write_package(&source, "queue/main.go", QUEUE_GO)?;
+    write(&source.join("queue/main.go"), QUEUE_GO)?;
     let path = rig_dir().join("queue");
     let mut command = go(&source, &["build", "-v", "-trimpath", "-mod=mod", "-o"]);
     command.arg(&path).arg("./queue");
@@ -199,17 +193,12 @@ pub fn queue() -> Result<PathBuf, Failure> {
     Ok(path)
 }
 
-/// The default version of Kubernetes.
-pub fn version() -> &'static str {
-    DEFAULT_RELEASE
-}
-
 fn rig_dir() -> PathBuf {
     dirs::workspace().join("target/rig")
 }
 
 /// Takes the build lock, so that concurrent runs do not compile the same packages twice.
-fn lock() -> Result<File, Failure> {
+fn lock() -> Result<File> {
     if !is_installed("go") {
         return Err(Failure::new(
             "the rig is built with Go, which is not installed: install Go 1.21 or later (it fetches the version that \
@@ -239,14 +228,14 @@ impl Module<'_> {
     /// Writes a wrapper module that requires this module and the same dependencies, and returns its directory. The
     /// wrapper is needed because `go install PACKAGE@VERSION` rejects Kubernetes' `go.mod`, which replaces modules with
     /// local directories.
-    fn write_source(&self) -> Result<PathBuf, Failure> {
+    fn write_source(&self) -> Result<PathBuf> {
         let source = self.dir().join("src");
         fs::create_dir_all(&source).doing(|| format!("cannot create {}", source.display()))?;
         let module = format!("{}@{}", self.path, self.version);
         eprintln!("rig: fetching {module}");
         let download = output("go mod download", go(&source, &["mod", "download", "-json", &module]))?;
         let download: Value = serde_json::from_str(&download).doing(|| "go mod download".into())?;
-        let original = Path::new(download["Dir"].as_str().unwrap_or_default());
+        let original = Path::new(download["Dir"].text());
         let read = |name: &str| {
             let path = original.join(name);
             fs::read_to_string(&path).doing(|| format!("cannot read {}", path.display()))
@@ -288,7 +277,7 @@ fn go(source: &Path, args: &[&str]) -> Command {
 }
 
 /// Runs a build and reports its progress: `go build -v` writes a line for each package that it compiles.
-fn run_go(what: &str, command: Command, source: &Path) -> Result<(), Failure> {
+fn run_go(what: &str, command: Command, source: &Path) -> Result<()> {
     eprintln!("rig: building {what} (minutes, once)");
     let log = source.join("build.log");
     fs::remove_file(&log).ok();
@@ -301,31 +290,24 @@ fn run_go(what: &str, command: Command, source: &Path) -> Result<(), Failure> {
             let packages = process.whole_log().lines().count();
             eprintln!("rig: {what}: {packages} packages compiled, {} s", start.elapsed().as_secs());
         }
-        Ok(process.ended()?.map_or_else(|| Poll::NotYet("still building".into()), Poll::Done))
+        process.poll()
     })?;
-    if !status.success() {
-        return Err(Failure::new(format!("go build of {what} ended with {status}\n{}", process.log_tail())));
-    }
+    ensure(status.success(), || format!("go build of {what} ended with {status}\n{}", process.log_tail()))?;
     eprintln!("rig: built {what} in {} s", start.elapsed().as_secs());
     Ok(())
 }
 
-/// Adds a Go package with one file to the module in the directory `source`.
-fn write_package(source: &Path, file: &str, text: &str) -> Result<(), Failure> {
-    let path = source.join(file);
-    if let Some(package) = path.parent() {
-        fs::create_dir_all(package).doing(|| format!("cannot create {}", package.display()))?;
+/// Writes a file, and creates its directory if necessary.
+fn write(path: &Path, text: &str) -> Result<()> {
+    if let Some(dir) = path.parent() {
+        fs::create_dir_all(dir).doing(|| format!("cannot create {}", dir.display()))?;
     }
-    write(&path, text)
-}
-
-fn write(path: &Path, text: &str) -> Result<(), Failure> {
     fs::write(path, text).doing(|| format!("cannot write {}", path.display()))
 }
 
 /// Linker flags that embed the Kubernetes version. Without them, a server reports `v0.0.0-master+$Format:%H$`, which
 /// kubectl cannot parse.
-fn version_stamp(version: &str) -> Result<String, Failure> {
+fn version_stamp(version: &str) -> Result<String> {
     let mut numbers = version.trim_start_matches('v').split('.');
     let (Some(major), Some(minor)) = (numbers.next(), numbers.next()) else {
         return Err(Failure::new(format!("{version} is not a Kubernetes version")));

@@ -8,23 +8,22 @@ mod audit;
 mod build;
 
 use std::fs;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-
-use gc_client::Config;
 
 use crate::api::Api;
 use crate::collector::Reference;
 use crate::dirs::{self, RunDir};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 use crate::flags::Storage;
 use crate::kubeconfig;
+use crate::net;
 use crate::poll::{Poll, eventually};
 use crate::process::{Process, tied};
 
 pub use audit::{Audit, Delete};
-pub use build::{Binaries, Program, Release, binaries, binaries_of, queue, version};
+pub use build::{Binaries, DEFAULT_RELEASE, Program, Release, binaries, binaries_of, queue};
 
 /// The permissions of gc-daemon.
 const RBAC: &str = include_str!("../../../deploy/rbac.yaml");
@@ -60,29 +59,38 @@ pub struct Extras {
 /// Fields are dropped in declaration order, so kube-apiserver stops before etcd, and the files are removed last.
 pub struct Rig {
     api: Api,
-    apiserver: Process,
-    etcd: Process,
+    pub apiserver: Process,
+    /// The process of etcd, or of kine where it replaces etcd.
+    pub etcd: Process,
+    site: Site,
+}
+
+/// The programs, ports and files with which the servers start.
+struct Site {
     binaries: Binaries,
     extras: Extras,
-    ports: [u16; 3],
+    etcd: SocketAddr,
+    etcd_peer_port: u16,
+    apiserver_port: u16,
     dir: RunDir,
 }
 
 impl Rig {
     /// Starts the storage and kube-apiserver on free ports, waits until they are ready, and applies `deploy/rbac.yaml`.
-    pub fn start(binaries: Binaries) -> Result<Rig, Failure> {
+    pub fn start(binaries: Binaries) -> Result<Rig> {
         Rig::start_with(binaries, Extras::default())
     }
 
     /// Like `start`, with the options in `extras`.
-    pub fn start_with(binaries: Binaries, extras: Extras) -> Result<Rig, Failure> {
-        let (dir, ports) = (RunDir::new("gc-rig")?, free_ports::<3>()?);
-        let started = start_servers(&binaries, &extras, &dir, ports);
-        let (api, apiserver, etcd) = started.map_err(|failure| {
+    pub fn start_with(binaries: Binaries, extras: Extras) -> Result<Rig> {
+        let (dir, [etcd_port, etcd_peer_port, apiserver_port]) = (RunDir::new("gc-rig")?, net::free_ports()?);
+        let etcd = SocketAddr::from(([127, 0, 0, 1], etcd_port));
+        let site = Site { binaries, extras, etcd, etcd_peer_port, apiserver_port, dir };
+        let (api, apiserver, etcd) = site.start_servers().map_err(|failure| {
             dirs::keep();
             failure.context("the API server did not start")
         })?;
-        Ok(Rig { api, apiserver, etcd, binaries, extras, ports, dir })
+        Ok(Rig { api, apiserver, etcd, site })
     }
 
     /// A client with the permissions of an administrator.
@@ -90,91 +98,76 @@ impl Rig {
         &self.api
     }
 
-    /// kube-apiserver's process.
-    pub fn apiserver(&mut self) -> &mut Process {
-        &mut self.apiserver
-    }
-
-    /// The process of etcd, or of kine where it replaces etcd.
-    pub fn etcd(&mut self) -> &mut Process {
-        &mut self.etcd
-    }
-
-    /// Starts kube-apiserver again after it was killed. Does not wait until it is ready.
-    pub fn restart_apiserver(&mut self) -> Result<(), Failure> {
-        self.apiserver =
-            start_apiserver(&self.binaries, &self.extras, &self.dir, &Instance::of_first(self.ports))?;
+    /// Kills kube-apiserver if it runs, and starts it again. Does not wait until it is ready.
+    pub fn restart_apiserver(&mut self) -> Result<()> {
+        self.apiserver.kill();
+        self.apiserver = self.site.start_first_apiserver()?;
         Ok(())
+    }
+
+    /// Waits until a restarted API server is ready.
+    pub fn wait_until_ready(&mut self, deadline: Duration) -> Result<()> {
+        eventually("the API server is ready again", deadline, || {
+            self.apiserver.check_alive()?;
+            Ok(Poll::done_if_ok(self.api.text("/readyz")))
+        })
     }
 
     /// Starts a second kube-apiserver with the same users and the same certificate. Does not wait until it is ready. As
     /// `etcd`, pass [`Rig::etcd_address`] or the address of a proxy in front of etcd.
-    pub fn start_replica(&self, etcd: SocketAddr) -> Result<Replica, Failure> {
-        let [port] = free_ports::<1>()?;
-        let instance = Instance { name: "replica", audit_log: "replica-audit.log", etcd, port };
-        let process = start_apiserver(&self.binaries, &self.extras, &self.dir, &instance)?;
-        let admin_kubeconfig = self.dir.file("replica-admin.kubeconfig");
-        let (ca, token) = (authority(&self.dir, &self.extras), token(&self.dir, "admin"));
-        kubeconfig::write(&admin_kubeconfig, &format!("https://127.0.0.1:{port}"), Some(&ca), Some(&token))?;
-        Ok(Replica { process, admin_kubeconfig })
+    pub fn start_replica(&self, etcd: SocketAddr) -> Result<Replica> {
+        let [port] = net::free_ports()?;
+        let process = self.site.start_apiserver("replica", "replica-audit.log", etcd, port)?;
+        let api = Api::load(&self.site.write_kubeconfig("replica-admin.kubeconfig", "admin", port)?)?;
+        Ok(Replica { process, api })
     }
 
     /// The address on which etcd listens for clients.
     pub fn etcd_address(&self) -> SocketAddr {
-        SocketAddr::from(([127, 0, 0, 1], self.ports[0]))
+        self.site.etcd
     }
 
     /// Starts etcd or kine again after it was killed, with the existing data. Does not wait until it is ready.
-    pub fn restart_etcd(&mut self) -> Result<(), Failure> {
-        self.etcd = start_storage(&self.binaries, &self.dir, self.ports)?;
+    pub fn restart_etcd(&mut self) -> Result<()> {
+        self.etcd = self.site.start_storage()?;
         Ok(())
     }
 
     /// The address that kube-apiserver listens on.
     pub fn address(&self) -> SocketAddr {
-        SocketAddr::from(([127, 0, 0, 1], self.ports[2]))
+        SocketAddr::from(([127, 0, 0, 1], self.site.apiserver_port))
     }
 
     /// The kubeconfig of an administrator.
     pub fn admin_kubeconfig(&self) -> PathBuf {
-        self.dir.file("admin.kubeconfig")
+        self.site.dir.file("admin.kubeconfig")
     }
 
     /// The kubeconfig of gc-daemon, which has only the permissions in `deploy/rbac.yaml`.
     pub fn daemon_kubeconfig(&self) -> PathBuf {
-        self.dir.file("daemon.kubeconfig")
+        self.site.dir.file("daemon.kubeconfig")
     }
 
     /// The Kubernetes release and the storage backend that this rig runs.
     pub fn binaries(&self) -> &Binaries {
-        &self.binaries
-    }
-
-    /// The Kubernetes version of kube-apiserver, for example `v1.36.3`.
-    pub fn version(&self) -> &str {
-        &self.binaries.version
+        &self.site.binaries
     }
 
     /// The directory with logs, data and kubeconfigs.
     pub fn dir(&self) -> &Path {
-        self.dir.path()
+        self.site.dir.path()
     }
 
     /// The path of kube-apiserver's audit log, which [`Audit`] reads.
     pub fn audit_log(&self) -> PathBuf {
-        self.dir.file("audit.log")
-    }
-
-    /// Returns an error with the tail of the log if the API server has exited.
-    pub fn check_alive(&mut self) -> Result<(), Failure> {
-        self.apiserver.check_alive()
+        self.site.dir.file("audit.log")
     }
 
     /// The files that kube-controller-manager needs to run with this server.
     pub fn reference(&self) -> Reference {
-        let certificates = self.dir.file("certificates");
+        let certificates = self.site.dir.file("certificates");
         Reference {
-            binary: self.binaries.kube_controller_manager(),
+            binary: self.site.binaries.path(Program::KubeControllerManager),
             certificate: certificates.join("apiserver.crt"),
             private_key: certificates.join("apiserver.key"),
             admin_kubeconfig: self.admin_kubeconfig(),
@@ -183,182 +176,134 @@ impl Rig {
 
     /// The PEM file with the key that signs service account tokens. kube-controller-manager needs it to issue tokens.
     pub fn service_account_key(&self) -> PathBuf {
-        self.dir.file("service-account.key")
+        self.site.dir.file("service-account.key")
     }
 }
 
 /// A second kube-apiserver. Drop it before its [`Rig`].
 pub struct Replica {
     pub process: Process,
-    /// The kubeconfig of an administrator.
-    pub admin_kubeconfig: PathBuf,
+    /// A client with the permissions of an administrator.
+    pub api: Api,
 }
 
-/// The settings that differ between the kube-apiservers of one rig.
-struct Instance {
-    name: &'static str,
-    audit_log: &'static str,
-    etcd: SocketAddr,
-    port: u16,
-}
-
-impl Instance {
-    fn of_first(ports: [u16; 3]) -> Instance {
-        let [client_port, _, port] = ports;
-        let etcd = SocketAddr::from(([127, 0, 0, 1], client_port));
-        Instance { name: "kube-apiserver", audit_log: "audit.log", etcd, port }
+impl Site {
+    /// Returns an administrator's client, kube-apiserver and the storage.
+    fn start_servers(&self) -> Result<(Api, Process, Process)> {
+        self.write_files()?;
+        let etcd = self.start_storage()?;
+        let mut apiserver = self.start_first_apiserver()?;
+        for user in ["admin", "daemon"] {
+            self.write_kubeconfig(&format!("{user}.kubeconfig"), user, self.apiserver_port)?;
+        }
+        Ok((self.wait_until_ready(&mut apiserver)?, apiserver, etcd))
     }
-}
 
-/// Finds `N` free ports. The ports are not reserved: another process may take one before the caller binds it.
-pub fn free_ports<const N: usize>() -> Result<[u16; N], Failure> {
-    let mut ports = [0; N];
-    // All listeners stay open until the end, otherwise the same port could be returned twice.
-    let mut held = Vec::with_capacity(N);
-    for port in &mut ports {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).doing(|| "no free port on loopback".into())?;
-        *port = listener.local_addr().doing(|| "no free port on loopback".into())?.port();
-        held.push(listener);
+    /// Writes the files that kube-apiserver needs to start.
+    fn write_files(&self) -> Result<()> {
+        let [admin, daemon] = [self.token("admin"), self.token("daemon")];
+        let tokens = format!(
+            "{admin},admin,admin,system:masters\n\
+             {daemon},{DAEMON_USER},gc-daemon,\"system:serviceaccounts,system:serviceaccounts:kube-system\"\n"
+        );
+        self.dir.write("tokens.csv", &tokens)?;
+        let key = rcgen::KeyPair::generate().doing(|| "cannot generate the service-account key".into())?;
+        self.dir.write("service-account.key", &key.serialize_pem())?;
+        self.dir.write("service-account.pub", &key.public_key_pem())?;
+        self.dir.write("audit-policy.yaml", self.extras.audit_policy.unwrap_or(AUDIT_POLICY)).map(drop)
     }
-    Ok(ports)
-}
 
-fn start_servers(
-    binaries: &Binaries,
-    extras: &Extras,
-    dir: &RunDir,
-    ports: [u16; 3],
-) -> Result<(Api, Process, Process), Failure> {
-    write_files(dir, extras)?;
-    let etcd = start_storage(binaries, dir, ports)?;
-    let mut apiserver = start_apiserver(binaries, extras, dir, &Instance::of_first(ports))?;
-    write_kubeconfigs(dir, extras, ports[2])?;
-    Ok((wait_until_ready(dir, extras, &mut apiserver)?, apiserver, etcd))
-}
-
-fn write_files(dir: &RunDir, extras: &Extras) -> Result<(), Failure> {
-    write_tokens(dir)?;
-    write_service_account_key(dir)?;
-    fs::write(dir.file("audit-policy.yaml"), extras.audit_policy.unwrap_or(AUDIT_POLICY))
-        .doing(|| "cannot write the audit policy".into())
-}
-
-fn start_storage(binaries: &Binaries, dir: &RunDir, ports: [u16; 3]) -> Result<Process, Failure> {
-    let [client_port, peer_port, _] = ports;
-    match binaries.storage {
-        Storage::Etcd => start_etcd(&binaries.path(Program::Etcd), dir, client_port, peer_port),
-        Storage::Kine => start_kine(&binaries.path(Program::Kine), dir, client_port),
+    fn start_storage(&self) -> Result<Process> {
+        match self.binaries.storage {
+            Storage::Etcd => self.start_etcd(),
+            Storage::Kine => self.start_kine(),
+        }
     }
-}
 
-fn start_etcd(binary: &Path, dir: &RunDir, client_port: u16, peer_port: u16) -> Result<Process, Failure> {
-    let etcd_url = format!("http://127.0.0.1:{client_port}");
-    let peer_url = format!("http://127.0.0.1:{peer_port}");
-    let mut etcd = tied(binary);
-    etcd.arg("--data-dir").arg(dir.file("etcd"));
-    etcd.args(["--listen-client-urls", &etcd_url, "--advertise-client-urls", &etcd_url]);
-    etcd.args(["--listen-peer-urls", &peer_url, "--initial-advertise-peer-urls", &peer_url]);
-    etcd.args(["--initial-cluster", &format!("default={peer_url}")]);
-    // Disable fsync, which would dominate the run time. The data is temporary anyway.
-    etcd.args(["--unsafe-no-fsync", "--log-level", "warn"]);
-    Process::start("etcd", etcd, &dir.file("etcd.log"))
-}
-
-/// Starts kine, which stores its SQLite database in its working directory. kine runs in the data directory that etcd
-/// would use, so that tests can back up and restore kine and etcd in the same way.
-fn start_kine(binary: &Path, dir: &RunDir, client_port: u16) -> Result<Process, Failure> {
-    let data = dir.file("etcd");
-    fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
-    let mut kine = tied(binary);
-    kine.current_dir(&data).args(["--listen-address", &format!("127.0.0.1:{client_port}")]);
-    // Retain no revisions after a compaction, so that tests can make a resourceVersion expire. The default is 1000.
-    kine.args(["--metrics-bind-address", "0", "--compact-min-retain", "0"]);
-    Process::start("kine", kine, &dir.file("kine.log"))
-}
-
-fn start_apiserver(
-    binaries: &Binaries,
-    extras: &Extras,
-    dir: &RunDir,
-    instance: &Instance,
-) -> Result<Process, Failure> {
-    let Instance { name, audit_log, etcd, port } = instance;
-    let mut apiserver = tied(binaries.path(Program::KubeApiserver));
-    apiserver.args(["--etcd-servers", &format!("http://{etcd}")]);
-    apiserver.args(["--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1"]);
-    // With the endpoint reconciler enabled, Kubernetes 1.37 refuses to advertise a loopback address.
-    apiserver.args(["--endpoint-reconciler-type", "none"]);
-    apiserver.args(["--secure-port", &port.to_string(), "--service-cluster-ip-range", "10.96.0.0/16"]);
-    apiserver.arg("--audit-policy-file").arg(dir.file("audit-policy.yaml"));
-    // The large maximum size prevents rotation of the audit log. Tests do not read rotated files.
-    apiserver.arg("--audit-log-path").arg(dir.file(audit_log)).args(["--audit-log-maxsize", "10000"]);
-    // kube-apiserver creates its certificate here.
-    apiserver.arg("--cert-dir").arg(dir.file("certificates"));
-    apiserver.arg("--token-auth-file").arg(dir.file("tokens.csv")).args(["--authorization-mode", "RBAC"]);
-    // Disable the ServiceAccount admission plugin: it requires default service accounts, which no controller creates
-    // here.
-    apiserver.args(["--disable-admission-plugins", "ServiceAccount"]);
-    apiserver.args(["--service-account-issuer", "https://kubernetes.default.svc"]);
-    apiserver.arg("--service-account-key-file").arg(dir.file("service-account.pub"));
-    apiserver.arg("--service-account-signing-key-file").arg(dir.file("service-account.key"));
-    apiserver.args(&extras.apiserver_flags);
-    Process::start(name, apiserver, &dir.file(&format!("{name}.log")))
-}
-
-/// Writes the tokens of the administrator and of gc-daemon. Each run has new tokens, so that a stale kubeconfig cannot
-/// be used to delete this run's objects.
-fn write_tokens(dir: &RunDir) -> Result<(), Failure> {
-    let [admin, daemon] = [token(dir, "admin"), token(dir, "daemon")];
-    let lines = format!(
-        "{admin},admin,admin,system:masters\n\
-         {daemon},{DAEMON_USER},gc-daemon,\"system:serviceaccounts,system:serviceaccounts:kube-system\"\n"
-    );
-    fs::write(dir.file("tokens.csv"), lines).doing(|| "cannot write the token file".into())
-}
-
-fn token(dir: &RunDir, user: &str) -> String {
-    let run = dir.path().file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    format!("{user}-of-{run}")
-}
-
-/// Generates the service account signing key, which kube-apiserver needs to start.
-fn write_service_account_key(dir: &RunDir) -> Result<(), Failure> {
-    let key = rcgen::KeyPair::generate().doing(|| "cannot generate the service-account key".into())?;
-    fs::write(dir.file("service-account.key"), key.serialize_pem())
-        .and_then(|()| fs::write(dir.file("service-account.pub"), key.public_key_pem()))
-        .doing(|| "cannot write the service-account key".into())
-}
-
-/// The CA file that clients trust. The default is kube-apiserver's generated certificate file, which includes its CA.
-fn authority(dir: &RunDir, extras: &Extras) -> PathBuf {
-    extras.authority.clone().unwrap_or_else(|| dir.file("certificates").join("apiserver.crt"))
-}
-
-fn write_kubeconfigs(dir: &RunDir, extras: &Extras, port: u16) -> Result<(), Failure> {
-    let (ca, server) = (authority(dir, extras), format!("https://127.0.0.1:{port}"));
-    for user in ["admin", "daemon"] {
-        let file = dir.file(&format!("{user}.kubeconfig"));
-        kubeconfig::write(&file, &server, Some(&ca), Some(&token(dir, user)))?;
+    fn start_etcd(&self) -> Result<Process> {
+        let etcd_url = format!("http://{}", self.etcd);
+        let peer_url = format!("http://127.0.0.1:{}", self.etcd_peer_port);
+        let mut etcd = tied(self.binaries.path(Program::Etcd));
+        etcd.arg("--data-dir").arg(self.dir.file("etcd"));
+        etcd.args(["--listen-client-urls", &etcd_url, "--advertise-client-urls", &etcd_url]);
+        etcd.args(["--listen-peer-urls", &peer_url, "--initial-advertise-peer-urls", &peer_url]);
+        etcd.args(["--initial-cluster", &format!("default={peer_url}")]);
+        // Disable fsync, which would dominate the run time. The data is temporary anyway.
+        etcd.args(["--unsafe-no-fsync", "--log-level", "warn"]);
+        Process::start("etcd", etcd, &self.dir.file("etcd.log"))
     }
-    Ok(())
-}
 
-/// Waits until the server is ready, applies `deploy/rbac.yaml`, and returns an administrator's client.
-fn wait_until_ready(dir: &RunDir, extras: &Extras, apiserver: &mut Process) -> Result<Api, Failure> {
-    let ca = authority(dir, extras);
-    eventually("kube-apiserver writes its certificate", READY_DEADLINE, || {
-        apiserver.check_alive()?;
-        Ok(if ca.is_file() { Poll::Done(()) } else { Poll::NotYet("no certificate".into()) })
-    })?;
-    let config = Config::load(Some(&dir.file("admin.kubeconfig")), None)?;
-    let api = Api::connect(&config)?;
-    // Also wait for the system namespaces, which the server creates in the background after it becomes ready.
-    for path in ["/readyz", "/api/v1/namespaces/kube-system", "/api/v1/namespaces/default"] {
-        eventually(&format!("kube-apiserver answers {path}"), READY_DEADLINE, || {
+    /// Starts kine, which stores its SQLite database in its working directory. kine runs in the data directory that
+    /// etcd would use, so that tests can back up and restore kine and etcd in the same way.
+    fn start_kine(&self) -> Result<Process> {
+        let data = self.dir.file("etcd");
+        fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
+        let mut kine = tied(self.binaries.path(Program::Kine));
+        kine.current_dir(&data).args(["--listen-address", &self.etcd.to_string()]);
+        // Keep no revisions after a compaction, so that tests can make a resourceVersion expire. The default is 1000.
+        kine.args(["--metrics-bind-address", "0", "--compact-min-retain", "0"]);
+        Process::start("kine", kine, &self.dir.file("kine.log"))
+    }
+
+    fn start_first_apiserver(&self) -> Result<Process> {
+        self.start_apiserver("kube-apiserver", "audit.log", self.etcd, self.apiserver_port)
+    }
+
+    fn start_apiserver(&self, name: &str, audit_log: &str, etcd: SocketAddr, port: u16) -> Result<Process> {
+        let (mut apiserver, dir) = (tied(self.binaries.path(Program::KubeApiserver)), &self.dir);
+        apiserver.args(["--etcd-servers", &format!("http://{etcd}")]);
+        apiserver.args(["--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1"]);
+        // With the endpoint reconciler enabled, Kubernetes 1.37 refuses to advertise a loopback address.
+        apiserver.args(["--endpoint-reconciler-type", "none"]);
+        apiserver.args(["--secure-port", &port.to_string(), "--service-cluster-ip-range", "10.96.0.0/16"]);
+        apiserver.arg("--audit-policy-file").arg(dir.file("audit-policy.yaml"));
+        // The large maximum size prevents rotation of the audit log. Tests do not read rotated files.
+        apiserver.arg("--audit-log-path").arg(dir.file(audit_log)).args(["--audit-log-maxsize", "10000"]);
+        // kube-apiserver creates its certificate here.
+        apiserver.arg("--cert-dir").arg(dir.file("certificates"));
+        apiserver.arg("--token-auth-file").arg(dir.file("tokens.csv")).args(["--authorization-mode", "RBAC"]);
+        // Disable the ServiceAccount admission plugin: it requires default service accounts, which no controller
+        // creates here.
+        apiserver.args(["--disable-admission-plugins", "ServiceAccount"]);
+        apiserver.args(["--service-account-issuer", "https://kubernetes.default.svc"]);
+        apiserver.arg("--service-account-key-file").arg(dir.file("service-account.pub"));
+        apiserver.arg("--service-account-signing-key-file").arg(dir.file("service-account.key"));
+        apiserver.args(&self.extras.apiserver_flags);
+        Process::start(name, apiserver, &dir.file(&format!("{name}.log")))
+    }
+
+    /// Each run has new tokens, so that a stale kubeconfig cannot be used to delete this run's objects.
+    fn token(&self, user: &str) -> String {
+        format!("{user}-of-{}", self.dir.path().file_name().unwrap_or_default().display())
+    }
+
+    /// The CA file that clients trust. The default is kube-apiserver's generated certificate, which includes its CA.
+    fn authority(&self) -> PathBuf {
+        self.extras.authority.clone().unwrap_or_else(|| self.dir.file("certificates/apiserver.crt"))
+    }
+
+    fn write_kubeconfig(&self, name: &str, user: &str, port: u16) -> Result<PathBuf> {
+        let (file, server) = (self.dir.file(name), format!("https://127.0.0.1:{port}"));
+        kubeconfig::write(&file, &server, Some(&self.authority()), Some(&self.token(user)))?;
+        Ok(file)
+    }
+
+    /// Waits until the server is ready, applies `deploy/rbac.yaml`, and returns an administrator's client.
+    fn wait_until_ready(&self, apiserver: &mut Process) -> Result<Api> {
+        let ca = self.authority();
+        eventually("kube-apiserver writes its certificate", READY_DEADLINE, || {
             apiserver.check_alive()?;
-            Ok(api.text(path).map_or_else(|failure| Poll::NotYet(failure.to_string()), |_| Poll::Done(())))
+            Ok(if ca.is_file() { Poll::Done(()) } else { Poll::NotYet("no certificate".into()) })
         })?;
+        let api = Api::load(&self.dir.file("admin.kubeconfig"))?;
+        // Also wait for the system namespaces, which the server creates in the background after it becomes ready.
+        for path in ["/readyz", "/api/v1/namespaces/kube-system", "/api/v1/namespaces/default"] {
+            eventually(&format!("kube-apiserver answers {path}"), READY_DEADLINE, || {
+                apiserver.check_alive()?;
+                Ok(Poll::done_if_ok(api.text(path)))
+            })?;
+        }
+        api.create_manifests(RBAC)?;
+        Ok(api)
     }
-    api.create_manifests(RBAC)?;
-    Ok(api)
 }

@@ -1,7 +1,7 @@
 //! Scenarios with aggregated API servers that behave differently from kube-apiserver. Each difference also occurs in
 //! real servers.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use gc_client::ApiResource;
@@ -12,14 +12,15 @@ use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
 use crate::extension::{self, ALL_VERBS, Request, Response};
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::kinds;
 use crate::poll::{Poll, eventually};
+use crate::threads::lock;
 use crate::ttl_kinds::{End, TtlKind};
 
 /// S9: an aggregated API lists an object without a UID, as Calico's API server does. The other objects of that kind
 /// must still be collected.
-pub fn object_without_uid(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn object_without_uid(world: &mut World<'_>) -> Result<()> {
     let server = Server::start(world, Store::of(parts("no-uid")))?;
     let owner = world.config_map("owner").create()?;
     server.add(&json!({ "metadata": { "name": "default-allow", "uid": "" } }));
@@ -34,7 +35,7 @@ pub fn object_without_uid(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// D18: two resources have the same kind, but one of them supports only `create`, like OpenShift's `templates` and
 /// `processedtemplates`. The collector must use the other resource, both to collect objects and to look up owners.
-pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<()> {
     let resource = parts("same-kind");
     let absent = Object::nonexistent(&resource, world.namespace());
     let server = Server::start(world, Store { has_twin: true, ..Store::of(resource) })?;
@@ -49,27 +50,27 @@ pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// S7: a server that keeps its objects in memory starts with low resourceVersions after each restart. This must not
 /// pause the collection of other resources.
-pub fn versions_restart(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn versions_restart(world: &mut World<'_>) -> Result<()> {
     let store = Store { watch_lasts: Duration::from_secs(1), ..Store::of(parts("restarts")) };
     let server = Server::start(world, store)?;
     let absent = Object::nonexistent(&kinds::config_map(), world.namespace()).reference(false);
     let collector = world.start_instance(&[])?;
     for _ in 0..3 {
-        server.store().version /= 2;
+        lock(&server.0).version /= 2;
         server.add(&json!({ "metadata": { "name": "garbage", "ownerReferences": [absent] } }));
         server.wait_for_objects(&[], DEADLINE)?;
     }
     world.settle()?;
     // gc-daemon logs "collecting: " once at startup, and again after each pause.
-    if collector.process().whole_log().matches("collecting: ").count() != 1 {
-        return Err(Failure::new(format!("collection was paused\n{}", collector.log_tail())));
+    if collector.process.whole_log().matches("collecting: ").count() != 1 {
+        return Err(Failure::new(format!("collection was paused\n{}", collector.process.log_tail())));
     }
     Ok(())
 }
 
 /// T6: the response to the first read of an expired object has a `Date` header from 1970. The object must still be
 /// deleted.
-pub fn wrong_date_header(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn wrong_date_header(world: &mut World<'_>) -> Result<()> {
     let tasks = TtlKind::custom_kind();
     let mut expired = tasks.status(End::Success, Timestamp::now().as_second() - 3_600)?;
     (expired["metadata"], expired["spec"]) = (json!({ "name": "expired" }), tasks.ttl(1)["spec"].take());
@@ -103,11 +104,11 @@ struct Store {
 }
 
 impl Server {
-    fn start(world: &mut World<'_>, store: Store) -> Result<Server, Failure> {
+    fn start(world: &mut World<'_>, store: Store) -> Result<Server> {
         let resource = store.resource.clone();
         let store = Arc::new(Mutex::new(Store { namespace: world.namespace().into(), ..store }));
         let server = Server(Arc::clone(&store));
-        let (port, _) = extension::listen(move |request| server.store().answer(request))?;
+        let (port, _) = extension::listen(move |request| lock(&server.0).answer(request))?;
         world.remove_at_the_end(extension::register(world.api(), &resource.group, world.namespace(), port)?);
         world.eventually("the aggregated API is discovered", |api| {
             let discovery = gc_client::discover(api.client())?;
@@ -118,28 +119,25 @@ impl Server {
         Ok(Server(store))
     }
 
-    fn store(&self) -> MutexGuard<'_, Store> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Stores an object, and fills in its type and metadata.
     fn add(&self, object: &Value) {
-        let (mut store, mut object) = (self.store(), object.clone());
+        let (mut store, mut object) = (lock(&self.0), object.clone());
         store.version += 1;
-        (object["apiVersion"], object["kind"]) =
-            (json!(store.resource.api_version()), json!(store.resource.kind));
+        object["apiVersion"] = json!(store.resource.api_version());
+        object["kind"] = json!(store.resource.kind);
         let metadata = &mut object["metadata"];
-        (metadata["namespace"], metadata["resourceVersion"]) =
-            (json!(store.namespace), json!(store.version.to_string()));
+        metadata["namespace"] = json!(store.namespace);
+        metadata["resourceVersion"] = json!(store.version.to_string());
         if metadata["uid"].is_null() {
             metadata["uid"] = json!(format!("{}-{}", store.namespace, store.version));
         }
         store.objects.push(object);
     }
 
-    fn wait_for_objects(&self, names: &[&str], deadline: Duration) -> Result<(), Failure> {
+    fn wait_for_objects(&self, names: &[&str], deadline: Duration) -> Result<()> {
         eventually(&format!("the aggregated API has the objects {names:?}"), deadline, || {
-            let found: Value = self.store().objects.iter().map(|it| it["metadata"]["name"].clone()).collect();
+            let found: Value =
+                lock(&self.0).objects.iter().map(|it| it["metadata"]["name"].clone()).collect();
             Ok(if found == json!(names) { Poll::Done(()) } else { Poll::NotYet(found.to_string()) })
         })
     }

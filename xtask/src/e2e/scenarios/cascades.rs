@@ -7,7 +7,7 @@ use crate::collector::Collector;
 use crate::dirs::RunDir;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Failure, Result};
 use crate::kinds;
 use crate::poll::Poll;
 
@@ -23,14 +23,13 @@ const FLAGS: [&str; 5] = [
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon";
 const ANNOTATION: &str = "gc-daemon/release-cascade";
 
-pub fn wait_for_a_release(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn wait_for_a_release(world: &mut World<'_>) -> Result<()> {
     let owner = world.config_map("owner").create()?;
     let parent = world.config_map("parent").owner(&owner).create()?;
     let mut cascade = vec![parent.clone()];
     for i in 0..4 {
         cascade.push(world.config_map(&format!("child-{i}")).owner(&parent).create()?);
     }
-    let cascade: Vec<&Object> = cascade.iter().collect();
 
     let first = world.start_instance(&FLAGS)?;
     world.delete(&owner, Policy::Background)?;
@@ -51,7 +50,7 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// R5e: objects restored from a backup still reference their owners' old UIDs. gc-daemon must not delete these objects
 /// until an administrator confirms the deletion.
-pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn restored_objects_wait(world: &mut World<'_>) -> Result<()> {
     let flags = [&FLAGS[..], &["--cascade-limit=restored=3"]].concat();
     let instance = world.start_instance(&flags)?;
     let mut restored = Vec::new();
@@ -62,7 +61,6 @@ pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
         world.config_map(&owner).create()?;
         restored.push(world.config_map(&format!("child-{i}")).owner(&old).create()?);
     }
-    let restored: Vec<&Object> = restored.iter().collect();
     one_is_held(world, &instance)?;
     let release = release_in_log(world, &instance)?;
     // Do not use `World::all_stay`. It creates an object with an absent owner and waits for its deletion, which
@@ -75,11 +73,10 @@ pub fn restored_objects_wait(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// R5g: a held cascade stays held after a crash. This applies even if a user has since removed owner references, so
 /// that the cascade no longer exceeds the limit.
-pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn survives_a_crash(world: &mut World<'_>) -> Result<()> {
     let owner = world.config_map("owner").create()?;
     let saved = world.config_map("saved").owner(&owner).create()?;
     let rest = children(world, &owner, 3)?;
-    let rest: Vec<&Object> = rest.iter().collect();
     let first = world.start_instance(&FLAGS)?;
     world.delete(&owner, Policy::Background)?;
     world.event(&owner, "CascadeHeld")?;
@@ -103,7 +100,7 @@ pub fn survives_a_crash(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// R5f: deleting a CRD deletes many owners, and all their dependents count as one cascade. gc-daemon must hold that
 /// cascade, although no single owner has more dependents than the limit allows.
-pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<()> {
     let widgets = kinds::namespaced("gc-e2e-held.example", "v1", "widgets", "Widget");
     world.define(&widgets, &kinds::simple_definition(&widgets))?;
     let (mut owners, mut dependents) = (Vec::new(), Vec::new());
@@ -112,18 +109,11 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
         dependents.extend(children(world, &owner, 2)?);
         owners.push(owner);
     }
-    let dependents: Vec<&Object> = dependents.iter().collect();
     let instance = world.start_instance(&FLAGS)?;
     // The test removes the owners' finalizers only after gc-daemon has observed that the CRD is being deleted.
     // Otherwise the owners could disappear first.
-    world.api().delete(
-        &format!("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{widgets}"),
-        Policy::Background,
-    )?;
-    world.eventually("gc-daemon has seen the deletion", |_| {
-        let journal = instance.page(&format!("/debug/journal?name={widgets}"))?;
-        Ok(if journal.contains("observedDeletion") { Poll::Done(()) } else { Poll::NotYet(journal) })
-    })?;
+    world.api().delete(&kinds::definition_path(&widgets), Policy::Background)?;
+    world.wait_for_instance(&instance, &format!("/debug/journal?name={widgets}"), "observedDeletion")?;
     owners.iter().try_for_each(|owner| world.release(owner))?;
     let release = release_in_log(world, &instance)?;
     world.all_stay(&dependents)?;
@@ -133,20 +123,14 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// R1b: a new limit in the configuration file takes effect without a restart.
-pub fn limit_is_reloaded(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn limit_is_reloaded(world: &mut World<'_>) -> Result<()> {
     let dir = RunDir::new("gc-config")?;
-    let file = dir.file("config.yaml");
-    let write = |text| std::fs::write(&file, text).doing(|| format!("cannot write {}", file.display()));
     let owner = world.config_map("owner").create()?;
     let dependents = children(world, &owner, 4)?;
-    let dependents: Vec<&Object> = dependents.iter().collect();
-    write("cascade-limit: 100")?;
+    let file = dir.write("config.yaml", "cascade-limit: 100")?;
     let instance = world.start_instance(&[&format!("--config={}", file.display())])?;
-    write("cascade-limit: 3")?;
-    world.eventually("the new limit is in effect", |_| {
-        let flags = instance.page("/flagz")?;
-        Ok(if flags.contains("cascade-limit=3") { Poll::Done(()) } else { Poll::NotYet(flags) })
-    })?;
+    dir.write("config.yaml", "cascade-limit: 3")?;
+    world.wait_for_instance(&instance, "/flagz", "cascade-limit=3")?;
     world.delete(&owner, Policy::Background)?;
     one_is_held(world, &instance)?;
     world.all_stay(&dependents)?;
@@ -155,11 +139,11 @@ pub fn limit_is_reloaded(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_gone(&dependents)
 }
 
-fn children(world: &mut World<'_>, owner: &Object, count: usize) -> Result<Vec<Object>, Failure> {
+fn children(world: &mut World<'_>, owner: &Object, count: usize) -> Result<Vec<Object>> {
     (0..count).map(|i| world.config_map(&format!("{}-{i}", owner.name)).owner(owner).create()).collect()
 }
 
-fn lease_holds(world: &mut World<'_>, key: &str, is_held: bool) -> Result<(), Failure> {
+fn lease_holds(world: &mut World<'_>, key: &str, is_held: bool) -> Result<()> {
     world.eventually("the Lease has the held cascades", |api| {
         let lease = api.get(LEASE)?.unwrap_or_default();
         let held = lease["metadata"]["annotations"]["gc-daemon/held-cascades"].to_string();
@@ -167,12 +151,12 @@ fn lease_holds(world: &mut World<'_>, key: &str, is_held: bool) -> Result<(), Fa
     })
 }
 
-fn annotate_lease(world: &World<'_>, release: &str) -> Result<(), Failure> {
+fn annotate_lease(world: &World<'_>, release: &str) -> Result<()> {
     let annotated = json!({ "metadata": { "annotations": { ANNOTATION: release } } });
     world.api().merge_patch(LEASE, &annotated).map(drop)
 }
 
-fn one_is_held(world: &mut World<'_>, instance: &Collector) -> Result<(), Failure> {
+fn one_is_held(world: &mut World<'_>, instance: &Collector) -> Result<()> {
     world.eventually("one cascade is held", |_| {
         let held = instance.metric("gc_held_cascades", "")?;
         Ok(if held == 1.0 { Poll::Done(()) } else { Poll::NotYet(format!("{held} are")) })
@@ -180,19 +164,18 @@ fn one_is_held(world: &mut World<'_>, instance: &Collector) -> Result<(), Failur
 }
 
 /// Waits until gc-daemon logs a command to release a cascade, and returns the annotation value from the latest command.
-fn release_in_log(world: &mut World<'_>, instance: &Collector) -> Result<String, Failure> {
+fn release_in_log(world: &mut World<'_>, instance: &Collector) -> Result<String> {
     world.eventually("the log says how to release the cascade", |_| {
-        let log = instance.process().whole_log();
+        let log = instance.process.whole_log();
         let release =
             log.rsplit_once(&format!("{ANNOTATION}=")).and_then(|(_, rest)| rest.split_whitespace().next());
-        Ok(release
-            .map_or_else(|| Poll::NotYet("it does not yet".into()), |release| Poll::Done(release.to_owned())))
+        Ok(release.map_or(Poll::NotYet("it does not yet".into()), |it| Poll::Done(it.to_owned())))
     })
 }
 
 /// Checks that the annotation that releases a cascade survives a Lease renewal, in which the leader rewrites the whole
 /// Lease.
-fn keeps_annotation(world: &mut World<'_>, release: &str) -> Result<(), Failure> {
+fn keeps_annotation(world: &mut World<'_>, release: &str) -> Result<()> {
     let mut first_version = None;
     world.eventually("the Lease is renewed again", |api| {
         let lease = api.get(LEASE)?.unwrap_or_default();

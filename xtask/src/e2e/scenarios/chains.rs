@@ -5,29 +5,28 @@ use serde_json::{Value, json};
 use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, HOLD, World};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 use crate::kinds;
 
 /// Runs the scenario of `cargo xtask demo` against the real server.
-pub fn experiment(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn experiment(world: &mut World<'_>) -> Result<()> {
     let (client, namespace) = (world.api().client(), world.namespace());
     gc_tests::experiment::run(client, namespace, DEADLINE, &mut std::io::stdout())
         .doing(|| "the experiment".into())
 }
 
 /// Background deletion proceeds top-down: first the Deployment, then the ReplicaSet, then the Pod.
-pub fn background(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn background(world: &mut World<'_>) -> Result<()> {
     let bystander = Chain::create(world, "bystander")?;
     let chain = Chain::create(world, "chain")?;
-    world.delete(&chain.deployment, Policy::Background)?;
-    world.all_gone(&[&chain.deployment, &chain.replica_set, &chain.pod])?;
+    chain.collect(world, Policy::Background)?;
     wait_until_seen(world)?;
     world.all_stay(&[&bystander.deployment, &bystander.replica_set, &bystander.pod])
 }
 
 /// Foreground deletion removes the objects bottom-up. While a finalizer blocks the Pod's deletion, the ReplicaSet and
 /// the Deployment stay in foreground deletion.
-pub fn foreground(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn foreground(world: &mut World<'_>) -> Result<()> {
     let chain = Chain::create_held(world, "chain")?;
     world.delete(&chain.deployment, Policy::Foreground)?;
     world.becomes(&chain.pod, "is being deleted", |state| state.being_deleted && state.has(HOLD))?;
@@ -44,7 +43,7 @@ pub fn foreground(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// The Deployment is deleted with the Orphan policy. The ReplicaSet loses its owner reference, and the Pod does not
 /// change.
-pub fn orphan(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn orphan(world: &mut World<'_>) -> Result<()> {
     let chain = Chain::create(world, "chain")?;
     world.delete(&chain.deployment, Policy::Orphan)?;
     world.all_gone(&[&chain.deployment])?;
@@ -63,62 +62,55 @@ pub struct Chain {
 
 impl Chain {
     /// Creates a chain without finalizers.
-    pub fn create(world: &mut World<'_>, name: &str) -> Result<Chain, Failure> {
+    pub fn create(world: &mut World<'_>, name: &str) -> Result<Chain> {
         Chain::create_with(world, name, false)
     }
 
     /// Creates a chain whose Pod has the finalizer [`HOLD`].
-    pub fn create_held(world: &mut World<'_>, name: &str) -> Result<Chain, Failure> {
+    pub fn create_held(world: &mut World<'_>, name: &str) -> Result<Chain> {
         Chain::create_with(world, name, true)
+    }
+
+    /// Deletes the Deployment, and waits until the whole chain is gone.
+    pub fn collect(&self, world: &mut World<'_>, policy: Policy) -> Result<()> {
+        world.delete(&self.deployment, policy)?;
+        world.all_gone(&[&self.deployment, &self.replica_set, &self.pod])
     }
 
     /// Creates a chain that built-in controllers would not change. The Deployment is paused. The Pod is created before
     /// the ReplicaSet, so the ReplicaSet controller would adopt this Pod instead of creating another one. The Pod is
     /// unschedulable, so its deletion needs no kubelet.
-    fn create_with(world: &mut World<'_>, name: &str, held: bool) -> Result<Chain, Failure> {
+    fn create_with(world: &mut World<'_>, name: &str, held: bool) -> Result<Chain> {
         let labels = json!({ "app": name });
-        let pod_spec = pod_spec();
-        let template = json!({ "metadata": { "labels": labels }, "spec": pod_spec });
-        let spec = |extra: Value| {
-            let mut spec =
-                json!({ "replicas": 1, "selector": { "matchLabels": labels }, "template": template });
-            if let (Some(spec), Some(extra)) = (spec.as_object_mut(), extra.as_object()) {
-                spec.extend(extra.clone());
-            }
-            json!({ "spec": spec })
-        };
-        let paused = spec(json!({ "paused": true }));
+        let mut paused = workload(&labels, 1);
+        paused["spec"]["paused"] = json!(true);
         let deployment = world.object(&kinds::deployment(), name).body(paused).create()?;
-        let pod = world.object(&kinds::pod(), name).body(json!({ "spec": pod_spec })).labels(labels.clone());
+        let pod = world.object(&kinds::pod(), name).body(unschedulable_pod()).labels(labels.clone());
         let pod = if held { pod.held() } else { pod }.create()?;
-        let replica_set = world
-            .object(&kinds::replica_set(), name)
-            .body(spec(json!({})))
-            .labels(labels)
-            .controller(&deployment)
-            .create()?;
+        let replica_set = world.object(&kinds::replica_set(), name).body(workload(&labels, 1));
+        let replica_set = replica_set.labels(labels).controller(&deployment).create()?;
         world.set_owners(&pod, &[replica_set.controller_reference()])?;
         wait_until_seen(world)?;
         Ok(Chain { deployment, replica_set, pod })
     }
 }
 
-/// The spec of a Pod that cannot be scheduled.
-fn pod_spec() -> Value {
-    json!({
+/// The body of a Pod that cannot be scheduled.
+pub fn unschedulable_pod() -> Value {
+    json!({ "spec": {
         "nodeSelector": { "article.example/no-such-node": "x" },
         "containers": [{ "name": "c", "image": "example.invalid/none" }],
-    })
+    } })
+}
+
+/// The body of a Deployment or a ReplicaSet whose Pods have `labels`.
+fn workload(labels: &Value, replicas: u32) -> Value {
+    let template = json!({ "metadata": { "labels": labels }, "spec": unschedulable_pod()["spec"] });
+    json!({ "spec": { "replicas": replicas, "selector": { "matchLabels": labels }, "template": template } })
 }
 
 /// Waits until the collector has seen all earlier events for ReplicaSets and Pods.
-fn wait_until_seen(world: &mut World<'_>) -> Result<(), Failure> {
-    let labels = json!({ "app": "canary" });
-    let of_set = json!({ "spec": {
-        "replicas": 0,
-        "selector": { "matchLabels": labels },
-        "template": { "metadata": { "labels": labels }, "spec": pod_spec() },
-    } });
-    world.catch_up(&kinds::replica_set(), of_set)?;
-    world.catch_up(&kinds::pod(), json!({ "spec": pod_spec() }))
+fn wait_until_seen(world: &mut World<'_>) -> Result<()> {
+    world.catch_up(&kinds::replica_set(), workload(&json!({ "app": "canary" }), 0))?;
+    world.catch_up(&kinds::pod(), unschedulable_pod())
 }

@@ -6,14 +6,14 @@ use serde_json::json;
 use crate::api::Policy;
 use crate::e2e::scenarios::survival::owned_by;
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::kinds::{self, simple_definition};
 use crate::poll::Poll;
 
 const GROUP: &str = "gc-e2e.example";
 
 /// Custom resources are collected after their CRD is created, and again after the CRD is deleted and recreated.
-pub fn comes_and_goes(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn comes_and_goes(world: &mut World<'_>) -> Result<()> {
     let widgets = kinds::namespaced(GROUP, "v1", "widgets", "Widget");
     for _ in 0..2 {
         world.define(&widgets, &simple_definition(&widgets))?;
@@ -26,7 +26,7 @@ pub fn comes_and_goes(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// Deleting a CRD deletes all its objects. Their dependents must still be collected after the owners' kind has
 /// disappeared from discovery.
-pub fn definition_is_deleted(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn definition_is_deleted(world: &mut World<'_>) -> Result<()> {
     const DEPENDENTS: usize = 300;
     let widgets = kinds::namespaced("gc-e2e-deleted.example", "v1", "widgets", "Widget");
     world.start_slow_collector()?;
@@ -42,7 +42,7 @@ pub fn definition_is_deleted(world: &mut World<'_>) -> Result<(), Failure> {
     })
 }
 
-fn owner_and_dependent(world: &mut World<'_>, widgets: &ApiResource) -> Result<(), Failure> {
+fn owner_and_dependent(world: &mut World<'_>, widgets: &ApiResource) -> Result<()> {
     let owner = world.object(widgets, "owner").create()?;
     let child = world.config_map("child").blocking_owner(&owner).create()?;
     world.catch_up(widgets, json!({}))?;
@@ -57,16 +57,12 @@ fn owner_and_dependent(world: &mut World<'_>, widgets: &ApiResource) -> Result<(
     world.all_gone(&[&owner, &child, &grandchild])
 }
 
-fn references_are_patched(world: &mut World<'_>, widgets: &ApiResource) -> Result<(), Failure> {
+fn references_are_patched(world: &mut World<'_>, widgets: &ApiResource) -> Result<()> {
     let going = world.config_map("going").create()?;
     let orphaning = world.object(widgets, "orphaning").create()?;
     let staying = world.object(widgets, "staying").create()?;
-    let child = world
-        .object(widgets, "child-of-three")
-        .owner(&going)
-        .blocking_owner(&orphaning)
-        .owner(&staying)
-        .create()?;
+    let child = world.object(widgets, "child-of-three");
+    let child = child.owner(&going).blocking_owner(&orphaning).owner(&staying).create()?;
     world.delete(&going, Policy::Background)?;
     world.becomes(&child, "has two owners left", |state| state.is_owned_by(&[&orphaning, &staying]))?;
     world.delete(&orphaning, Policy::Orphan)?;

@@ -2,18 +2,14 @@
 
 use crate::api::Policy;
 use crate::e2e::world::{DEADLINE, World};
-use crate::failure::Failure;
-use crate::poll::Poll;
+use crate::failure::Result;
 
-pub fn changes_nothing(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn changes_nothing(world: &mut World<'_>) -> Result<()> {
     let owner = world.config_map("owner").create()?;
     let child = world.config_map("child").owner(&owner).create()?;
     let instance = world.start_dry_run()?;
     world.delete(&owner, Policy::Background)?;
-    world.eventually("the journal announces the deletion", |_| {
-        let journal = instance.page(&format!("/debug/journal?uid={}", child.uid))?;
-        Ok(if journal.contains("wouldDelete") { Poll::Done(()) } else { Poll::NotYet(journal) })
-    })?;
+    world.wait_for_instance(&instance, &format!("/debug/journal?uid={}", child.uid), "wouldDelete")?;
     instance.terminate(DEADLINE)?;
     world.exist(&[&child])?;
     world.start_collector()?;

@@ -9,7 +9,7 @@ use crate::collector::sum_of_samples;
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::ttl;
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::{Failure, Result, ensure};
 use crate::kinds;
 use crate::threads::in_parallel;
 use crate::ttl_kinds::TtlKind;
@@ -18,7 +18,7 @@ const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
 
 /// S5: the API server stores a Job, but cannot encode its watch events as JSON, because a field is nested too deeply.
 /// Other Jobs must still expire.
-pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<()> {
     let batch = TtlKind::batch();
     world.start_collector()?;
     ttl::expires(world, &batch, "before")?;
@@ -31,9 +31,7 @@ pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
     let job = full_object(&meta, &nested(&[2, 6], &template));
     let jobs = batch.resource.path(world.namespace(), "");
     let created = world.api().send(Method::POST, &jobs, PROTOBUF, PROTOBUF, &job)?;
-    if created.code != 201 {
-        return Err(Failure::new(format!("POST {jobs}: {}", created.code)));
-    }
+    ensure(created.code == 201, || format!("POST {jobs}: {}", created.code))?;
     let expired = ttl::expires(world, &batch, "after");
     let path = format!("{jobs}/deep?propagationPolicy=Background");
     world.api().send(Method::DELETE, &path, PROTOBUF, "application/json", b"{}")?;
@@ -42,7 +40,7 @@ pub fn job_that_ends_watches(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// O1, F1: orphaning completes even if the collector cannot verify the dependents' other owners. One such owner is a
 /// ComponentStatus, which has no UID. The others have names that are too long for a request.
-pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn unreadable_owners(world: &mut World<'_>) -> Result<()> {
     let name = world.namespace().to_owned();
     let owner = world.object(&kinds::cluster_role(), &name).create()?;
     let mut dependents = Vec::new();
@@ -50,30 +48,26 @@ pub fn unreadable_owners(world: &mut World<'_>) -> Result<(), Failure> {
         [("ComponentStatus", "etcd-0".into()), ("Node", "!".repeat(2_333)), ("Node", "!".repeat(3_000))]
     {
         let uid = format!("unreadable-{}", dependents.len());
-        let other = Object {
-            kind: kind.into(),
-            name,
-            uid: uid.clone(),
-            ..Object::nonexistent(&kinds::config_map(), "")
-        };
+        let nobody = Object::nonexistent(&kinds::config_map(), "");
+        let other = Object { kind: kind.into(), name, uid: uid.clone(), ..nobody };
         dependents.push(world.config_map(&uid).owner(&owner).owner(&other).create()?);
     }
-    let roles = kinds::namespaced("rbac.authorization.k8s.io", "v1", "roles", "Role");
+    let roles = kinds::role();
     let long_name = json!({ "name": "n".repeat(7_001), "ownerReferences": [owner.reference(false)] });
     world.api().create_bare(&roles, &name, &long_name)?;
     world.start_collector()?;
     world.delete(&owner, Policy::Orphan)?;
     world.all_gone(&[&owner])?;
     world.api().delete(&roles.path(&name, &"n".repeat(7_001)), Policy::Background)?;
-    world.all_stay(&dependents.iter().collect::<Vec<_>>())?;
+    world.all_stay(&dependents)?;
     dependents.iter().try_for_each(|it| world.delete(it, Policy::Background))
 }
 
 /// S5, O3: no object is missed when a page of a list ends with a very long name or with invalid UTF-8. The continue
 /// token contains that name, and a PodDisruptionBudget can have any name.
-pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<()> {
     const PAGE_SIZE: usize = 5_000;
-    let budgets = kinds::namespaced("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget");
+    let budgets = kinds::pod_disruption_budget();
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
     let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
     in_parallel(16, PAGE_SIZE - 1, create)?;
@@ -90,10 +84,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
         // If the collector replaced the invalid byte in the continue token with U+FFFD, the next page would start too
         // late. It would skip the next two objects, because `é` sorts between the invalid byte and U+FFFD.
         let kept = world.object(&budgets, &format!("cé-kept-{round}")).owner(&owner).create()?;
-        let garbage = world
-            .object(&budgets, "cé-garbage")
-            .owner(&Object::nonexistent(&budgets, &namespace))
-            .create()?;
+        let garbage = world.garbage(&budgets, "cé-garbage").create()?;
         world.start_collector()?;
         world.delete(&owner, Policy::Orphan)?;
         world.all_gone(&[&owner, &garbage])?;
@@ -105,7 +96,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// S11: an object is nested so deeply that the API server can store it, but not decode it. The collector must still
 /// collect other objects.
-pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn undecodable_object(world: &mut World<'_>) -> Result<()> {
     let gadgets = kinds::namespaced("gc-e2e-deep.example", "v1", "gadgets", "Gadget");
     // Do not use `World::define`, which deletes the CRD after the scenario. This CRD cannot be deleted, because the API
     // server cannot delete the undecodable object.
@@ -156,10 +147,8 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// The number of requests so far that list `resource` in all namespaces.
-fn cluster_wide_lists(
-    world: &World<'_>,
-    ApiResource { group, resource, .. }: &ApiResource,
-) -> Result<f64, Failure> {
+fn cluster_wide_lists(world: &World<'_>, resource: &ApiResource) -> Result<f64> {
+    let ApiResource { group, resource, .. } = resource;
     let labels =
         format!(r#"group="{group}",resource="{resource}",scope="cluster",subresource="",verb="LIST""#);
     Ok(sum_of_samples(&world.api().text("/metrics")?, "apiserver_request_total", &labels))

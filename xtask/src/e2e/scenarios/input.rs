@@ -2,9 +2,8 @@
 
 use crate::collector::Duty;
 use crate::dirs::RunDir;
-use crate::e2e::object::Object;
 use crate::e2e::world::World;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Failure, Result};
 use crate::kinds;
 use crate::poll::Poll;
 
@@ -18,11 +17,10 @@ profiles:
 ";
 
 /// T7: gc-daemon must not start with a TTL profile that would delete all namespaces.
-pub fn ttl_for_namespaces(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn ttl_for_namespaces(world: &mut World<'_>) -> Result<()> {
     let dir = RunDir::new("gc-e2e-input")?;
-    let config = dir.file("namespaces.yaml");
-    std::fs::write(&config, NAMESPACES_EXPIRE).doing(|| format!("cannot write {}", config.display()))?;
-    match world.start_for_duty(Duty::Both(Some(config))) {
+    let config = dir.write("namespaces.yaml", NAMESPACES_EXPIRE)?;
+    match world.start_collector_with(|settings| settings.duty = Duty::Both(Some(config))) {
         Err(failure) if failure.to_string().contains("--ttl-allowed-resources") => Ok(()),
         Err(failure) => Err(failure),
         Ok(()) => Err(Failure::new("gc-daemon has started with a TTL for namespaces")),
@@ -31,14 +29,13 @@ pub fn ttl_for_namespaces(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// S1, R9: a resource in `--gc-ignored-resources` is misspelled. The log must suggest the correct name, and must report
 /// the deletion of an object that the user meant to ignore.
-pub fn misspelled_resource(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn misspelled_resource(world: &mut World<'_>) -> Result<()> {
     let collector = world.start_instance(&["--gc-ignored-resources", "configmap", "-v", "0"])?;
-    let absent = Object::nonexistent(&kinds::config_map(), world.namespace());
-    let garbage = world.config_map("garbage").owner(&absent).create()?;
+    let garbage = world.garbage(&kinds::config_map(), "garbage").create()?;
     let deletion = format!("deleted configmaps {}/{}", garbage.namespace, garbage.name);
     world.eventually("the log has a warning and the deletion", |_| {
-        let log = collector.process().whole_log();
+        let log = collector.process.whole_log();
         let is_logged = log.contains("did you mean configmaps?") && log.contains(&deletion);
-        Ok(if is_logged { Poll::Done(()) } else { Poll::NotYet(collector.log_tail()) })
+        Ok(if is_logged { Poll::Done(()) } else { Poll::NotYet(collector.process.log_tail()) })
     })
 }

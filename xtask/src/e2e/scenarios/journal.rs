@@ -5,20 +5,20 @@ use serde_json::Value;
 use crate::api::Policy;
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::world::World;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result, ensure};
+use crate::json::Fields;
 
 /// The audit ID links a journal entry with the API server's audit log, in both directions.
-pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<()> {
     let chain = Chain::create(world, "chain")?;
-    world.delete(&chain.deployment, Policy::Background)?;
-    world.all_gone(&[&chain.deployment, &chain.replica_set, &chain.pod])?;
+    chain.collect(world, Policy::Background)?;
 
     let entry = find(world, &format!("uid={}", chain.pod.uid))?;
-    let causes = entry["causes"].as_array().into_iter().flatten().map(|cause| &cause["uid"]);
+    let causes = entry["causes"].elements().map(|cause| &cause["uid"]);
     if causes.ne([&chain.replica_set.uid, &chain.deployment.uid]) {
         return Err(Failure::new(format!("the journal has other causes: {entry}")));
     }
-    let id = entry["auditId"].as_str().unwrap_or_default().to_owned();
+    let id = entry["auditId"].text().to_owned();
     let audit = world.audit()?;
     let logged: Vec<_> = audit.deletes.iter().filter(|delete| delete.id == id).collect();
     match logged[..] {
@@ -26,11 +26,11 @@ pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<(), Failure> {
         _ => return Err(Failure::new(format!("{} deletions have the ID {id:?}", logged.len()))),
     }
     let found = find(world, &format!("auditID={id}"))?;
-    if found == entry { Ok(()) } else { Err(Failure::new(format!("{id} leads to {found}"))) }
+    ensure(found == entry, || format!("{id} leads to {found}"))
 }
 
 /// Waits until a journal entry that matches `query` records that its object is gone. Returns the newest matching entry.
-fn find(world: &mut World<'_>, query: &str) -> Result<Value, Failure> {
+fn find(world: &mut World<'_>, query: &str) -> Result<Value> {
     let path = format!("/debug/journal?{query}");
     let page = world.wait_for_page(&path, "\"gone\": \"2")?;
     let entries: Vec<Value> = serde_json::from_str(&page).doing(|| format!("{path}: {page}"))?;

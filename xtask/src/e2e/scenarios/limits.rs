@@ -1,8 +1,10 @@
 //! Runs the collector with too low a limit on open files.
 
+use gc_client::ApiResource;
+
 use crate::api::Policy;
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::kinds::{self, simple_definition};
 use crate::poll::Poll;
 
@@ -12,7 +14,7 @@ const DEFINITIONS: usize = 260;
 
 /// The collector must keep working with a limit of 256 open files. That is too few to watch all kinds, because each
 /// watch needs its own connection.
-pub fn few_open_files(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn few_open_files(world: &mut World<'_>) -> Result<()> {
     define_many(world)?;
     // The collector can raise a soft limit, so everything works.
     world.spawn_collector_with_ulimit("-Sn 256")?;
@@ -30,7 +32,7 @@ pub fn few_open_files(world: &mut World<'_>) -> Result<(), Failure> {
     undefine_many(world)
 }
 
-fn collects(world: &mut World<'_>, name: &str) -> Result<(), Failure> {
+fn collects(world: &mut World<'_>, name: &str) -> Result<()> {
     let owner = world.config_map(name).create()?;
     let child = world.config_map(&format!("{name}-child")).owner(&owner).create()?;
     world.delete(&owner, Policy::Background)?;
@@ -38,10 +40,9 @@ fn collects(world: &mut World<'_>, name: &str) -> Result<(), Failure> {
 }
 
 /// Removes the definitions, so that they do not affect later scenarios.
-fn undefine_many(world: &mut World<'_>) -> Result<(), Failure> {
-    let definitions = kinds::custom_resource_definition();
+fn undefine_many(world: &mut World<'_>) -> Result<()> {
     for number in 0..DEFINITIONS {
-        world.api().delete(&definitions.path("", &format!("kinds{number}.{GROUP}")), Policy::Background)?;
+        world.api().delete(&kinds::definition_path(&resource(number)), Policy::Background)?;
     }
     world.eventually("no definition is served", |api| {
         let groups = api.get("/apis")?.unwrap_or_default().to_string();
@@ -49,17 +50,18 @@ fn undefine_many(world: &mut World<'_>) -> Result<(), Failure> {
     })
 }
 
-fn define_many(world: &mut World<'_>) -> Result<(), Failure> {
-    let definitions = kinds::custom_resource_definition();
+fn define_many(world: &mut World<'_>) -> Result<()> {
     for number in 0..DEFINITIONS {
-        let resource = kinds::namespaced(GROUP, "v1", &format!("kinds{number}"), &format!("Kind{number}"));
-        let definition = simple_definition(&resource);
-        world.remove_at_the_end(definitions.path("", &format!("kinds{number}.{GROUP}")));
-        world.api().create(&definitions.path("", ""), &definition)?;
+        world.remove_at_the_end(kinds::definition_path(&resource(number)));
+        world.api().create_definition(&simple_definition(&resource(number)))?;
     }
     world.eventually("all definitions are served", |api| {
         let served = api.get(&format!("/apis/{GROUP}/v1")).ok().flatten().unwrap_or_default();
         let count = served["resources"].as_array().map_or(0, Vec::len);
         Ok(if count < DEFINITIONS { Poll::NotYet(format!("{count} are")) } else { Poll::Done(()) })
     })
+}
+
+fn resource(number: usize) -> ApiResource {
+    kinds::namespaced(GROUP, "v1", &format!("kinds{number}"), &format!("Kind{number}"))
 }

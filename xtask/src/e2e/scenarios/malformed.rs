@@ -5,9 +5,10 @@ use gc_tests::encode::{EncodeMeta, full_object};
 use serde_json::json;
 
 use crate::api::Policy;
-use crate::e2e::object::{Object, State};
+use crate::e2e::object::Object;
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
+use crate::json::Fields;
 use crate::kinds;
 use crate::poll::Poll;
 
@@ -27,9 +28,16 @@ struct Metadata {
     finalizers: Vec<String>,
 }
 
+impl Metadata {
+    fn owned_by(owner: &Object) -> Metadata {
+        let reference = [&owner.api_version, &owner.kind, &owner.name, &owner.uid].map(String::from);
+        Metadata { owners: vec![reference], finalizers: Vec::new() }
+    }
+}
+
 /// Malformed objects must not stop garbage collection, either before or after a restart of the collector. Covers each
 /// entry of `FORMS` for three kinds.
-pub fn do_not_stop_collection(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn do_not_stop_collection(world: &mut World<'_>) -> Result<()> {
     let resources = [kinds::config_map(), kinds::role(), kinds::cluster_role()];
     world.start_collector()?;
     let mut all = Vec::new();
@@ -63,27 +71,20 @@ fn everything_else_is_collected(
     world: &mut World<'_>,
     resources: &[ApiResource],
     all: &[Malformed],
-) -> Result<(), Failure> {
+) -> Result<()> {
     for resource in resources {
-        let nobody = Object::nonexistent(resource, world.namespace());
-        let garbage = world.object(resource, "garbage").owner(&nobody).create()?;
+        let garbage = world.garbage(resource, "garbage").create()?;
         world.all_gone(&[&garbage])?;
     }
     world.settle()?;
     for Malformed { object, owner } in all {
-        match world.state(object)? {
-            Some(state) if !state.being_deleted => {}
-            _ => return Err(Failure::new(format!("{object} is malformed and was deleted"))),
-        }
-        if world.state(owner)?.is_none() {
-            return Err(Failure::new(format!("{owner} did not wait for {object}")));
-        }
+        let is_alive = object.state(world.api())?.is_some_and(|state| !state.being_deleted);
+        ensure(is_alive, || format!("{object} is malformed and was deleted"))?;
+        ensure(owner.state(world.api())?.is_some(), || format!("{owner} did not wait for {object}"))?;
     }
     let count = world.metric("gc_malformed_objects", "")?;
-    if count == all.len() as f64 {
-        return Ok(());
-    }
-    Err(Failure::new(format!("the collector counts {count} malformed objects, not {}", all.len())))
+    let expected = all.len() as f64;
+    ensure(count == expected, || format!("the collector counts {count} malformed objects, not {expected}"))
 }
 
 type Form = (&'static str, fn(&mut Metadata));
@@ -99,27 +100,21 @@ const FORMS: [Form; 5] = [
 ];
 
 /// Creates a malformed object and its owner.
-fn create(
-    world: &mut World<'_>,
-    resource: &ApiResource,
-    (form, change): &Form,
-) -> Result<Malformed, Failure> {
+fn create(world: &mut World<'_>, resource: &ApiResource, (form, change): &Form) -> Result<Malformed> {
     let owners = if resource.namespaced { kinds::config_map() } else { kinds::cluster_role() };
     let name = format!("{}-{form}", resource.resource);
     let owner = world.object(&owners, &format!("owner-of-{name}")).create()?;
-    let reference = [&owner.api_version, &owner.kind, &owner.name, &owner.uid].map(String::from);
-    let mut metadata = Metadata { owners: vec![reference], finalizers: Vec::new() };
+    let mut metadata = Metadata::owned_by(&owner);
     change(&mut metadata);
     let name = if resource.namespaced { name } else { format!("{}-{name}", world.namespace()) };
-    Ok(Malformed { object: create_in_protobuf(world, resource, name, &metadata)?, owner })
+    Ok(Malformed { object: create_in_protobuf(world, resource, &name, &metadata)?, owner })
 }
 
 /// Creates a Role whose name is not valid UTF-8. This is possible because the API server barely validates Role names.
-fn create_with_invalid_name(world: &mut World<'_>) -> Result<Malformed, Failure> {
+fn create_with_invalid_name(world: &mut World<'_>) -> Result<Malformed> {
     let owner = world.config_map("owner-of-invalid-name").create()?;
-    let reference = [&owner.api_version, &owner.kind, &owner.name, &owner.uid].map(String::from);
-    let metadata = Metadata { owners: vec![reference], finalizers: Vec::new() };
-    let mut object = create_in_protobuf(world, &kinds::role(), format!("invalid{INVALID}"), &metadata)?;
+    let metadata = Metadata::owned_by(&owner);
+    let mut object = create_in_protobuf(world, &kinds::role(), &format!("invalid{INVALID}"), &metadata)?;
     object.path = object.path.replace(INVALID, "%FF");
     Ok(Malformed { object, owner })
 }
@@ -131,16 +126,16 @@ fn blocking_reference([api_version, kind, name, uid]: &[String; 4]) -> OwnerRefe
 fn create_in_protobuf(
     world: &mut World<'_>,
     resource: &ApiResource,
-    name: String,
+    name: &str,
     metadata: &Metadata,
-) -> Result<Object, Failure> {
+) -> Result<Object> {
     let owners: Vec<OwnerReferenceRef<'_>> = metadata.owners.iter().map(blocking_reference).collect();
     let finalizers: Vec<&str> = metadata.finalizers.iter().map(String::as_str).collect();
     let (api_version, kind) = (resource.api_version(), &resource.kind);
     let meta = EncodeMeta {
         api_version: &api_version,
         kind,
-        name: &name,
+        name,
         owner_references: &owners,
         finalizers: &finalizers,
         ..EncodeMeta::default()
@@ -148,17 +143,15 @@ fn create_in_protobuf(
     let mut body = full_object(&meta, &[]);
     let invalid = INVALID.as_bytes()[0];
     body.iter_mut().filter(|byte| **byte == invalid).for_each(|byte| *byte = 0xFF);
-    let namespace = if resource.namespaced { world.namespace() } else { "" };
-    let path = resource.path(namespace, &name);
-    let created = world.api().create_protobuf(&resource.path(namespace, ""), &body)?;
-    let (namespace, kind, uid) = (namespace.to_owned(), resource.kind.clone(), State::of(&created).uid);
-    world.remove_at_the_end(path.clone());
-    Ok(Object { api_version, kind, namespace, name, uid, path })
+    let created = world.api().create_protobuf(&resource.path(world.namespace(), ""), &body)?;
+    let object = Object::new(resource, world.namespace(), name, created.meta("uid"));
+    world.remove_at_the_end(object.path.clone());
+    Ok(object)
 }
 
 /// Gives a malformed object valid finalizers and owner references. If its name is invalid, deletes the object instead,
 /// because a name cannot be changed.
-fn repair(world: &mut World<'_>, object: &Object, owner: &Object) -> Result<(), Failure> {
+fn repair(world: &mut World<'_>, object: &Object, owner: &Object) -> Result<()> {
     if object.name.contains(INVALID) {
         world.api().delete(&object.path, Policy::Background)?;
         return Ok(());

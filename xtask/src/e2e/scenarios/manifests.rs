@@ -4,9 +4,9 @@ use std::fs;
 
 use crate::dirs;
 use crate::e2e::world::World;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result};
 
-pub fn are_accepted(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn are_accepted(world: &mut World<'_>) -> Result<()> {
     let directory = dirs::workspace().join("deploy");
     let files = fs::read_dir(&directory).doing(|| format!("cannot read {}", directory.display()))?;
     for file in files.filter_map(|entry| Some(entry.ok()?.path())) {
@@ -14,10 +14,7 @@ pub fn are_accepted(world: &mut World<'_>) -> Result<(), Failure> {
             continue;
         }
         let manifests = fs::read_to_string(&file).doing(|| format!("cannot read {}", file.display()))?;
-        let created = world.api().create_manifests(&manifests);
-        for path in created.map_err(|failure| failure.context(file.display()))? {
-            world.remove_at_the_end(path);
-        }
+        world.create_manifests(&manifests).map_err(|failure| failure.context(file.display()))?;
     }
     Ok(())
 }

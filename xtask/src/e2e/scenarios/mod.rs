@@ -23,7 +23,7 @@ mod trouble;
 mod ttl;
 
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::Result;
 
 /// An end-to-end scenario.
 pub struct Scenario {
@@ -40,7 +40,7 @@ pub struct Scenario {
     pub needs_default_release: bool,
 }
 
-type Run = fn(&mut World<'_>) -> Result<(), Failure>;
+type Run = fn(&mut World<'_>) -> Result<()>;
 
 /// All scenarios. The scenarios that share a collector come first, so that it is started only once.
 pub const ALL: &[Scenario] = &[

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::api::Policy;
 use crate::collector::Duty;
 use crate::e2e::world::{HOLD, World};
-use crate::failure::Failure;
+use crate::failure::{Failure, Result};
 use crate::kinds::{self, simple_definition};
 use crate::poll::Poll;
 
@@ -13,10 +13,10 @@ const GROUP: &str = "gc-e2e-namespaces.example";
 
 /// When a namespace is deleted, its Pods must be gone before other objects are deleted. Objects with finalizers block
 /// the namespace's deletion, and the namespace's conditions must report them.
-pub fn contents(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn contents(world: &mut World<'_>) -> Result<()> {
     let widgets = kinds::namespaced(GROUP, "v1", "widgets", "Widget");
     world.define(&widgets, &simple_definition(&widgets))?;
-    world.start_for_duty(Duty::Namespaces)?;
+    world.start_collector_with(|settings| settings.duty = Duty::Namespaces)?;
     let name = world.second_namespace()?;
     let container = json!({ "name": "pause", "image": "pause" });
     let spec = json!({ "spec": { "containers": [container] } });
@@ -28,18 +28,14 @@ pub fn contents(world: &mut World<'_>) -> Result<(), Failure> {
     has_condition(world, &name, "NamespaceContentRemaining", "pods. has 1 resource instances")?;
     has_condition(world, &name, "NamespaceFinalizersRemaining", &format!("{HOLD} in 1 resource instances"))?;
     for object in [&config_map, &widget] {
-        if world.state(object)?.is_none_or(|state| state.being_deleted) {
+        if object.state(world.api())?.is_none_or(|state| state.being_deleted) {
             return Err(Failure::new(format!("{object} was deleted before the Pods were gone")));
         }
     }
     world.release(&pod)?;
     world.all_gone(&[&pod, &config_map])?;
-    has_condition(
-        world,
-        &name,
-        "NamespaceContentRemaining",
-        &format!("widgets.{GROUP} has 1 resource instances"),
-    )?;
+    let remaining = format!("widgets.{GROUP} has 1 resource instances");
+    has_condition(world, &name, "NamespaceContentRemaining", &remaining)?;
     world.release(&widget)?;
     world.eventually(&format!("namespace {name} is deleted"), |api| api.is_gone(&path))?;
     // Objects in a new namespace with the same name must not be deleted.
@@ -49,7 +45,7 @@ pub fn contents(world: &mut World<'_>) -> Result<(), Failure> {
     world.api().undefine(&widgets)
 }
 
-fn has_condition(world: &mut World<'_>, name: &str, kind: &str, message: &str) -> Result<(), Failure> {
+fn has_condition(world: &mut World<'_>, name: &str, kind: &str, message: &str) -> Result<()> {
     let path = kinds::namespace().path("", name);
     world.eventually(&format!("namespace {name} has the condition {kind}: {message}"), |api| {
         let status = api.get(&path)?.unwrap_or_default()["status"].take();

@@ -8,12 +8,12 @@ use crate::cargo::build_cli;
 use crate::dirs::workspace;
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::world::World;
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Result, ensure};
 use crate::kinds;
 use crate::process::is_installed;
 
 /// Checks that the plugin's commands and its shell completion work through kubectl.
-pub fn of_kubectl(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn of_kubectl(world: &mut World<'_>) -> Result<()> {
     if !is_installed("kubectl") {
         eprintln!("SKIPPED: kubectl is not installed");
         return Ok(());
@@ -43,13 +43,7 @@ pub fn of_kubectl(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// Runs `kubectl COMMAND` in the scenario's namespace. Checks that kubectl exits with `status` and that its output
 /// contains `expected`.
-fn check(
-    world: &World<'_>,
-    program: &Path,
-    status: i32,
-    command: &str,
-    expected: &str,
-) -> Result<(), Failure> {
+fn check(world: &World<'_>, program: &Path, status: i32, command: &str, expected: &str) -> Result<()> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let plugins = program.parent().map(Path::to_owned).into_iter().chain([workspace().join("deploy")]);
     let path = std::env::join_paths(plugins.chain(std::env::split_paths(&path)));
@@ -60,11 +54,10 @@ fn check(
     kubectl.args(plugin.split_whitespace()).args(["gc", "--namespace", world.namespace(), "--context", "it"]);
     let output = kubectl.args(arguments.split(' ')).output().doing(|| "cannot run kubectl".into())?;
     let [text, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    if output.status.code() == Some(status) && text.contains(expected) {
-        return Ok(());
-    }
-    Err(Failure::new(format!(
-        "kubectl {command}: {}; expected the exit status {status} and {expected:?}\n{text}{errors}",
-        output.status
-    )))
+    let actual = output.status;
+    ensure(actual.code() == Some(status) && text.contains(expected), || {
+        format!(
+            "kubectl {command}: {actual}; expected the exit status {status} and {expected:?}\n{text}{errors}"
+        )
+    })
 }

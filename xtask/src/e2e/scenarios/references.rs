@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use crate::api::Policy;
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
 use crate::kinds;
 
 const RETRIES: &str = "workqueue_retries_total";
 const ATTEMPT_TO_DELETE: &str = "name=\"garbage_collector_attempt_to_delete\"";
 
 /// A namespaced owner protects a dependent from deletion only if both are in the same namespace.
-pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<()> {
     let second = world.second_namespace()?;
     let owner = world.config_map("owner").in_namespace(&second).create()?;
     let neighbour = world.config_map("neighbour").in_namespace(&second).owner(&owner).create()?;
@@ -26,7 +26,7 @@ pub fn owner_in_another_namespace(world: &mut World<'_>) -> Result<(), Failure> 
 }
 
 /// The owner is deleted and recreated under the same name. Only the dependents of the old owner are garbage.
-pub fn owner_replaced(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn owner_replaced(world: &mut World<'_>) -> Result<()> {
     let old = world.config_map("owner").create()?;
     // The finalizer keeps `child_of_old` in existence until the new owner has been created.
     let child_of_old = world.config_map("child-of-old").owner(&old).held().create()?;
@@ -42,7 +42,7 @@ pub fn owner_replaced(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// A cluster-scoped object references a namespaced owner, which is invalid. The collector must not delete the object,
 /// even after the owner is deleted, and must not retry it in a loop.
-pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<()> {
     let owner = world.config_map("owner").create()?;
     let child = world.object(&kinds::cluster_role(), "child").owner(&owner).create()?;
     world.event(&child, "OwnerRefInvalidNamespace")?;
@@ -56,21 +56,18 @@ pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// Checks that the idle collector is not in a retry loop. The back-off starts at 5 ms and doubles, so a loop that has
 /// just begun would retry nine times within `WINDOW`.
-fn no_loop(world: &mut World<'_>) -> Result<(), Failure> {
+fn no_loop(world: &mut World<'_>) -> Result<()> {
     const WINDOW: Duration = Duration::from_millis(2_600);
     // Tolerate a few retries for unrelated objects in the cluster.
     const ALLOWED: f64 = 3.0;
     let before = world.metric(RETRIES, ATTEMPT_TO_DELETE)?;
     thread::sleep(WINDOW);
     let retries = world.metric(RETRIES, ATTEMPT_TO_DELETE)? - before;
-    if retries <= ALLOWED {
-        return Ok(());
-    }
-    Err(Failure::new(format!("{retries} retries within {WINDOW:?} in which nothing happened")))
+    ensure(retries <= ALLOWED, || format!("{retries} retries within {WINDOW:?} in which nothing happened"))
 }
 
 /// A namespaced object may have a cluster-scoped owner.
-pub fn namespaced_dependent(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn namespaced_dependent(world: &mut World<'_>) -> Result<()> {
     let owner = world.object(&kinds::cluster_role(), "owner").create()?;
     let child = world.config_map("child").owner(&owner).create()?;
     world.all_stay(&[&child, &owner])?;

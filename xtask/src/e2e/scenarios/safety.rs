@@ -4,18 +4,17 @@ use crate::api::Policy;
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::scenarios::ttl;
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
 use crate::ttl_kinds::TtlKind;
 
 /// Every DELETE must have UID and resourceVersion preconditions, or it could hit an object that was replaced or changed
 /// after the check (D11). The audit log contains all DELETE requests, even if the server refused them.
-pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<()> {
     // Cause some deletions, so that there is something to check even if this scenario runs alone.
     world.start_collector()?;
     for (policy, name) in [(Policy::Background, "background"), (Policy::Foreground, "foreground")] {
         let chain = Chain::create(world, name)?;
-        world.delete(&chain.deployment, policy)?;
-        world.all_gone(&[&chain.deployment, &chain.replica_set, &chain.pod])?;
+        chain.collect(world, policy)?;
     }
     // Also cover a deletion by the TTL controller.
     ttl::expires(world, &TtlKind::batch(), "job")?;
@@ -23,9 +22,5 @@ pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<(), Failure>
     audit.check_preconditions()?;
     let deletes = audit.deletes.len();
     // The collector has deleted two ReplicaSets, two Pods and the Job. Earlier scenarios add more deletions.
-    if deletes >= 5 {
-        Ok(())
-    } else {
-        Err(Failure::new(format!("only {deletes} deletions in the audit log")))
-    }
+    ensure(deletes >= 5, || format!("only {deletes} deletions in the audit log"))
 }

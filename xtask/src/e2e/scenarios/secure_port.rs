@@ -2,16 +2,15 @@
 
 use std::io::{BufRead, BufReader};
 
-use gc_client::{Client, Config, Options, Request};
+use gc_client::{Client, Request};
 use serde_json::json;
 
-use crate::api::Policy;
+use crate::api::{Api, Policy};
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
-use crate::failure::{Doing, Failure};
+use crate::failure::{Doing, Failure, Result};
 use crate::poll::Poll;
-use crate::rig::free_ports;
-use crate::{kinds, kubeconfig};
+use crate::{kinds, kubeconfig, net};
 
 /// Manifests for two service accounts. Only `prometheus` is bound to the role in `deploy/rbac.yaml` that allows reading
 /// metrics.
@@ -32,11 +31,9 @@ subjects:
 - {kind: ServiceAccount, name: prometheus, namespace: e2e-secure-port}
 ";
 
-pub fn checks_permissions(world: &mut World<'_>) -> Result<(), Failure> {
-    for path in world.api().create_manifests(ACCOUNTS)? {
-        world.remove_at_the_end(path);
-    }
-    let [port] = free_ports::<1>()?;
+pub fn checks_permissions(world: &mut World<'_>) -> Result<()> {
+    world.create_manifests(ACCOUNTS)?;
+    let [port] = net::free_ports()?;
     let flags = ["--bind-address=127.0.0.1", &format!("--secure-port={port}")];
     let _instance = world.start_instance(&flags)?;
     let (prometheus, stranger) = (token(world, "prometheus")?, token(world, "stranger")?);
@@ -92,10 +89,8 @@ subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
 /// R14b: on the secure port, the live page hides the objects that the tenant may not list. In this test, the names of
 /// those objects contain "private". To prove that there is data to hide, each request also goes to the plain HTTP port,
 /// which hides nothing.
-pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
-    for path in world.api().create_manifests(TENANT)? {
-        world.remove_at_the_end(path);
-    }
+pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
+    world.create_manifests(TENANT)?;
     let other = world.second_namespace()?;
     let own = world.config_map("held-own").held().create()?;
     let private = world.config_map("held-private").in_namespace(&other).held().create()?;
@@ -108,7 +103,7 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
         world.config_map("gone-own").create()?,
     ];
     [&own, &private].into_iter().try_for_each(|it| world.delete(it, Policy::Background))?;
-    let [port] = free_ports::<1>()?;
+    let [port] = net::free_ports()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
     gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
     // The tenant's object `probe` has an owner reference with the UID of `gone-private` and a made-up name. The journal
@@ -146,17 +141,13 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn client(world: &World<'_>, port: u16, token: &str) -> Result<Client, Failure> {
+fn client(world: &World<'_>, port: u16, token: &str) -> Result<Client> {
     let file = world.kubeconfig().with_file_name(format!("secure-port-{port}.kubeconfig"));
     let token = Some(token).filter(|token| !token.is_empty());
     kubeconfig::write(&file, &format!("https://127.0.0.1:{port}"), None, token)?;
-    Ok(Client::new(&Config::load(Some(&file), None)?, &Options::default())?)
+    Ok(Api::load(&file)?.client().clone())
 }
 
-fn token(world: &World<'_>, account: &str) -> Result<String, Failure> {
-    let path = format!("/api/v1/namespaces/{}/serviceaccounts/{account}/token", world.namespace());
-    let request = json!({ "apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {} });
-    let created = world.api().create(&path, &request)?;
-    let token = created["status"]["token"].as_str().map(str::to_owned);
-    token.ok_or_else(|| Failure::new(format!("{path} returned no token")))
+fn token(world: &World<'_>, account: &str) -> Result<String> {
+    world.api().create_token(world.namespace(), account, &json!({}))
 }

@@ -3,14 +3,11 @@
 use gc_tests::conversation::{Real, differences};
 
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::{Result, ensure};
 
 /// Replays the requests recorded in `tests/tests/wire/` against the real API server, and compares its responses with
 /// the recorded responses. `cargo test` checks the simulator against the same recordings.
-pub fn answers_as_the_server_does(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn answers_as_the_server_does(world: &mut World<'_>) -> Result<()> {
     let differences = differences(|| Real::new(world.api().client()));
-    if differences.is_empty() {
-        return Ok(());
-    }
-    Err(Failure::new(format!("the server does not answer as was recorded:\n{differences}")))
+    ensure(differences.is_empty(), || format!("the server does not answer as was recorded:\n{differences}"))
 }

@@ -5,12 +5,12 @@ use serde_json::Value;
 use crate::api::{Api, Policy};
 use crate::e2e::object::{Object, State};
 use crate::e2e::world::World;
-use crate::failure::Failure;
+use crate::failure::{Failure, Result, ensure};
 use crate::kinds;
 use crate::poll::Poll;
 
 /// The collector is killed while it orphans a thousand dependents. None of them may be deleted.
-pub fn orphan_thousand(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn orphan_thousand(world: &mut World<'_>) -> Result<()> {
     const DEPENDENTS: usize = 1_000;
     let owner = world.config_map("owner").create()?;
     for number in 0..DEPENDENTS {
@@ -25,10 +25,8 @@ pub fn orphan_thousand(world: &mut World<'_>) -> Result<(), Failure> {
     })?;
     world.kill_collector();
     let owned = owned_by(world.api(), &owner)?;
-    if owned == 0 {
-        return Err(Failure::new("all dependents had lost their owner before the collector was killed"));
-    }
-    if world.state(&owner)?.is_none() {
+    ensure(owned != 0, || "all dependents had lost their owner before the collector was killed".into())?;
+    if owner.state(world.api())?.is_none() {
         return Err(Failure::new(format!("the owner is gone while {owned} dependents still name it")));
     }
 
@@ -38,25 +36,22 @@ pub fn orphan_thousand(world: &mut World<'_>) -> Result<(), Failure> {
     let children = children(world.api(), world.namespace())?;
     let going = children.iter().filter(|state| state.being_deleted).count();
     let owned = children.iter().filter(|state| !state.owners.is_empty()).count();
-    if (children.len(), going, owned) == (DEPENDENTS, 0, 0) {
-        return Ok(());
-    }
     let there = children.len();
-    Err(Failure::new(format!("of {DEPENDENTS} dependents {there} are there, {going} going, {owned} owned")))
+    ensure((there, going, owned) == (DEPENDENTS, 0, 0), || {
+        format!("of {DEPENDENTS} dependents {there} are there, {going} going, {owned} owned")
+    })
 }
 
 /// While no collector runs, both owners of a dependent are deleted, one with Background and the other with Orphan. The
 /// dependent must survive and lose both references.
-pub fn orphan_with_absent_owner(world: &mut World<'_>) -> Result<(), Failure> {
-    let [gone, orphaned] = ["gone", "orphaned"].map(|name| world.config_map(name).create());
-    let (gone, orphaned) = (gone?, orphaned?);
+pub fn orphan_with_absent_owner(world: &mut World<'_>) -> Result<()> {
+    let gone = world.config_map("gone").create()?;
+    let orphaned = world.config_map("orphaned").create()?;
     let dependent = world.config_map("dependent").owner(&gone).owner(&orphaned).create()?;
     let many =
         (0..30).map(|i| world.config_map(&format!("gone-{i}")).create()).collect::<Result<Vec<_>, _>>()?;
-    let shared = many
-        .iter()
-        .fold(world.config_map("shared").owner(&orphaned), |it, owner| it.owner(owner))
-        .create()?;
+    let shared = world.config_map("shared").owner(&orphaned);
+    let shared = many.iter().fold(shared, |it, owner| it.owner(owner)).create()?;
     for owner in &many {
         world.delete(owner, Policy::Background)?;
     }
@@ -69,14 +64,14 @@ pub fn orphan_with_absent_owner(world: &mut World<'_>) -> Result<(), Failure> {
     world.all_stay(&[&dependent, &shared])
 }
 
-fn children(api: &Api, namespace: &str) -> Result<Vec<State>, Failure> {
+fn children(api: &Api, namespace: &str) -> Result<Vec<State>> {
     let is_child =
         |item: &&Value| item["metadata"]["name"].as_str().is_some_and(|name| name.starts_with("child-"));
     let config_maps = api.list(&kinds::config_map().path(namespace, ""))?;
     Ok(config_maps.iter().filter(is_child).map(State::of).collect())
 }
 
-pub fn owned_by(api: &Api, owner: &Object) -> Result<usize, Failure> {
+pub fn owned_by(api: &Api, owner: &Object) -> Result<usize> {
     let children = children(api, &owner.namespace)?;
     Ok(children.iter().filter(|state| state.owners.contains(&owner.uid)).count())
 }

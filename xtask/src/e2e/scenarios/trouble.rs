@@ -6,7 +6,8 @@ use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::world::{DEADLINE, World};
-use crate::failure::Failure;
+use crate::extension;
+use crate::failure::Result;
 use crate::kinds::{self, simple_definition};
 use crate::poll::{self, Poll};
 
@@ -14,7 +15,7 @@ const NO_WEBHOOK: &str = "https://127.0.0.1:1/convert";
 
 /// Collection must continue while one kind cannot be listed. Its objects are stored in a version that is no longer
 /// served, and the webhook that converts them to the new version is down.
-pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<()> {
     let gadgets = kinds::namespaced("gc-e2e-broken.example", "v1", "gadgets", "Gadget");
     world.start_collector()?;
     world.define(&gadgets, &simple_definition(&gadgets))?;
@@ -22,7 +23,7 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
     let child = world.config_map("child-of-gadget").owner(&gadget).create()?;
     world.all_stay(&[&child])?;
 
-    let path = kinds::custom_resource_definition().path("", "gadgets.gc-e2e-broken.example");
+    let path = kinds::definition_path(&gadgets);
     let mut broken = kinds::conversion_webhook(NO_WEBHOOK);
     broken["spec"]["versions"][0]["served"] = false.into();
     world.api().merge_patch(&path, &broken)?;
@@ -51,7 +52,7 @@ pub fn broken_conversion_webhook(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// S10: the conversion webhook is down. The watch of the preferred version works while the kind has no objects, and
 /// fails once an object has to be converted. The collector must still delete and orphan objects of that kind.
-pub fn unconvertible_object(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn unconvertible_object(world: &mut World<'_>) -> Result<()> {
     let gadgets = kinds::namespaced("gc-e2e-stored.example", "v1", "gadgets", "Gadget");
     world.define(&gadgets, &simple_definition(&gadgets))?;
     world.api().merge_patch(&kinds::definition_path(&gadgets), &kinds::conversion_webhook(NO_WEBHOOK))?;
@@ -77,27 +78,13 @@ pub fn unconvertible_object(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// Collection continues while an APIService has no endpoints. A dependent whose owner belongs to that API survives.
-pub fn aggregated_api_down(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn aggregated_api_down(world: &mut World<'_>) -> Result<()> {
     world.start_collector()?;
     let ports = json!({ "spec": { "ports": [{ "port": 443 }] } });
     let service = world.object(&kinds::service(), "down").body(ports).create()?;
-    let api_services = kinds::api_service();
-    let path = api_services.path("", "v1.gc-e2e-down.example");
+    let service = json!({ "namespace": service.namespace, "name": service.name });
+    let path = extension::create_api_service(world.api(), "gc-e2e-down.example", &service)?;
     world.remove_at_the_end(path.clone());
-    let api_service = json!({
-        "apiVersion": "apiregistration.k8s.io/v1",
-        "kind": "APIService",
-        "metadata": { "name": "v1.gc-e2e-down.example" },
-        "spec": {
-            "group": "gc-e2e-down.example",
-            "version": "v1",
-            "groupPriorityMinimum": 100,
-            "versionPriority": 100,
-            "insecureSkipTLSVerify": true,
-            "service": { "namespace": service.namespace, "name": service.name },
-        },
-    });
-    world.api().create(&api_services.path("", ""), &api_service)?;
     world.eventually("the API is known to be down", |api| {
         let found = api.get(&path)?.unwrap_or_default();
         let condition = &found["status"]["conditions"][0];
@@ -118,19 +105,17 @@ pub fn aggregated_api_down(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// D14: an object changes often while the API server refuses to delete it, and each change causes a failed attempt.
 /// These failures must not increase the back-off, so the object is deleted soon after the API server allows it.
-pub fn busy_object_during_outage(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn busy_object_during_outage(world: &mut World<'_>) -> Result<()> {
     const CHANGES: usize = 25;
     world.start_collector()?;
     let owner = world.config_map("owner").create()?;
     let busy = world.config_map("busy").owner(&owner).create()?;
     let binding = refuse_deletion(world, &busy)?;
     for i in 0..CHANGES {
-        let deletes = |world: &World<'_>| world.metric("gc_requests_total", "verb=\"DELETE\"");
+        let deletes = |world: &mut World<'_>| world.metric("gc_requests_total", "verb=\"DELETE\"");
         let before = deletes(world)?;
-        world.set_owners(
-            &busy,
-            &[kinds::owner_reference(&kinds::config_map(), "nobody", &format!("absent-{i}"), false)],
-        )?;
+        let absent = kinds::owner_reference(&kinds::config_map(), "nobody", &format!("absent-{i}"), false);
+        world.set_owners(&busy, &[absent])?;
         poll::eventually("gc-daemon tries to delete the object", DEADLINE, || {
             Ok(if before < deletes(world)? { Poll::Done(()) } else { Poll::NotYet(format!("change {i}")) })
         })?;
@@ -142,7 +127,7 @@ pub fn busy_object_during_outage(world: &mut World<'_>) -> Result<(), Failure> {
 
 /// Makes the API server refuse the deletion of a ConfigMap, with a ValidatingAdmissionPolicy. Returns the path of the
 /// policy's binding. Delete the binding to allow the deletion again.
-fn refuse_deletion(world: &mut World<'_>, object: &Object) -> Result<String, Failure> {
+fn refuse_deletion(world: &mut World<'_>, object: &Object) -> Result<String> {
     const NAME: &str = "gc-e2e-refuse-deletion";
     let path = |resource: &str| format!("/apis/admissionregistration.k8s.io/v1/{resource}");
     let rule = json!({ "apiGroups": [""], "apiVersions": ["v1"], "operations": ["DELETE"], "resources": ["configmaps"] });
@@ -167,11 +152,10 @@ fn refuse_deletion(world: &mut World<'_>, object: &Object) -> Result<String, Fai
 }
 
 /// Checks that background and foreground deletion still work for a Deployment, its ReplicaSet and its Pod.
-fn collects(world: &mut World<'_>, name: &str) -> Result<(), Failure> {
+fn collects(world: &mut World<'_>, name: &str) -> Result<()> {
     for (policy, suffix) in [(Policy::Background, "background"), (Policy::Foreground, "foreground")] {
         let chain = Chain::create(world, &format!("{name}-{suffix}"))?;
-        world.delete(&chain.deployment, policy)?;
-        world.all_gone(&[&chain.deployment, &chain.replica_set, &chain.pod])?;
+        chain.collect(world, policy)?;
     }
     Ok(())
 }

@@ -2,18 +2,19 @@
 //! to a deletion, and when.
 
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::e2e::object::Object;
+use crate::e2e::scenarios::chains::unschedulable_pod;
 use crate::e2e::world::{HOLD, World};
-use crate::failure::Failure;
+use crate::failure::Result;
 use crate::kinds;
 use crate::ttl_kinds::{End, PROTECT, TtlKind, volcano_definition};
 
 const HOUR_S: i64 = 3_600;
 
 /// A Job whose TTL has expired is deleted, and a Job with an hour left is not.
-pub fn batch(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn batch(world: &mut World<'_>) -> Result<()> {
     let batch = TtlKind::batch();
     let later = finished(world, &batch, "later", Some(HOUR_S), End::Success)?;
     expires(world, &batch, "due")?;
@@ -21,7 +22,7 @@ pub fn batch(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// T4: Volcano Jobs must expire even if their CRD is created, deleted and recreated while the collector runs.
-pub fn volcano(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn volcano(world: &mut World<'_>) -> Result<()> {
     let volcano = TtlKind::volcano();
     let definition = volcano_definition()?;
     for name in ["first", "second"] {
@@ -33,15 +34,15 @@ pub fn volcano(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// A custom resource expires as its profile in [`crate::ttl_kinds::TTL_CONFIG`] specifies.
-pub fn custom_kind(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn custom_kind(world: &mut World<'_>) -> Result<()> {
     let tasks = TtlKind::custom_kind();
     world.define(&tasks.resource, &tasks.definition())?;
     let protected = finished(world, &tasks, "protected", Some(HOUR_S), End::Success)?;
-    patch(world, &protected.path, &json!({ "metadata": { "annotations": { PROTECT: "yes" } } }))?;
-    patch(world, &protected.path, &tasks.ttl(0))?;
+    world.api().change(&protected.path, &json!({ "metadata": { "annotations": { PROTECT: "yes" } } }))?;
+    world.api().change(&protected.path, &tasks.ttl(0))?;
     let owner = finished(world, &tasks, "owner", Some(HOUR_S), End::Success)?;
     let child = world.config_map("child").blocking_owner(&owner).held().create()?;
-    patch(world, &owner.path, &tasks.ttl(0))?;
+    world.api().change(&owner.path, &tasks.ttl(0))?;
     // This object has no TTL and has failed, so it gets the default TTL of its profile.
     let broken = finished(world, &tasks, "broken", None, End::Failure)?;
     // The profile uses the Background policy, so the owner must disappear although its blocking dependent still exists.
@@ -49,19 +50,16 @@ pub fn custom_kind(world: &mut World<'_>) -> Result<(), Failure> {
     world.release(&child)?;
     world.all_gone(&[&child])?;
     world.all_stay(&[&protected])?;
-    patch(world, &protected.path, &json!({ "metadata": { "annotations": { PROTECT: null } } }))?;
+    world.api().change(&protected.path, &json!({ "metadata": { "annotations": { PROTECT: null } } }))?;
     world.all_gone(&[&protected])?;
     world.api().undefine(&tasks.resource)
 }
 
 /// When its TTL expires, a Job is deleted with the policy Foreground. The garbage collector then deletes its Pods.
-pub fn cascade(world: &mut World<'_>) -> Result<(), Failure> {
+pub fn cascade(world: &mut World<'_>) -> Result<()> {
     let batch = TtlKind::batch();
     let job = world.object(&batch.resource, "job").body(batch.body(Some(1))).create()?;
-    let spec = json!({ "spec": {
-        "nodeSelector": { "article.example/no-such-node": "x" },
-        "containers": [{ "name": "c", "image": "example.invalid/none" }],
-    } });
+    let spec = unschedulable_pod();
     let pod = world.object(&kinds::pod(), "pod").body(spec.clone()).controller(&job).create()?;
     let held = world.object(&kinds::pod(), "held-pod").body(spec.clone()).controller(&job).held().create()?;
     let result = world.config_map("result").owner(&job).create()?;
@@ -83,7 +81,7 @@ pub fn cascade(world: &mut World<'_>) -> Result<(), Failure> {
 }
 
 /// Creates a finished job with a TTL of zero, and waits until it is deleted.
-pub fn expires(world: &mut World<'_>, kind: &TtlKind, name: &str) -> Result<(), Failure> {
+pub fn expires(world: &mut World<'_>, kind: &TtlKind, name: &str) -> Result<()> {
     let job = finished(world, kind, name, Some(0), End::Success)?;
     world.all_gone(&[&job])
 }
@@ -94,20 +92,13 @@ fn finished(
     name: &str,
     ttl_s: Option<i64>,
     end: End,
-) -> Result<Object, Failure> {
+) -> Result<Object> {
     let object = world.object(&kind.resource, name).body(kind.body(ttl_s)).create()?;
     finish(world, kind, &object, end)?;
     Ok(object)
 }
 
 /// Marks `object` as finished by patching its status, because no controller for its kind is running.
-fn finish(world: &World<'_>, kind: &TtlKind, object: &Object, end: End) -> Result<(), Failure> {
-    patch(world, &format!("{}/status", object.path), &kind.status(end, Timestamp::now().as_second())?)
-}
-
-fn patch(world: &World<'_>, path: &str, change: &Value) -> Result<(), Failure> {
-    match world.api().merge_patch(path, change)? {
-        Some(_) => Ok(()),
-        None => Err(Failure::new(format!("{path} was gone before it was changed"))),
-    }
+fn finish(world: &World<'_>, kind: &TtlKind, object: &Object, end: End) -> Result<()> {
+    world.api().change(&format!("{}/status", object.path), &kind.status(end, Timestamp::now().as_second())?)
 }
