@@ -204,6 +204,11 @@ impl Postponed {
         self.last = if next < earliest + DELAY_SPREAD { next } else { earliest };
         self.last
     }
+
+    fn postpone(&mut self, now: Duration) -> Admission {
+        let delay = self.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
+        Admission::Postpone { delay, should_warn: false }
+    }
 }
 
 impl CircuitBreaker {
@@ -218,8 +223,7 @@ impl CircuitBreaker {
     /// owner references. So such objects are read one at a time, for each namespace and resource (F2).
     pub fn admit_read(&mut self, target: &Target, now: Duration) -> Admission {
         if let Some(slow) = self.slow_object(target).filter(|slow| slow.read_sent_at.is_some()) {
-            let delay = slow.postponed.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
-            return Admission::Postpone { delay, should_warn: false };
+            return slow.postponed.postpone(now);
         }
         let admission = self.admit(target, now);
         if let Some(slow) = self.slow_object(target).filter(|_| admission == Admission::Send) {
@@ -243,10 +247,10 @@ impl CircuitBreaker {
             && !self.has_place_for_slow(namespace, now)
             && let Some(slow) = self.response_times.get_mut(namespace)
         {
-            let delay = slow.postponed.next(now + DELAY_MIN, DELAY_STEP).saturating_sub(now);
-            return Admission::Postpone { delay, should_warn: false };
+            return slow.postponed.postpone(now);
         }
-        let occupied: usize = self.untrusted(now).map(|circuit| circuit.in_flight.len()).sum();
+        let untrusted = self.circuits.values().filter(|circuit| !circuit.is_trusted(now));
+        let occupied: usize = untrusted.map(|circuit| circuit.in_flight.len()).sum();
         let free = workers.saturating_sub(occupied);
         let circuit = self.circuit(&target.resource);
         let in_flight = circuit.in_flight.len();
@@ -299,8 +303,7 @@ impl CircuitBreaker {
 
     /// The timeout of a request that is sent now.
     pub fn response_timeout(&self, resource: &ApiResource, now: Duration) -> Duration {
-        let slowest =
-            self.circuits.get(resource).and_then(|circuit| circuit.slowest(now)).unwrap_or_default();
+        let slowest = self.circuits.get(resource).map_or(Duration::ZERO, |circuit| circuit.slowest(now));
         slowest.saturating_mul(TIMEOUT_FACTOR).max(TIMEOUT_MIN)
     }
 
@@ -332,42 +335,9 @@ impl CircuitBreaker {
     /// Records the result of the request for `target` that was sent at `sent_at`.
     pub fn finish(&mut self, target: &Target, sent_at: Duration, now: Duration, end: RequestEnd) {
         let Some(circuit) = self.circuits.get_mut(&target.resource) else { return };
-        if let Some(place) = circuit
-            .in_flight
-            .iter()
-            .position(|(at, namespace)| *at == sent_at && *namespace == target.namespace)
-        {
-            circuit.in_flight.remove(place);
-        }
-        let took = now.saturating_sub(sent_at);
-        let is_late = LATE_AFTER <= took;
-        if is_late && end != RequestEnd::NotSent {
-            circuit.slowest = Some((took.max(circuit.slowest(now).unwrap_or_default()), now));
-        }
-        match end {
-            RequestEnd::Failed | RequestEnd::Busy(_) => circuit.add_unanswered(&target.namespace, now, true),
-            RequestEnd::Answered
-                if circuit.unanswered.get(&target.namespace).is_some_and(|it| it.at <= sent_at) =>
-            {
-                circuit.unanswered.remove(&target.namespace);
-            }
-            RequestEnd::Answered | RequestEnd::NotSent => {}
-        }
-        match end {
-            RequestEnd::NotSent => {}
-            RequestEnd::Answered => circuit.answered(sent_at, now),
-            RequestEnd::Failed if !is_late && circuit.failures < FAILURES_MAX => circuit.failures += 1,
-            // The resource has answered other requests since this one was sent, so the failure is specific to this
-            // object.
-            RequestEnd::Failed if circuit.answered_at.is_some_and(|at| sent_at < at) => {}
-            RequestEnd::Failed => circuit.break_until(now, now + PROBE_INTERVAL, is_late),
-            RequestEnd::Busy(delay) => {
-                circuit.busy_until = circuit.busy_until.max(now + delay);
-                circuit.break_until(now, now + delay, true);
-            }
-        }
+        circuit.finish(&target.namespace, sent_at, now, end);
         if end != RequestEnd::NotSent {
-            self.add_response_time(&target.namespace, took, now);
+            self.add_response_time(&target.namespace, now.saturating_sub(sent_at), now);
         }
     }
 
@@ -421,10 +391,6 @@ impl CircuitBreaker {
         (slow.average, slow.ended_at) = (average, now);
     }
 
-    fn untrusted(&self, now: Duration) -> impl Iterator<Item = &Circuit> {
-        self.circuits.values().filter(move |circuit| !circuit.is_trusted(now))
-    }
-
     fn circuit(&mut self, resource: &Arc<ApiResource>) -> &mut Circuit {
         if CIRCUITS_MAX <= self.circuits.len() && !self.circuits.contains_key(resource) {
             // Evicting idle circuits is harmless: if a resource is broken, its next few requests show that again.
@@ -461,9 +427,10 @@ impl Circuit {
         self.answered_at.is_some_and(|at| now.saturating_sub(at) <= TRUSTED_FOR)
     }
 
-    fn slowest(&self, now: Duration) -> Option<Duration> {
-        let (took, ended_at) = self.slowest?;
-        (now.saturating_sub(ended_at) < SLOWNESS_LASTS).then_some(took)
+    /// The duration of the slowest recent request, or zero if no recent request was late.
+    fn slowest(&self, now: Duration) -> Duration {
+        let (took, ended_at) = self.slowest.unwrap_or_default();
+        if now.saturating_sub(ended_at) < SLOWNESS_LASTS { took } else { Duration::ZERO }
     }
 
     /// Whether the resource is broken. A late request makes the resource broken even before the request ends, because
@@ -516,7 +483,37 @@ impl Circuit {
         (returns_at.saturating_sub(now), should_warn)
     }
 
-    fn answered(&mut self, sent_at: Duration, now: Duration) {
+    fn finish(&mut self, namespace: &str, sent_at: Duration, now: Duration, end: RequestEnd) {
+        if let Some(place) = self.in_flight.iter().position(|(at, it)| *at == sent_at && it == namespace) {
+            self.in_flight.remove(place);
+        }
+        let took = now.saturating_sub(sent_at);
+        let is_late = LATE_AFTER <= took;
+        if is_late && end != RequestEnd::NotSent {
+            self.slowest = Some((took.max(self.slowest(now)), now));
+        }
+        if let RequestEnd::Failed | RequestEnd::Busy(_) = end {
+            self.add_unanswered(namespace, now, true);
+        }
+        match end {
+            RequestEnd::NotSent => {}
+            RequestEnd::Answered => self.answered(namespace, sent_at, now),
+            RequestEnd::Failed if !is_late && self.failures < FAILURES_MAX => self.failures += 1,
+            // The resource has answered other requests since this one was sent, so the failure is specific to this
+            // object.
+            RequestEnd::Failed if self.answered_at.is_some_and(|at| sent_at < at) => {}
+            RequestEnd::Failed => self.break_until(now, now + PROBE_INTERVAL, is_late),
+            RequestEnd::Busy(delay) => {
+                self.busy_until = self.busy_until.max(now + delay);
+                self.break_until(now, now + delay, true);
+            }
+        }
+    }
+
+    fn answered(&mut self, namespace: &str, sent_at: Duration, now: Duration) {
+        if self.unanswered.get(namespace).is_some_and(|it| it.at <= sent_at) {
+            self.unanswered.remove(namespace);
+        }
         self.answered_at = Some(now);
         self.failures = 0;
         if self.broken_since.is_none_or(|since| since <= sent_at) {
