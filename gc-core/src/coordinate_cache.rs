@@ -172,12 +172,12 @@ impl<V> CoordinateCache<V> {
         self.by_uid.values_mut().flatten().map(|entry| &mut entry.value)
     }
 
-    /// All entries in a stable order.
-    pub(crate) fn sorted(&self) -> Vec<(&Coordinate, &V)> {
-        let entries = self.by_uid.values().flatten();
-        let mut all: Vec<_> = entries.map(|entry| (&entry.coordinate, &entry.value)).collect();
-        all.sort_by_key(|(coordinate, _)| *coordinate);
-        all
+    /// The coordinates whose values match `filter`, in ascending order.
+    pub(crate) fn sorted_keys(&self, filter: impl Fn(&V) -> bool) -> Vec<&Coordinate> {
+        let entries = self.by_uid.values().flatten().filter(|entry| filter(&entry.value));
+        let mut keys: Vec<_> = entries.map(|entry| &entry.coordinate).collect();
+        keys.sort();
+        keys
     }
 }
 
@@ -226,9 +226,9 @@ mod tests {
             cache.insert(at("a", &i.to_string()), ());
             assert!(cache.len() <= 80 && (i < 80 || 70 <= cache.len()), "{} after {i}", cache.len());
         }
-        assert_eq!(cache.len(), cache.sorted().len());
+        assert_eq!(cache.len(), cache.sorted_keys(|()| true).len());
         cache.remove_uid(&Uid::new("9999"));
-        assert_eq!(cache.len(), cache.sorted().len());
+        assert_eq!(cache.len(), cache.sorted_keys(|()| true).len());
     }
 
     #[test]
@@ -267,7 +267,7 @@ mod tests {
         let named = |i: usize| Coordinate { name: i.to_string(), ..at("hostile", "1") };
         (0..5_000).for_each(|i| cache.insert(named(i), ()));
         assert_eq!(cache.len(), 1 + COORDINATES_OF_UID_MAX);
-        assert_eq!(cache.len(), cache.sorted().len());
+        assert_eq!(cache.len(), cache.sorted_keys(|()| true).len());
         assert!(cache.get(&named(4_999)).is_some() && cache.get(&named(0)).is_none());
     }
 

@@ -51,13 +51,10 @@ impl KindQueue {
         }
         let mut counts: Vec<(&KindKey, usize)> = counts.into_iter().collect();
         counts.sort_unstable_by_key(|(kind, count)| (Reverse(*count), *kind));
-        counts.truncate(max);
-        counts
-            .into_iter()
-            .map(|((api_version, kind), count)| {
-                (format!("{}.{}", quoted(&shorten(kind)), quoted(&shorten(api_version))), count)
-            })
-            .collect()
+        let name = |(api_version, kind): &KindKey| {
+            format!("{}.{}", quoted(&shorten(kind)), quoted(&shorten(api_version)))
+        };
+        counts.into_iter().take(max).map(|(kind, count)| (name(kind), count)).collect()
     }
 
     /// Adds an item, which [`KindQueue::take_served`] returns when the kind is served.

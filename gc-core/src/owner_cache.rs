@@ -53,7 +53,7 @@ impl OwnerCache {
 
     /// Records that `owner` was absent at `since`, unless a newer proof is cached.
     pub(crate) fn record_absent(&mut self, owner: Coordinate, since: Duration) {
-        let since = self.absent_since(&owner).max(Some(since)).unwrap_or(since);
+        let since = self.absent_since(&owner).map_or(since, |cached| cached.max(since));
         self.absent.insert(owner, since);
     }
 
@@ -115,7 +115,7 @@ impl OwnerCache {
     /// Records that an owner has the Orphan policy at this resourceVersion. A stale watch may still deliver older
     /// versions with a different policy.
     pub(crate) fn record_orphaned(&mut self, owner: Coordinate, resource_version: &str) {
-        let version = number_of(resource_version).unwrap_or(0);
+        let version: u64 = resource_version.parse().unwrap_or(0);
         let before = self.orphaned.get(&owner).filter(|before| !before.is_replaced);
         let version = before.map_or(version, |before| before.version.max(version));
         self.orphaned.insert(owner, Orphaned { version, is_replaced: false });
@@ -148,8 +148,8 @@ impl OwnerCache {
         self.unconfirmed.remove_uid(&uid);
         if seen.being_deleted && seen.has_foreground_finalizer && !seen.has_orphan_finalizer {
             // The object is in foreground deletion. This replaces the Orphan policy, unless the event is older than the
-            // version that had the Orphan policy.
-            let version = number_of(seen.resource_version).unwrap_or(u64::MAX);
+            // version that had the Orphan policy. A version that is not a number counts as newer.
+            let version = seen.resource_version.parse().unwrap_or(u64::MAX);
             for orphaned in self.orphaned.values_mut_of(&uid) {
                 orphaned.is_replaced |= orphaned.version <= version;
             }
@@ -199,22 +199,13 @@ impl OwnerCache {
 
     /// The contents without times and versions, in a stable order.
     pub(crate) fn print(&self) -> String {
-        fn keys<V>(cache: &CoordinateCache<V>) -> Vec<&Coordinate> {
-            cache.sorted().into_iter().map(|(coordinate, _)| coordinate).collect()
-        }
-        let orphaned = self.orphaned.sorted().into_iter().filter(|(_, orphaned)| !orphaned.is_replaced);
-        let orphaned: Vec<_> = orphaned.map(|(coordinate, _)| coordinate).collect();
-        let (absent, waiting, unconfirmed) =
-            (keys(&self.absent), keys(&self.waiting), keys(&self.unconfirmed));
+        let orphaned = self.orphaned.sorted_keys(|orphaned| !orphaned.is_replaced);
+        let [absent, waiting, unconfirmed] =
+            [&self.absent, &self.waiting, &self.unconfirmed].map(|cache| cache.sorted_keys(|_| true));
         format!(
             "absent {absent:?}\norphaned {orphaned:?}\nwaiting {waiting:?}\nunconfirmed {unconfirmed:?}\n"
         )
     }
-}
-
-/// A resourceVersion as a number, or `None` if the server's versions cannot be compared.
-fn number_of(resource_version: &str) -> Option<u64> {
-    resource_version.parse().ok()
 }
 
 #[cfg(test)]
