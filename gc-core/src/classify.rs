@@ -52,14 +52,13 @@ impl State {
             return self.classify_without_kind(reference, item_namespace);
         };
         let Some(target) = self.target(&owner) else { return Known::Unresolvable };
-        let age_of = |since: Duration| self.clock.now().saturating_sub(since);
-        match self.graph.get(&owner.uid).filter(|node| is_observed_at(node, &owner)) {
+        match self.observed_at(&owner) {
             // An owner in foreground deletion can cause the deletion of the item, so it must be read. Any other
             // existing owner prevents the deletion.
             Some(node) if !node.is_in_foreground_deletion() => return Known::Class(Class::Solid),
             Some(_) => {
                 let read_at = self.owners.waiting_since(&owner).filter(|_| may_reuse_read);
-                if read_at.is_some_and(|read_at| age_of(read_at) <= WAITING_AGE_MAX) {
+                if read_at.is_some_and(|read_at| self.now().saturating_sub(read_at) <= WAITING_AGE_MAX) {
                     return Known::Class(Class::Waiting);
                 }
             }
@@ -82,19 +81,17 @@ impl State {
         let Some(owner) = self.owner_coordinate(reference, item_namespace) else {
             return Known::KindNotServed;
         };
-        match self.owners.absent_since(&owner).filter(|since| self.clock.is_recent(*since)) {
-            Some(proved_at) => Known::Absent(proved_at),
-            None => {
-                self.owner_target(reference, item_namespace).map_or(Known::Unresolvable, Known::NeedsRead)
-            }
+        if let Some(proved_at) = self.owners.absent_since(&owner).filter(|it| self.clock.is_recent(*it)) {
+            return Known::Absent(proved_at);
         }
+        self.owner_target(reference, item_namespace).map_or(Known::Unresolvable, Known::NeedsRead)
     }
 
     /// Where to read an owner that is believed to exist. Prefers the watched API version, because the version in the
     /// reference may need a conversion webhook that fails (S10).
     pub(crate) fn owner_target(&self, reference: &OwnerReference, item_namespace: &str) -> Option<Target> {
         let owner = self.coordinate_in_any_version(reference, item_namespace)?;
-        let watched = self.graph.get(&owner.uid).filter(|node| is_observed_at(node, &owner));
+        let watched = self.observed_at(&owner);
         watched.and_then(|node| self.target(&node.coordinate())).or_else(|| self.target(&owner))
     }
 
@@ -134,7 +131,7 @@ impl State {
     ) -> Option<Coordinate> {
         let owner = self.coordinate_in_any_version(reference, item_namespace)?;
         let is_known = self.kinds.resolve(&reference.api_version, &reference.kind).is_some()
-            || self.graph_holds_in_any_version(&owner)
+            || self.observed_at(&owner).is_some()
             || self.absent_since_in_any_version(&owner).is_some();
         is_known.then_some(owner)
     }
@@ -147,10 +144,8 @@ impl State {
         item_namespace: &str,
     ) -> Option<Coordinate> {
         let OwnerReference { api_version, kind, .. } = reference;
-        let resource = self
-            .kinds
-            .resolve(api_version, kind)
-            .or_else(|| self.kinds.resolve_any_version(api_version, kind))?;
+        let exact = self.kinds.resolve(api_version, kind);
+        let resource = exact.or_else(|| self.kinds.resolve_any_version(api_version, kind))?;
         let namespace = if resource.namespaced { item_namespace } else { "" };
         Some(Coordinate { api_version: resource.api_version(), ..reference.coordinate_in(namespace) })
     }
@@ -176,13 +171,11 @@ impl State {
         if !self.owners.is_uid_orphaned(&uid) {
             return false;
         }
-        match self.owner_coordinate(reference, item_namespace) {
-            Some(owner) => self.owners.is_orphaned(&owner),
-            // The scope of the kind is unknown, so try both scopes.
-            None => {
-                [item_namespace, ""].iter().any(|it| self.owners.is_orphaned(&reference.coordinate_in(it)))
-            }
+        if let Some(owner) = self.owner_coordinate(reference, item_namespace) {
+            return self.owners.is_orphaned(&owner);
         }
+        // The scope of the kind is unknown, so try both scopes.
+        [item_namespace, ""].iter().any(|it| self.owners.is_orphaned(&reference.coordinate_in(it)))
     }
 
     /// Whether the graph alone shows that an item needs no work (D17): all of its references name existing owners, and
@@ -195,7 +188,7 @@ impl State {
 
     /// Whether `owner` was observed, matches the reference in any API version, and neither waits for its dependents nor
     /// orphans them.
-    pub(crate) fn is_alive(&self, owner: &Node<'_>, reference: [&str; 3], item_namespace: &str) -> bool {
+    fn is_alive(&self, owner: &Node<'_>, reference: [&str; 3], item_namespace: &str) -> bool {
         !owner.is_virtual()
             && !owner.is_in_foreground_deletion()
             && !owner.is_orphaning()
@@ -203,9 +196,12 @@ impl State {
             && owner.is_found_by(reference, item_namespace)
     }
 
-    /// Whether the graph has an observed object at this coordinate, in any API version of its kind.
-    pub(crate) fn graph_holds_in_any_version(&self, coordinate: &Coordinate) -> bool {
-        self.graph.get(&coordinate.uid).is_some_and(|node| is_observed_at(&node, coordinate))
+    /// The object that a list or watch has reported at this coordinate, in any API version of its kind.
+    pub(crate) fn observed_at(&self, coordinate: &Coordinate) -> Option<Node<'_>> {
+        let Coordinate { api_version, kind, namespace, name, uid } = coordinate;
+        self.graph
+            .get(uid)
+            .filter(|it| !it.is_virtual() && it.is_found_by([api_version, kind, name], namespace))
     }
 }
 
@@ -234,13 +230,9 @@ impl State {
 
     /// Creates the search for an owner's dependents (O3): in its namespace, or everywhere if it is cluster-scoped.
     pub(crate) fn dependent_search(&self, owner: &Coordinate) -> DependentSearch {
-        let resources = self.watches.resources().into_iter();
-        let is_possible = |resource: &Arc<ApiResource>| resource.namespaced || owner.namespace.is_empty();
-        DependentSearch {
-            owner: owner.uid.clone(),
-            namespace: owner.namespace.clone(),
-            resources: resources.filter(is_possible).collect(),
-        }
+        let mut resources = self.watches.resources();
+        resources.retain(|resource| resource.namespaced || owner.namespace.is_empty());
+        DependentSearch { owner: owner.uid.clone(), namespace: owner.namespace.clone(), resources }
     }
 }
 
@@ -260,10 +252,4 @@ pub(crate) fn is_possible_name(name: &str) -> bool {
         && escaped_len() <= NAME_BYTES_MAX
         && !matches!(name, "" | "." | "..")
         && !name.contains(['/', '%'])
-}
-
-/// Whether `node` was observed in a list or watch and matches `coordinate`, ignoring the API version.
-fn is_observed_at(node: &Node<'_>, coordinate: &Coordinate) -> bool {
-    let Coordinate { api_version, kind, namespace, name, .. } = coordinate;
-    !node.is_virtual() && node.is_found_by([api_version, kind, name], namespace)
 }

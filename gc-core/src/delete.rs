@@ -16,7 +16,7 @@ use crate::state::State;
 use crate::watch_progress::Wait;
 use crate::{
     Class, FOREGROUND_FINALIZER, Facts, Finding, ObjectMeta, Outcome, OwnerReference, Propagation, Reply,
-    Request, Step, Target, Verdict, Why, policy_of_finalizers, verdict,
+    Request, Step, Target, Verdict, Why, forget, policy_of_finalizers, retry, verdict,
 };
 
 /// The maximum number of owner references that [`DeleteAttempt::next_owner_reads`] scans under the state lock.
@@ -87,12 +87,12 @@ enum Stage {
     #[default]
     Start,
     ReadItem(Item),
-    ReadOwner(Item, Decision),
+    ReadOwner(Decision),
     /// Confirms that the owner that keeps the item alive still exists (D8). The number is the index of its reference.
-    ConfirmOwner(Item, Decision, usize),
+    ConfirmOwner(Decision, usize),
     /// Removes owner references (D8), or makes them non-blocking before the deletion (D9).
-    PatchReferences(Item, Decision),
-    Delete(Item, Decision, Propagation),
+    PatchReferences(Decision),
+    Delete(Decision, Propagation),
     /// The item is in foreground deletion. The patch removes its finalizer or breaks a blocking cycle.
     Release(PatchAttempt),
     Done(Outcome),
@@ -101,6 +101,7 @@ enum Stage {
 /// An object, and what the attempt has decided about it so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Decision {
+    item: Item,
     live: ObjectMeta,
     source: Source,
     /// The classes of the owner references that were classified so far, in order.
@@ -142,10 +143,10 @@ impl DeleteAttempt {
     /// need not be in the graph. Cascade limits do not apply (R5), because the caller never sends this attempt's delete
     /// request.
     pub(crate) fn before_release(state: &State, coordinate: Coordinate) -> Option<DeleteAttempt> {
-        let (attempt, target) = (DeleteAttempt::new(coordinate.uid.clone()), state.target(&coordinate)?);
-        let (stage, evidence) =
-            (Stage::ReadItem(Item { coordinate, target, is_virtual: false }), state.evidence());
-        Some(DeleteAttempt { is_before_release: true, stage, evidence, ..attempt })
+        let (uid, target) = (coordinate.uid.clone(), state.target(&coordinate)?);
+        let stage = Stage::ReadItem(Item { coordinate, target, is_virtual: false });
+        let evidence = state.evidence();
+        Some(DeleteAttempt { is_before_release: true, stage, evidence, ..DeleteAttempt::new(uid) })
     }
 
     /// Whether this attempt has found an existing owner that keeps the item alive. Always false unless the attempt was
@@ -162,7 +163,7 @@ impl DeleteAttempt {
     /// The reason for the write request in flight, for logs and the journal.
     pub fn reason(&self) -> Reason<'_> {
         match &self.stage {
-            Stage::Delete(_, decision, _) | Stage::PatchReferences(_, decision) => {
+            Stage::Delete(decision, _) | Stage::PatchReferences(decision) => {
                 Reason::Owners(&decision.live.owner_references, &decision.classes, &decision.facts)
             }
             _ => Reason::DependentsDone,
@@ -192,7 +193,7 @@ impl DeleteAttempt {
 
     /// The number of the item's owner references, if the request in flight reads one of the owners.
     pub fn owners_len(&self) -> Option<usize> {
-        let Stage::ReadOwner(_, decision) = &self.stage else { return None };
+        let Stage::ReadOwner(decision) = &self.stage else { return None };
         Some(decision.live.owner_references.len())
     }
 
@@ -201,14 +202,11 @@ impl DeleteAttempt {
     ///
     /// The lookahead is bounded, because it would otherwise scan all references if none needs a read.
     pub fn next_owner_reads(&self, state: &mut State, max: usize) -> Vec<Target> {
-        let Stage::ReadOwner(item, decision) = &self.stage else { return Vec::new() };
-        let references =
-            decision.live.owner_references.iter().skip(decision.classes.len()).take(OWNERS_AHEAD_MAX);
-        let reads = references.filter_map(|reference| {
-            match Self::classify_reference(state, item, decision, reference) {
-                Known::NeedsRead(target) => Some(target),
-                _ => None,
-            }
+        let Stage::ReadOwner(decision) = &self.stage else { return Vec::new() };
+        let unclassified = decision.live.owner_references.iter().skip(decision.classes.len());
+        let reads = unclassified.take(OWNERS_AHEAD_MAX).filter_map(|it| match decision.classify(state, it) {
+            Known::NeedsRead(target) => Some(target),
+            _ => None,
         });
         reads.take(max).collect()
     }
@@ -222,31 +220,30 @@ impl DeleteAttempt {
     /// Processes the reply to the last request, and returns the next request or the outcome. `now` is monotonic time,
     /// with the same origin for all attempts on this state.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {
-        state.set_now(now);
-        state.record_reply(reply.as_ref());
+        state.begin_step(now, reply.as_ref());
         if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
             self.stage = Stage::Done(outcome.clone());
             return Step::Done(outcome);
         }
-        let stage = std::mem::replace(&mut self.stage, Stage::Start);
+        let stage = std::mem::take(&mut self.stage);
         self.update_evidence(state, &stage, reply.is_some());
         let step = match (stage, Reply::require_uid(reply)) {
             (Stage::Done(outcome), _) => Step::Done(outcome),
-            _ if state.clock.is_void(self.evidence) => retry(EVIDENCE_VOID.into()),
+            _ if state.clock.is_void(self.evidence) => retry(EVIDENCE_VOID),
             (Stage::Start, _) => self.start(state),
             (Stage::Release(patch), reply) => self.release(state, patch, reply),
             (Stage::ReadItem(item), None) if self.is_before_release => self.read_item(item),
             // There is no reply, because the caller waited for another attempt's read of the same owner.
-            (Stage::ReadOwner(item, decision), None) => self.classify(state, item, decision),
+            (Stage::ReadOwner(decision), None) => self.classify(state, decision),
             (Stage::ReadItem(item), Some(reply)) => self.item_read(state, item, reply),
-            (Stage::ReadOwner(item, decision), Some(reply)) => self.owner_read(state, item, decision, reply),
-            (Stage::ConfirmOwner(item, decision, index), Some(reply)) => {
-                self.owner_confirmed(state, item, decision, index, reply)
+            (Stage::ReadOwner(decision), Some(reply)) => self.owner_read(state, decision, reply),
+            (Stage::ConfirmOwner(decision, i), Some(reply)) => {
+                self.owner_confirmed(state, decision, i, reply)
             }
-            (Stage::PatchReferences(item, decision), Some(reply)) => {
-                self.references_patched(state, item, &decision.verdict, reply)
+            (Stage::PatchReferences(decision), Some(reply)) => {
+                self.references_patched(state, decision, reply)
             }
-            (Stage::Delete(item, _, policy), Some(reply)) => self.deleted(item, policy, reply),
+            (Stage::Delete(decision, policy), Some(reply)) => self.deleted(decision.item, policy, reply),
             (_, None) => retry(Reply::describe(None)),
         };
         match &step {
@@ -256,6 +253,7 @@ impl DeleteAttempt {
         step
     }
 
+    /// Updates `evidence` before the reply to the request of `stage` is handled.
     fn update_evidence(&mut self, state: &State, stage: &Stage, is_answered: bool) {
         self.evidence = match stage {
             Stage::Start => {
@@ -265,7 +263,7 @@ impl DeleteAttempt {
             // Only the fact that an owner is absent or in foreground deletion can expire. Until there is such a fact,
             // the evidence starts again with each request. The age of the item's own read does not matter, because each
             // write has the item's resourceVersion as a precondition.
-            Stage::ReadOwner(_, decision) | Stage::ConfirmOwner(_, decision, _)
+            Stage::ReadOwner(decision) | Stage::ConfirmOwner(decision, _)
                 if !decision.has_expiring_facts() =>
             {
                 self.request_evidence
@@ -302,38 +300,30 @@ impl DeleteAttempt {
             }
         }
         let (coordinate, is_virtual) = (node.coordinate(), node.is_virtual());
-        let seen = object_from_graph(state, &node);
+        let from_graph = object_from_graph(state, &node);
         let Some(target) = state.target(&coordinate) else {
             // Wait until the kind is served, unless the coordinate is invalid (D6). Also do not wait if other
             // dependents refer to this UID with a kind that is served, because waiting would delay them.
             if state.is_impossible(&coordinate) || state.has_readable_coordinate(&self.uid) {
                 return Step::Done(Outcome::Found(Finding::Impossible(coordinate)));
             }
-            return self.wait_for_kind(state, &coordinate.api_version, &coordinate.kind);
+            return state.wait_for_kind(&self.uid, &coordinate.api_version, &coordinate.kind);
         };
         let item = Item { coordinate, target, is_virtual };
-        match seen {
-            Some(live) => {
-                let decision = Decision::new(state, &item, live, Source::Graph);
-                self.classify(state, item, decision)
-            }
+        match from_graph {
+            Some(live) => self.classify(state, Decision::new(state, item, live, Source::Graph)),
             None => self.read_item(item),
         }
     }
 
-    fn wait_for_kind(&self, state: &mut State, api_version: &str, kind: &str) -> Step {
-        state.kind_queue.add(&state.graph, &self.uid, api_version, kind);
-        Step::Done(Outcome::WaitForKind { api_version: api_version.into(), kind: kind.into() })
-    }
-
     /// Handles an item in foreground deletion (D3).
     fn delete_dependents(&mut self, state: &mut State) -> Step {
-        if state.graph().get(&self.uid).is_some_and(Node::is_blocked) {
+        let Some(node) = state.graph.get(&self.uid) else { return forget(Why::LeftGraph) };
+        if node.is_blocked() {
             // Before the finalizer is removed, the watches must catch up to the time when the item became unblocked.
             // The item is still blocked, so discard any wait that began earlier.
             state.watches.forget(&self.uid);
         }
-        let Some(node) = state.graph().get(&self.uid) else { return forget(Why::LeftGraph) };
         if node.has_idle_blocking_dependents() {
             let idle = node.blocking_dependents().filter(|d| !d.is_being_deleted());
             return Step::Done(Outcome::Enqueue(idle.map(Node::uid).collect()));
@@ -354,10 +344,11 @@ impl DeleteAttempt {
         };
         match PatchAttempt::new(state, coordinate.clone(), change) {
             Some(patch) => self.release(state, patch, None),
-            None => self.wait_for_kind(state, &coordinate.api_version, &coordinate.kind),
+            None => state.wait_for_kind(&self.uid, &coordinate.api_version, &coordinate.kind),
         }
     }
 
+    /// Advances the patch that removes the finalizer `foregroundDeletion` or breaks a blocking cycle.
     fn release(&mut self, state: &mut State, mut patch: PatchAttempt, reply: Option<Reply>) -> Step {
         let step = patch.step(state, self.request_evidence, |state| keeps_finalizer(state, &self.uid), reply);
         if let Step::Done(Outcome::Forget(_)) = step {
@@ -384,7 +375,7 @@ impl DeleteAttempt {
                 if item.is_virtual {
                     // Retry until a watch reports the object. If the object is created and deleted while its watch is
                     // down, only another read can detect the deletion (kubernetes/kubernetes#56121).
-                    return retry("it exists, but no watch has shown it yet".into());
+                    return retry("it exists, but no watch has shown it yet");
                 }
                 self.decide(state, item, live)
             }
@@ -392,14 +383,10 @@ impl DeleteAttempt {
                 retry(format!("{} is malformed, and its watch has not shown that yet", item.target))
             }
             Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true } => {
-                self.gone(state, &item)
+                Step::Done(state.gone(&item.coordinate, &item.target, self.request_evidence))
             }
             other => retry(Reply::describe(Some(other))),
         }
-    }
-
-    fn gone(&self, state: &mut State, item: &Item) -> Step {
-        Step::Done(state.gone(&item.coordinate, &item.target, self.request_evidence))
     }
 
     /// Decides about an object that was just read.
@@ -410,24 +397,21 @@ impl DeleteAttempt {
         if live.owner_references.is_empty() {
             return forget(Why::NoOwners);
         }
+        let target = &item.target;
         if self.is_before_release && CHECKED_OWNERS_MAX < live.owner_references.len() {
             // The object has too many owners to read them all, so `ReleaseAttempt` looks them up in the graph instead.
             // Retry until the graph has the same owner references as this read.
             return match has_same_owners(state, &self.uid, &live) {
                 true => forget(Why::OwnerAlive),
-                false => retry(format!("no watch has shown the owners of {} yet", item.target)),
+                false => retry(format!("no watch has shown the owners of {target} yet")),
             };
         }
         if live.resource_version.is_empty() {
-            return retry(format!(
-                "{} was read without a resourceVersion, so it is not changed",
-                item.target
-            ));
+            return retry(format!("{target} was read without a resourceVersion, so it is not changed"));
         }
         self.decisions += 1;
         if DECISIONS_MAX < self.decisions {
-            let is_orphaned =
-                |it: &OwnerReference| state.is_orphaning(&Uid::new(&it.uid), &item.target.namespace);
+            let is_orphaned = |it: &OwnerReference| state.is_orphaning(&Uid::new(&it.uid), &target.namespace);
             let references = &live.owner_references;
             self.solid_owner.take_if(|uid| !references.iter().any(|it| it.uid == *uid && !is_orphaned(it)));
             // The caller builds its patch from the graph, so the graph must have the same owners.
@@ -439,32 +423,31 @@ impl DeleteAttempt {
                 // or all owners are orphaning it. So let the caller patch it without a resourceVersion precondition.
                 return forget(Why::OwnerAlive);
             }
-            return retry(format!("{} not deleted: another client keeps changing it", item.target));
+            return retry(format!("{target} not deleted: another client keeps changing it"));
         }
         self.evidence = self.request_evidence;
-        let decision = Decision::new(state, &item, live, Source::Read);
-        self.classify(state, item, decision)
+        self.classify(state, Decision::new(state, item, live, Source::Read))
     }
 
     /// Classifies the remaining owner references (D5), and then executes the verdict. Returns a read request if the
     /// state does not know enough about an owner.
-    fn classify(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
+    fn classify(&mut self, state: &mut State, mut decision: Decision) -> Step {
         while let Some(reference) = decision.live.owner_references.get(decision.classes.len()) {
-            match Self::classify_reference(state, &item, &decision, reference) {
+            match decision.classify(state, reference) {
                 Known::Class(class) => decision.add(class, FactSource::Watch, state.now()),
                 Known::Absent(proved_at) => {
                     self.evidence.include(proved_at);
                     decision.add(Class::Dangling, FactSource::Earlier, proved_at);
                 }
                 Known::NeedsRead(target) => {
-                    self.stage = Stage::ReadOwner(item, decision);
+                    self.stage = Stage::ReadOwner(decision);
                     return Step::Call(Request::Read(target));
                 }
                 Known::KindNotServed | Known::Unresolvable if decision.is_orphaned => {
                     decision.add_unreadable(state.now());
                 }
                 Known::KindNotServed => {
-                    return self.wait_for_kind(state, &reference.api_version, &reference.kind);
+                    return state.wait_for_kind(&self.uid, &reference.api_version, &reference.kind);
                 }
                 Known::KindMayReturn => {
                     let (api_version, kind) = (quoted(&reference.api_version), quoted(&reference.kind));
@@ -474,50 +457,21 @@ impl DeleteAttempt {
                 Known::Unresolvable => return forget(Why::UnresolvableOwner),
             }
         }
-        self.execute(state, item, decision)
-    }
-
-    /// What is known about the owner in a reference without another request.
-    fn classify_reference(
-        state: &State,
-        item: &Item,
-        decision: &Decision,
-        reference: &OwnerReference,
-    ) -> Known {
-        let (namespace, references) = (&item.target.namespace, &decision.live.owner_references);
-        let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
-        // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
-        // references with that UID as orphaned. Otherwise the attempt could rely on a wrong reference to keep the item
-        // alive, although orphaning is about to remove that reference.
-        if checked.iter().any(|it| it.uid == reference.uid && state.is_orphaned(it, namespace)) {
-            return Known::Class(Class::Orphaned);
-        }
-        match state.classify(reference, namespace, decision.source == Source::Graph) {
-            Known::Class(Class::Solid) if decision.is_graph_stale => {
-                state.classify_without_graph(reference, namespace)
-            }
-            // The item is being orphaned, so read this other owner in any version that is served. If the owner is gone,
-            // its reference must be removed too. Otherwise the item would be deleted as soon as a watch reported that
-            // owner's deletion.
-            Known::KindNotServed if decision.is_orphaned => {
-                state.owner_target(reference, namespace).map_or(Known::KindNotServed, Known::NeedsRead)
-            }
-            known => known,
-        }
+        self.execute(state, decision)
     }
 
     /// Classifies an owner that was read (D5, D16).
-    fn owner_read(&mut self, state: &mut State, item: Item, mut decision: Decision, reply: Reply) -> Step {
+    fn owner_read(&mut self, state: &mut State, mut decision: Decision, reply: Reply) -> Step {
         let Some(reference) = decision.live.owner_references.get(decision.classes.len()) else {
             return retry(Reply::describe(Some(reply)));
         };
-        let namespace = &item.target.namespace;
+        let namespace = decision.namespace();
         let Some(owner) = state.coordinate_in_any_version(reference, namespace) else {
-            return retry("the owner's kind has just stopped being served".into());
+            return retry("the owner's kind has just stopped being served");
         };
         if decision.is_orphaned && is_unreadable(state, &owner, &reply) {
             decision.add_unreadable(state.now());
-            return self.classify(state, item, decision);
+            return self.classify(state, decision);
         }
         let class = match reply {
             Reply::Object(live) | Reply::Malformed(live) if live.uid == reference.uid => {
@@ -538,7 +492,7 @@ impl DeleteAttempt {
                 if state.owner_coordinate(reference, namespace).is_none() =>
             {
                 if !decision.is_orphaned {
-                    return retry("the owner's version has just stopped being served".into());
+                    return retry("the owner's version has just stopped being served");
                 }
                 Class::Orphaned
             }
@@ -556,7 +510,7 @@ impl DeleteAttempt {
             }
         };
         decision.add(class, FactSource::Read, self.request_evidence.since());
-        self.classify(state, item, decision)
+        self.classify(state, decision)
     }
 }
 
@@ -564,8 +518,8 @@ impl DeleteAttempt {
 impl DeleteAttempt {
     /// Computes and executes the verdict (D8 to D10). Metadata from a watch is sufficient to keep or delete an object
     /// (D15). For a patch, the object is read first.
-    fn execute(&mut self, state: &mut State, item: Item, mut decision: Decision) -> Step {
-        keep_orphaned_dependents(state, &item, &mut decision);
+    fn execute(&mut self, state: &mut State, mut decision: Decision) -> Step {
+        decision.keep_orphaned_dependents(state);
         let node = state.graph().get(&self.uid);
         let finalizer_policy = policy_of_finalizers(|finalizer| decision.live.has_finalizer(finalizer));
         // If a resource is only listed by namespace and not watched (S11), its new objects are missing from the graph
@@ -587,8 +541,7 @@ impl DeleteAttempt {
         {
             // Check for a held cascade before removing the references to absent owners (R5). Only these references link
             // the item to those owners' cascades, so a later attempt would miss the hold.
-            if let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
-            {
+            if let Some(held) = state.hold(&self.uid, decision.namespace(), &decision.live.owner_references) {
                 return Step::Done(held);
             }
             decision.verdict = Verdict::RemoveReferences(indexes);
@@ -596,87 +549,81 @@ impl DeleteAttempt {
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);
         match decision.verdict {
             Verdict::Keep if decision.has_untracked_owner => {
-                retry("its owner exists, but no watch has shown it yet".into())
+                retry("its owner exists, but no watch has shown it yet")
             }
             Verdict::Keep => forget(Why::OwnerAlive),
-            _ if self.evidence.has_expired() => retry(EVIDENCE_EXPIRED.into()),
-            Verdict::Delete { .. } if has_stopped_waiting(state, &decision) => {
-                retry("an owner has left foreground deletion since it was read".into())
+            _ if self.evidence.has_expired() => retry(EVIDENCE_EXPIRED),
+            Verdict::Delete { .. } if decision.has_stopped_waiting(state) => {
+                retry("an owner has left foreground deletion since it was read")
             }
             Verdict::Delete { policy, unblock } if !(unblock && blocks) || self.has_unblocked => {
-                self.delete(state, item, decision, policy)
+                self.delete(state, decision, policy)
             }
-            _ if decision.source == Source::Graph => self.read_item(item),
-            _ => match decision.owner_to_confirm() {
-                Some(index) => self.confirm_owner(state, item, decision, index),
-                None => self.patch_references(state, item, decision),
-            },
+            _ if decision.source == Source::Graph => self.read_item(decision.item),
+            _ => self.confirm_owner(state, decision),
         }
     }
 
     /// Confirms that the owner that keeps the item alive still exists (D8). The read is sent after the verdict and
     /// directly before the patch. If it finds the owner, that owner still existed after the deletion of the other
     /// owners had begun, so it is safe to remove their references.
-    fn confirm_owner(&mut self, state: &State, item: Item, decision: Decision, index: usize) -> Step {
-        let reference = decision.live.owner_references.get(index);
-        let Some(target) = reference.and_then(|it| state.owner_target(it, &item.target.namespace)) else {
-            // The owner cannot be read, for example because its name is too long. Its reference keeps the item alive.
-            return self.patch_references(state, item, decision);
-        };
-        self.stage = Stage::ConfirmOwner(item, decision, index);
-        Step::Call(Request::Read(target))
+    ///
+    /// Patches at once if no owner needs this read, or if the owner cannot be read, for example because its name is too
+    /// long. The reference to such an owner keeps the item alive.
+    fn confirm_owner(&mut self, state: &State, decision: Decision) -> Step {
+        if let Some(index) = decision.owner_to_confirm()
+            && let Some(reference) = decision.live.owner_references.get(index)
+            && let Some(target) = state.owner_target(reference, decision.namespace())
+        {
+            self.stage = Stage::ConfirmOwner(decision, index);
+            return Step::Call(Request::Read(target));
+        }
+        self.patch_references(state, decision)
     }
 
-    fn owner_confirmed(
-        &mut self,
-        state: &mut State,
-        item: Item,
-        mut decision: Decision,
-        index: usize,
-        reply: Reply,
-    ) -> Step {
-        let reference = decision.live.owner_references.get(index);
-        if reference.is_some_and(|it| state.is_orphaned(it, &item.target.namespace)) {
+    fn owner_confirmed(&mut self, state: &mut State, mut decision: Decision, i: usize, reply: Reply) -> Step {
+        let reference = decision.live.owner_references.get(i);
+        if reference.is_some_and(|it| state.is_orphaned(it, decision.namespace())) {
             // This owner is now orphaning its dependents, so its reference will be removed too. Decide again.
-            return self.read_item(item);
+            return self.read_item(decision.item);
         }
-        match reference.is_some_and(|it| is_solid_owner(&reply, &it.uid)) {
-            true if self.evidence.has_expired() => return retry(EVIDENCE_EXPIRED.into()),
-            true => return self.patch_references(state, item, decision),
-            false => self.decisions += 1,
+        if reference.is_some_and(|it| is_solid_owner(&reply, &it.uid)) {
+            if self.evidence.has_expired() {
+                return retry(EVIDENCE_EXPIRED);
+            }
+            return self.patch_references(state, decision);
         }
+        self.decisions += 1;
         if DECISIONS_MAX < self.decisions {
-            return retry(format!("the owners of {} keep changing", item.target));
+            return retry(format!("the owners of {} keep changing", decision.item.target));
         }
         // The read did not confirm the owner. Classify it from the reply, then classify the owners after it again.
-        decision.classes.truncate(index);
-        decision.facts.truncate(index);
-        self.owner_read(state, item, Decision { is_graph_stale: true, ..decision }, reply)
+        decision.classes.truncate(i);
+        decision.facts.truncate(i);
+        self.owner_read(state, Decision { is_graph_stale: true, ..decision }, reply)
     }
 
     /// Removes references (D8), or makes all of them non-blocking (D9). The patch has a resourceVersion precondition,
     /// so it cannot remove a reference that was corrected after the decision.
-    fn patch_references(&mut self, state: &State, item: Item, decision: Decision) -> Step {
-        let mut owners = decision.classes.iter().zip(&decision.live.owner_references);
-        let solid = owners.find(|(class, _)| self.is_before_release && **class == Class::Solid);
-        self.solid_owner = solid.map(|(_, reference)| reference.uid.clone());
-        let request = edit_references(state, &item.target, &decision.live, |i, reference| {
-            match &decision.verdict {
-                // Use a binary search, because an object may have 100,000 references.
-                Verdict::RemoveReferences(indexes) if indexes.binary_search(&i).is_ok() => Some(Edit::Remove),
-                Verdict::Delete { .. } if reference.blocks() => Some(Edit::Unblock),
-                _ => None,
-            }
+    fn patch_references(&mut self, state: &State, decision: Decision) -> Step {
+        let solid = decision.owners().find(|(_, class, _)| self.is_before_release && *class == Class::Solid);
+        self.solid_owner = solid.map(|(reference, ..)| reference.uid.clone());
+        let references = decision.live.owner_references.iter().enumerate();
+        let edits = references.map(|(i, reference)| match &decision.verdict {
+            // Use a binary search, because an object may have 100,000 references.
+            Verdict::RemoveReferences(indexes) if indexes.binary_search(&i).is_ok() => Some(Edit::Remove),
+            Verdict::Delete { .. } if reference.blocks() => Some(Edit::Unblock),
+            _ => None,
         });
-        self.stage = Stage::PatchReferences(item, decision);
+        let request = edit_references(state, &decision.item.target, &decision.live, edits);
+        self.stage = Stage::PatchReferences(decision);
         Step::Call(request)
     }
 
-    fn references_patched(&mut self, state: &mut State, item: Item, verdict: &Verdict, reply: Reply) -> Step {
-        match (reply, verdict) {
-            (Reply::Object(_), Verdict::RemoveReferences(indexes)) => {
-                forget(Why::ReferencesRemoved(indexes.len()))
-            }
+    fn references_patched(&mut self, state: &mut State, decision: Decision, reply: Reply) -> Step {
+        let item = decision.item;
+        match (reply, decision.verdict) {
+            (Reply::Object(_), Verdict::RemoveReferences(it)) => forget(Why::ReferencesRemoved(it.len())),
             // The references are non-blocking now. Decide again, because the owners may have changed since they were
             // classified.
             (Reply::Object(live), _) => {
@@ -687,8 +634,7 @@ impl DeleteAttempt {
                 state.stop_strategic_merge(&item.target.resource);
                 self.read_item(item)
             }
-            // The server answers 422 if another client has removed a reference and an index in the
-            // patch is out of range.
+            // The server answers 422 if another client has removed a reference, so that an index is out of range.
             (Reply::Conflict | Reply::Invalid(_) | Reply::NotFound { .. }, _) => self.read_item(item),
             (other, _) => {
                 let reason = Reply::describe(Some(other));
@@ -699,29 +645,27 @@ impl DeleteAttempt {
 
     /// The only place where the garbage collector creates a delete request, always with UID and resourceVersion
     /// preconditions (D11, D15). If the object's cascade is held, the deletion is postponed (R5).
-    fn delete(&mut self, state: &mut State, item: Item, decision: Decision, policy: Propagation) -> Step {
-        if decision.live.resource_version.is_empty() || decision.live.uid.is_empty() {
+    fn delete(&mut self, state: &mut State, decision: Decision, policy: Propagation) -> Step {
+        let (target, live) = (decision.item.target.clone(), &decision.live);
+        if live.resource_version.is_empty() || live.uid.is_empty() {
             return retry(format!(
-                "{} was read without a UID or a resourceVersion, so it is not deleted",
-                item.target
+                "{target} was read without a UID or a resourceVersion, so it is not deleted"
             ));
         }
         if !self.is_before_release
-            && let Some(held) = state.hold(&self.uid, &item.target.namespace, &decision.live.owner_references)
+            && let Some(held) = state.hold(&self.uid, &target.namespace, &live.owner_references)
         {
             return Step::Done(held);
         }
-        let resource_version = decision.live.resource_version.clone();
+        let resource_version = live.resource_version.clone();
         if resource_version == self.deleted_version {
             return retry(format!(
-                "{} not deleted: the server refuses it, although it has not changed",
-                item.target
+                "{target} not deleted: the server refuses it, although it has not changed"
             ));
         }
         self.deleted_version.clone_from(&resource_version);
-        let request =
-            Request::Delete { target: item.target.clone(), uid: self.uid.clone(), resource_version, policy };
-        self.stage = Stage::Delete(item, decision, policy);
+        let request = Request::Delete { target, uid: self.uid.clone(), resource_version, policy };
+        self.stage = Stage::Delete(decision, policy);
         Step::Call(request)
     }
 
@@ -738,9 +682,10 @@ impl DeleteAttempt {
 }
 
 impl Decision {
-    fn new(state: &State, item: &Item, live: ObjectMeta, source: Source) -> Decision {
+    fn new(state: &State, item: Item, live: ObjectMeta, source: Source) -> Decision {
         Decision {
             is_orphaned: live.owner_references.iter().any(|it| state.is_orphaned(it, &item.target.namespace)),
+            item,
             live,
             source,
             classes: Vec::new(),
@@ -752,6 +697,40 @@ impl Decision {
         }
     }
 
+    fn namespace(&self) -> &str {
+        &self.item.target.namespace
+    }
+
+    /// The owner references that were classified so far.
+    fn owners(&self) -> impl Iterator<Item = (&OwnerReference, Class, &OwnerFact)> {
+        let classified = self.live.owner_references.iter().zip(&self.classes).zip(&self.facts);
+        classified.map(|((reference, class), fact)| (reference, *class, fact))
+    }
+
+    /// What is known about the owner in a reference without another request.
+    fn classify(&self, state: &State, reference: &OwnerReference) -> Known {
+        let (namespace, references) = (self.namespace(), &self.live.owner_references);
+        let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
+        // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
+        // references with that UID as orphaned. Otherwise the attempt could rely on a wrong reference to keep the item
+        // alive, although orphaning is about to remove that reference.
+        if checked.iter().any(|it| it.uid == reference.uid && state.is_orphaned(it, namespace)) {
+            return Known::Class(Class::Orphaned);
+        }
+        match state.classify(reference, namespace, self.source == Source::Graph) {
+            Known::Class(Class::Solid) if self.is_graph_stale => {
+                state.classify_without_graph(reference, namespace)
+            }
+            // The item is being orphaned, so read this other owner in any version that is served. If the owner is gone,
+            // its reference must be removed too. Otherwise the item would be deleted as soon as a watch reported that
+            // owner's deletion.
+            Known::KindNotServed if self.is_orphaned => {
+                state.owner_target(reference, namespace).map_or(Known::KindNotServed, Known::NeedsRead)
+            }
+            known => known,
+        }
+    }
+
     /// The index of the existing owner that a read must confirm before a reference to an orphaning or waiting owner is
     /// removed. `None` if an owner is unreadable, because the reference to that owner stays and keeps the item alive.
     ///
@@ -759,14 +738,13 @@ impl Decision {
     /// waiting owner be deleted too early (D3).
     fn owner_to_confirm(&self) -> Option<usize> {
         let is_at_risk = self.classes.iter().any(|class| matches!(class, Class::Orphaned | Class::Waiting));
-        self.classes
-            .iter()
-            .position(|class| is_at_risk && !self.has_unreadable_owner && *class == Class::Solid)
+        let solid = self.classes.iter().position(|class| *class == Class::Solid);
+        solid.filter(|_| is_at_risk && !self.has_unreadable_owner)
     }
 
     /// Whether an owner was found absent or waiting so far. A restore from a backup can make such a fact wrong (S7).
     fn has_expiring_facts(&self) -> bool {
-        self.classes.iter().zip(&self.facts).any(|(class, fact)| match class {
+        self.owners().any(|(_, class, fact)| match class {
             Class::Solid => false,
             // With any other source, the owner was found absent or waiting (see `owner_read` and
             // `keep_orphaned_dependents`).
@@ -786,11 +764,34 @@ impl Decision {
     /// more than `WAITING_DELAY_MAX` ago, and so may have changed its policy. The caller removes these references
     /// instead of deleting the item, so that the next attempt has fewer owners to read.
     fn dangling_after_slow_reads(&self, now: Duration) -> Option<Vec<usize>> {
-        let mut facts = self.classes.iter().zip(&self.facts);
-        facts.find(|(class, fact)| **class == Class::Waiting && fact.since + WAITING_DELAY_MAX < now)?;
-        let dangling: Vec<usize> =
-            (0..self.classes.len()).filter(|i| self.classes[*i] == Class::Dangling).collect();
+        let is_old = |fact: &OwnerFact| fact.since + WAITING_DELAY_MAX < now;
+        self.owners().find(|(_, class, fact)| *class == Class::Waiting && is_old(fact))?;
+        let is_dangling = |i: &usize| self.classes[*i] == Class::Dangling;
+        let dangling: Vec<usize> = (0..self.classes.len()).filter(is_dangling).collect();
         (!dangling.is_empty()).then_some(dangling)
+    }
+
+    /// Whether an owner was in foreground deletion when it was read, but has another policy now according to the graph.
+    /// Reading the remaining owners can take minutes, and a second DELETE can change the policy during that time.
+    fn has_stopped_waiting(&self, state: &State) -> bool {
+        let has_other_policy =
+            |it: Node<'_>| !it.is_virtual() && it.is_being_deleted() && !it.is_in_foreground_deletion();
+        self.owners().any(|(reference, class, fact)| {
+            class == Class::Waiting
+                && WAITING_AGE_MAX < state.now().saturating_sub(fact.since)
+                && state.graph().get(&Uid::new(&reference.uid)).is_some_and(has_other_policy)
+        })
+    }
+
+    /// Marks an owner as `Orphaned` if gc-daemon learned, while this attempt was reading, that the owner was deleted
+    /// with the Orphan policy. Its dependents must survive even if the owner is gone (kubernetes/kubernetes#131307).
+    fn keep_orphaned_dependents(&mut self, state: &State) {
+        let namespace = &self.item.target.namespace;
+        for (class, reference) in self.classes.iter_mut().zip(&self.live.owner_references) {
+            if matches!(class, Class::Dangling | Class::Waiting) && state.is_orphaned(reference, namespace) {
+                *class = Class::Orphaned;
+            }
+        }
     }
 
     fn add(&mut self, class: Class, source: FactSource, since: Duration) {
@@ -843,31 +844,6 @@ fn check_foreground(state: &mut State, owner: &Uid) -> Option<Wait> {
     state.watches.check_foreground(owner, namespace, state.clock.now())
 }
 
-/// Whether an owner was in foreground deletion when it was read, but has another policy now according to the graph.
-/// Reading the remaining owners can take minutes, and a second DELETE can change the policy during that time.
-fn has_stopped_waiting(state: &State, decision: &Decision) -> bool {
-    let mut owners = decision.classes.iter().zip(&decision.facts).zip(&decision.live.owner_references);
-    owners.any(|((class, fact), reference)| {
-        let has_other_policy =
-            |it: Node<'_>| !it.is_virtual() && it.is_being_deleted() && !it.is_in_foreground_deletion();
-        *class == Class::Waiting
-            && WAITING_AGE_MAX < state.now().saturating_sub(fact.since)
-            && state.graph().get(&Uid::new(&reference.uid)).is_some_and(has_other_policy)
-    })
-}
-
-/// Marks an owner as `Orphaned` if gc-daemon learned, while this attempt was reading, that the owner was deleted with
-/// the Orphan policy. Its dependents must survive even if the owner is already gone (kubernetes/kubernetes#131307).
-fn keep_orphaned_dependents(state: &mut State, item: &Item, decision: &mut Decision) {
-    for (class, reference) in decision.classes.iter_mut().zip(&decision.live.owner_references) {
-        if matches!(class, Class::Dangling | Class::Waiting)
-            && state.is_orphaned(reference, &item.target.namespace)
-        {
-            *class = Class::Orphaned;
-        }
-    }
-}
-
 /// The object's metadata from the graph (D15). `None` if `decides_from_graph` is off, or if the object must be read: it
 /// is virtual, has no resourceVersion, has the finalizer `orphan` or `foregroundDeletion`, is served under two kinds,
 /// or has too many owner references to copy under the state lock.
@@ -887,12 +863,4 @@ fn object_from_graph(state: &State, node: &Node<'_>) -> Option<ObjectMeta> {
         owner_references: node.owner_references().collect(),
         ..ObjectMeta::default()
     })
-}
-
-fn forget(why: Why) -> Step {
-    Step::Done(Outcome::Forget(why))
-}
-
-fn retry(reason: String) -> Step {
-    Step::Done(Outcome::Retry(reason))
 }

@@ -66,6 +66,14 @@ pub enum Step<T = Outcome> {
     Done(T),
 }
 
+fn forget(why: Why) -> Step {
+    Step::Done(Outcome::Forget(why))
+}
+
+fn retry(reason: impl Into<String>) -> Step {
+    Step::Done(Outcome::Retry(reason.into()))
+}
+
 /// The result of an attempt. It tells the caller what to do with the queue item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {

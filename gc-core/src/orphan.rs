@@ -22,7 +22,7 @@ use crate::patch_attempt::{Change, PatchAttempt};
 use crate::watch_progress::Wait;
 use crate::{
     ApiResource, Class, DeleteAttempt, ORPHAN_FINALIZER, Outcome, OwnerReference, Reply, Request, State,
-    Step, Target, Why,
+    Step, Target, Why, forget, retry,
 };
 
 /// The maximum number of dependents in one batch of releases, and in one search result. The limit bounds memory: an
@@ -195,15 +195,14 @@ impl OrphanAttempt {
 
     /// Returns the next step. Pass the reply after an `OrphanStep::Call`, and `None` in all other cases.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> OrphanStep {
-        state.set_now(now);
-        state.record_reply(reply.as_ref());
+        state.begin_step(now, reply.as_ref());
         let releases = self.next_releases(state);
         if !releases.is_empty() {
             return OrphanStep::Release(releases);
         }
         if let Some(failure) = self.failure.take() {
             // O2: the finalizer stays until every dependent has been released.
-            return OrphanStep::Done(self.after_failure(state, failure));
+            return self.after_failure(state, failure).into();
         }
         if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
             return OrphanStep::Done(outcome);
@@ -211,9 +210,7 @@ impl OrphanAttempt {
         let step = match self.removal.take() {
             // The search for dependents can take minutes, so the server may have been restored since the owner was
             // read.
-            Some(_) if state.clock.is_void(self.request_evidence) => {
-                OrphanStep::Done(Outcome::Retry(EVIDENCE_VOID.into()))
-            }
+            Some(_) if state.clock.is_void(self.request_evidence) => retry(EVIDENCE_VOID).into(),
             Some(removal) => self.remove_finalizer(state, removal, reply),
             None => self.start(state),
         };
@@ -225,25 +222,26 @@ impl OrphanAttempt {
         step
     }
 
-    fn after_failure(&self, state: &State, failure: Outcome) -> Outcome {
-        match failure {
-            Outcome::WaitForKind { api_version, kind } if self.waits_for(state, &api_version, &kind) => {
-                Outcome::WaitForKind { api_version, kind }
+    /// Converts the outcome of a failed release to the outcome for the owner.
+    fn after_failure(&self, state: &State, failure: Outcome) -> Step {
+        match &failure {
+            Outcome::WaitForKind { api_version, kind } if self.waits_for(state, api_version, kind) => {
+                Step::Done(failure)
             }
-            Outcome::RetryAfter(..) => failure,
-            Outcome::Enqueue(_) => Outcome::Retry(
-                "a dependent with many owners must first lose its references to deleted ones".into(),
-            ),
-            Outcome::Retry(reason) => Outcome::Retry(format!("a dependent was not orphaned: {reason}")),
-            other => Outcome::Retry(format!("a dependent was not orphaned: it {other}")),
+            Outcome::RetryAfter(..) => Step::Done(failure),
+            Outcome::Enqueue(_) => {
+                retry("a dependent with many owners must first lose its references to deleted ones")
+            }
+            Outcome::Retry(reason) => retry(format!("a dependent was not orphaned: {reason}")),
+            other => retry(format!("a dependent was not orphaned: it {other}")),
         }
     }
 
     /// Releases the dependents that are in the graph. If there are none, begins to remove the owner's finalizer.
     fn start(&mut self, state: &mut State) -> OrphanStep {
         let owner = match state.graph().get(&self.uid) {
-            None => return done(Why::LeftGraph),
-            Some(owner) if !owner.is_orphaning() => return done(Why::BeingDeleted),
+            None => return forget(Why::LeftGraph).into(),
+            Some(owner) if !owner.is_orphaning() => return forget(Why::BeingDeleted).into(),
             Some(owner) => owner.coordinate(),
         };
         if self.rounds < ROUNDS_BEFORE_SEARCH_MAX
@@ -254,26 +252,20 @@ impl OrphanAttempt {
         if let Some(wait) = check_orphaning(state, &self.uid, None) {
             return stays(&owner, wait);
         }
-        let Some(removal) =
-            PatchAttempt::new(state, owner.clone(), Change::RemoveFinalizer(ORPHAN_FINALIZER))
-        else {
-            state.kind_queue.add(&state.graph, &self.uid, &owner.api_version, &owner.kind);
-            let Coordinate { api_version, kind, .. } = owner;
-            return OrphanStep::Done(Outcome::WaitForKind { api_version, kind });
-        };
-        self.remove_finalizer(state, removal, None)
+        match PatchAttempt::new(state, owner.clone(), Change::RemoveFinalizer(ORPHAN_FINALIZER)) {
+            Some(removal) => self.remove_finalizer(state, removal, None),
+            None => state.wait_for_kind(&self.uid, &owner.api_version, &owner.kind).into(),
+        }
     }
 
     /// Begins a round that releases the dependents in the graph. Returns `None` if there are none.
     fn release_known(&mut self, state: &State, owner: &Coordinate) -> Option<OrphanStep> {
         // Include only one malformed dependent in the round, since one is enough to block the owner. Otherwise a tenant
         // could create many of them, and each retry would hold the state lock for a long time (F2).
-        let blocker = self
-            .unreleased_dependents(state)
-            .find(|it| it.is_malformed() && !state.is_impossible(&it.coordinate()));
+        let is_blocker = |it: &Node<'_>| it.is_malformed() && !state.is_impossible(&it.coordinate());
+        let blocker = self.unreleased_dependents(state).find(is_blocker);
         let is_needed = |it: &Node<'_>| !it.is_malformed() || blocker.is_none_or(|blocker| blocker == *it);
-        let unreleased: Vec<Uid> =
-            self.unreleased_dependents(state).filter(is_needed).map(Node::uid).collect();
+        let unreleased: Vec<_> = self.unreleased_dependents(state).filter(is_needed).map(Node::uid).collect();
         if unreleased.is_empty() {
             return None;
         }
@@ -306,19 +298,18 @@ impl OrphanAttempt {
     /// O3: searches the server for dependents that are missing from the graph, and releases them. `None` if the owner
     /// need not wait any longer.
     fn search(&mut self, state: &mut State, owner: &Coordinate) -> Option<OrphanStep> {
-        let Some(FoundDependents { dependents, malformed, failed, has_more }) = self.found.take() else {
+        let Some(FoundDependents { mut dependents, malformed, failed, has_more }) = self.found.take() else {
             return Some(OrphanStep::Search(state.dependent_search(owner)));
         };
         if !dependents.is_empty()
             && state.graph().get(&self.uid).is_some_and(|it| !it.is_virtual() && !it.is_orphaning())
         {
             // The user has changed the policy during the search.
-            return Some(done(Why::BeingDeleted));
+            return Some(forget(Why::BeingDeleted).into());
         }
         let is_complete = malformed.is_none() && failed.is_none() && !has_more;
         if !self.ignores_new_dependents() {
-            let dependents: Vec<Coordinate> =
-                dependents.into_iter().filter(|dependent| !state.is_impossible(dependent)).collect();
+            dependents.retain(|dependent| !state.is_impossible(dependent));
             if is_complete {
                 self.complete_round.get_or_insert(self.rounds);
             }
@@ -332,9 +323,7 @@ impl OrphanAttempt {
                 });
             }
             if has_more {
-                return Some(OrphanStep::Done(Outcome::Retry(format!(
-                    "the search has not shown all dependents of {owner}"
-                ))));
+                return Some(retry(format!("the search has not shown all dependents of {owner}")).into());
             }
             if is_complete && let Some(step) = self.release_known(state, owner) {
                 return Some(step);
@@ -356,10 +345,8 @@ impl OrphanAttempt {
     /// Starts another round of releases. Returns a retry if `ROUNDS_MAX` is exceeded.
     fn begin_round(&mut self, owner: &Coordinate) -> Option<OrphanStep> {
         self.rounds += 1;
-        (ROUNDS_MAX < self.rounds).then(|| {
-            let reason = format!("new dependents of {owner} keep appearing while they are orphaned");
-            OrphanStep::Done(Outcome::Retry(reason))
-        })
+        let reason = || format!("new dependents of {owner} keep appearing while they are orphaned");
+        (ROUNDS_MAX < self.rounds).then(|| retry(reason()).into())
     }
 
     /// The next batch of releases in this round. Skips dependents that have left the graph.
@@ -384,15 +371,8 @@ impl OrphanAttempt {
         if let Some(node) = state.graph().get(&dependent.uid) {
             self.released.insert(dependent.uid.clone(), node.version());
         }
-        let owner = self.uid.clone();
-        ReleaseAttempt {
-            dependent,
-            owner,
-            was_owned,
-            evidence: state.evidence(),
-            stage: ReleaseStage::Start,
-            confirmation: None,
-        }
+        let (owner, evidence) = (self.uid.clone(), state.evidence());
+        ReleaseAttempt { dependent, owner, was_owned, evidence, stage: ReleaseStage::Start }
     }
 
     /// Returns an outcome if the finalizer must stay. This is checked just before the patch, because the patch's
@@ -446,13 +426,11 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
-/// Whether the dependent has more than `CHECKED_OWNERS_MAX` owners, and all owners except the orphaning ones seem to be
-/// gone. If the release removed only the reference to the orphaning owner, the dependent would be garbage collected.
-/// The dependent is therefore queued for a [`DeleteAttempt`], which removes the references and obeys the limits for
-/// objects with many owners (F2).
-fn has_many_lost_owners(state: &State, dependent: &Uid, releasing: &Uid) -> bool {
-    let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it));
-    let Some(node) = node else { return false };
+/// For a dependent with too many owners to read: whether all owners except the orphaning ones seem to be gone. If the
+/// release removed only the reference to the orphaning owner, the dependent would be garbage collected. The dependent
+/// is therefore queued for a [`DeleteAttempt`], which removes the references and obeys the limits for objects with many
+/// owners (F2).
+fn has_many_lost_owners(state: &State, node: Node<'_>, releasing: &Uid) -> bool {
     // References beyond the limit are not looked up, so assume that they name deleted owners.
     let mut has_lost_owner = node.named_owners().nth(CLASSIFIED_OWNERS_MAX).is_some();
     for reference in node.owner_references().take(CLASSIFIED_OWNERS_MAX) {
@@ -473,8 +451,7 @@ fn has_many_lost_owners(state: &State, dependent: &Uid, releasing: &Uid) -> bool
 
 /// For a dependent with too many owners to read, returns the UID and target of one owner that exists according to the
 /// graph. The graph may be stale, so the caller must read this owner before it orphans the dependent.
-fn solid_one_of_many_owners(state: &State, dependent: &Uid) -> Option<(String, Target)> {
-    let node = state.graph().get(dependent).filter(|it| has_many_owners(*it) && has_other_owners(*it))?;
+fn solid_one_of_many_owners(state: &State, node: Node<'_>) -> Option<(String, Target)> {
     let is_solid =
         |it: &OwnerReference| state.classify(it, node.namespace(), false) == Known::Class(Class::Solid);
     let OwnerReference { uid, .. } = node.owner_references().take(CLASSIFIED_OWNERS_MAX).find(is_solid)?;
@@ -503,10 +480,6 @@ fn keeps_owner(malformed: &Coordinate) -> String {
     format!("{malformed} is malformed and keeps its owner")
 }
 
-fn done(why: Why) -> OrphanStep {
-    OrphanStep::Done(Outcome::Forget(why))
-}
-
 fn stays(owner: &Coordinate, Wait { delay, reason }: Wait) -> OrphanStep {
     OrphanStep::Done(Outcome::RetryAfter(delay, format!("{owner} stays: {reason}")))
 }
@@ -522,10 +495,6 @@ pub struct ReleaseAttempt {
     /// The epoch in which this attempt was created. The attempt ends if the API server is restored after that (S7).
     evidence: Evidence,
     stage: ReleaseStage,
-    /// Set while the attempt reads one of the dependent's other owners, because there are too many to check them all.
-    /// Holds that owner's UID, and the request to send if the owner exists. The request is built before the read, so a
-    /// patch cannot remove the reference to an owner that starts orphaning in the meantime.
-    confirmation: Option<(String, Box<Request>)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -534,6 +503,10 @@ enum ReleaseStage {
     /// A nested attempt checks the other owners. In one patch, it removes the references to owners that are absent, in
     /// foreground deletion or orphaning. Its DELETE requests are never sent.
     CheckOwners(Box<DeleteAttempt>),
+    /// Reads one of the dependent's other owners, because there are too many to check them all. Holds that owner's UID,
+    /// and the patch attempt with its first request, which is sent if the owner exists. The request is built before the
+    /// read, so it cannot remove the reference to an owner that starts orphaning in the meantime.
+    ConfirmOwner(String, Box<PatchAttempt>, Box<Request>),
     Patch(Box<PatchAttempt>),
 }
 
@@ -552,17 +525,22 @@ impl ReleaseAttempt {
     pub fn needs_owner_references(&self) -> bool {
         match &self.stage {
             ReleaseStage::CheckOwners(attempt) => attempt.needs_owner_references(),
-            ReleaseStage::Start | ReleaseStage::Patch(_) => self.confirmation.is_none(),
+            ReleaseStage::ConfirmOwner(..) => false,
+            ReleaseStage::Start | ReleaseStage::Patch(_) => true,
         }
     }
 
-    /// Works like [`DeleteAttempt::step`](crate::DeleteAttempt::step). Any [`Outcome::Forget`] is a success. After
-    /// [`Outcome::Enqueue`], the caller must add the dependent to the attempt-to-delete queue.
+    /// Works like [`DeleteAttempt::step`]. Any [`Outcome::Forget`] is a success. After [`Outcome::Enqueue`], the caller
+    /// must add the dependent to the attempt-to-delete queue.
     pub fn step(&mut self, state: &mut State, now: Duration, reply: Option<Reply>) -> Step {
-        state.set_now(now);
-        state.record_reply(reply.as_ref());
-        if let Some(reason) = self.reason_to_stop(state) {
-            return Step::Done(Outcome::Retry(reason.into()));
+        state.begin_step(now, reply.as_ref());
+        if state.clock.is_void(self.evidence) {
+            return retry(EVIDENCE_VOID);
+        }
+        // Stop if the owner's policy has changed. Otherwise `CheckOwners` could count this owner as one that keeps the
+        // dependent alive.
+        if !self.is_owner_orphaning(state) && !state.owners.is_uid_orphaned(&self.owner) {
+            return retry(POLICY_CHANGED);
         }
         if let Some(outcome) = Reply::unprocessed(reply.as_ref()) {
             return Step::Done(outcome);
@@ -574,33 +552,25 @@ impl ReleaseAttempt {
             // dependent could later be garbage collected.
             return Step::Done(Outcome::RetryAfter(MALFORMED_RETRY, keeps_owner(&self.dependent)));
         }
-        if let Some((uid, request)) = self.confirmation.take() {
-            return match reply {
-                Some(reply) if is_solid_owner(&reply, &uid) => Step::Call(*request),
-                _ => {
-                    Step::Done(Outcome::Retry("a read has not confirmed that its other owner exists".into()))
-                }
-            };
-        }
         match std::mem::replace(&mut self.stage, ReleaseStage::Start) {
             ReleaseStage::Start => self.start(state),
             ReleaseStage::CheckOwners(attempt) => self.check_owners(state, attempt, reply),
+            ReleaseStage::ConfirmOwner(uid, patch, request) => {
+                if !reply.is_some_and(|reply| is_solid_owner(&reply, &uid)) {
+                    return retry("a read has not confirmed that its other owner exists");
+                }
+                self.stage = ReleaseStage::Patch(patch);
+                Step::Call(*request)
+            }
             // The graph is stale, so the dependent may have other owners after all.
             ReleaseStage::Patch(patch) if patch.shows_stale_graph(reply.as_ref()) => self.start_check(state),
             ReleaseStage::Patch(patch) => self.patch(state, patch, reply),
         }
     }
 
-    /// Returns a reason to stop if the server was restored or the owner's policy has changed. In both cases, the owner
-    /// may no longer be orphaning its dependents. If the attempt continued, `CheckOwners` could count this owner as one
-    /// that keeps the dependent alive.
-    fn reason_to_stop(&self, state: &State) -> Option<&'static str> {
-        if state.clock.is_void(self.evidence) {
-            return Some(EVIDENCE_VOID);
-        }
-        let is_orphaning = state.is_orphaning(&self.owner, &self.dependent.namespace)
-            || state.owners.is_uid_orphaned(&self.owner);
-        (!is_orphaning).then_some(POLICY_CHANGED)
+    /// Whether the graph shows that the owner is orphaning this dependent.
+    fn is_owner_orphaning(&self, state: &State) -> bool {
+        state.is_orphaning(&self.owner, &self.dependent.namespace)
     }
 
     /// Decides whether to check the other owners first, or to patch without reading the dependent. This is decided as
@@ -610,13 +580,12 @@ impl ReleaseAttempt {
         // detects a stale graph, so the dependent must be read first.
         let needs_check =
             |node: &Node<'_>| node.version() == 0 || !has_many_owners(*node) && has_other_owners(*node);
-        let Some(node) = state.graph().get(self.uid()).filter(|node| self.was_owned && !needs_check(node))
-        else {
-            return self.start_check(state);
-        };
-        // The graph may be stale, so its resourceVersion is a precondition of the patch.
-        let graph_version = Some(node.version()).filter(|version| *version != 0);
-        self.start_patch(state, self.orphaning_owners(state), graph_version)
+        let node = state.graph().get(self.uid()).filter(|node| self.was_owned && !needs_check(node));
+        match node.map(Node::version) {
+            // The graph may be stale, so its resourceVersion is a precondition of the patch.
+            Some(version) => self.start_patch(state, self.orphaning_owners(state), Some(version)),
+            None => self.start_check(state),
+        }
     }
 
     fn start_check(&mut self, state: &mut State) -> Step {
@@ -633,14 +602,14 @@ impl ReleaseAttempt {
         reply: Option<Reply>,
     ) -> Step {
         match attempt.step(state, state.now(), reply) {
-            Step::Call(Request::Delete { .. }) => Step::Done(Outcome::Retry(POLICY_CHANGED.into())),
+            Step::Call(Request::Delete { .. }) => retry(POLICY_CHANGED),
             // The check could not resolve an owner reference, and the graph no longer shows this attempt's owner as
             // orphaning. The unresolved reference may be the one to this owner. Retry instead of removing it, because
             // the removal could get the dependent garbage collected.
             Step::Done(Outcome::WaitForKind { .. } | Outcome::Forget(Why::UnresolvableOwner))
-                if !state.is_orphaning(&self.owner, &self.dependent.namespace) =>
+                if !self.is_owner_orphaning(state) =>
             {
-                Step::Done(Outcome::Retry(POLICY_CHANGED.into()))
+                retry(POLICY_CHANGED)
             }
             Step::Call(request) => {
                 self.stage = ReleaseStage::CheckOwners(attempt);
@@ -663,38 +632,32 @@ impl ReleaseAttempt {
     }
 
     fn orphaning_owners(&self, state: &State) -> OrphaningOwners {
-        match state.graph().get(self.uid()) {
-            Some(dependent) => OrphaningOwners::all(self.owner.clone(), dependent),
-            None => OrphaningOwners::only(self.owner.clone()),
-        }
+        OrphaningOwners::all(state, self.owner.clone(), self.uid())
     }
 
-    fn start_patch(
-        &mut self,
-        state: &mut State,
-        owners: OrphaningOwners,
-        graph_version: Option<u64>,
-    ) -> Step {
+    /// Begins to remove the references to `owners`. `version` is an optional resourceVersion precondition.
+    fn start_patch(&mut self, state: &mut State, owners: OrphaningOwners, version: Option<u64>) -> Step {
         if self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
             // The patch for another owner has already removed the reference.
-            return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
+            return forget(Why::ReferencesRemoved(0));
         }
         let Some(mut patch) = PatchAttempt::new(state, self.dependent.clone(), Change::RemoveOwners(owners))
         else {
             return self.without_target(state);
         };
-        if has_many_lost_owners(state, self.uid(), &self.owner) {
+        // If the dependent has too many owners for `CheckOwners`, look them up in the graph instead.
+        let unchecked =
+            state.graph().get(self.uid()).filter(|it| has_many_owners(*it) && has_other_owners(*it));
+        if unchecked.is_some_and(|node| has_many_lost_owners(state, node, &self.owner)) {
             return Step::Done(Outcome::Enqueue(vec![self.uid().clone()]));
         }
-        patch.graph_version = graph_version;
-        let step = self.patch(state, Box::new(patch), None);
-        match (solid_one_of_many_owners(state, self.uid()), step) {
-            (Some((uid, target)), Step::Call(request)) => {
-                self.confirmation = Some((uid, Box::new(request)));
-                Step::Call(Request::Read(target))
-            }
-            (_, step) => step,
-        }
+        patch.graph_version = version;
+        let Some((uid, target)) = unchecked.and_then(|node| solid_one_of_many_owners(state, node)) else {
+            return self.patch(state, Box::new(patch), None);
+        };
+        let request = Box::new(patch.first_request(state));
+        self.stage = ReleaseStage::ConfirmOwner(uid, Box::new(patch), request);
+        Step::Call(Request::Read(target))
     }
 
     fn patch(&mut self, state: &mut State, mut patch: Box<PatchAttempt>, reply: Option<Reply>) -> Step {
@@ -702,7 +665,7 @@ impl ReleaseAttempt {
         self.stage = ReleaseStage::Patch(patch);
         match step {
             // A dependent that is gone counts as released (O1). Its watch will remove it from the graph.
-            Step::Done(Outcome::Found(_)) => Step::Done(Outcome::Forget(Why::Gone)),
+            Step::Done(Outcome::Found(_)) => forget(Why::Gone),
             step => step,
         }
     }
@@ -712,11 +675,9 @@ impl ReleaseAttempt {
         if state.is_impossible(&self.dependent) {
             // Skip a dependent whose name cannot be used in a request, such as a Role with a very long name. This is
             // safe, because the garbage collector cannot delete it either.
-            return Step::Done(Outcome::Forget(Why::ReferencesRemoved(0)));
+            return forget(Why::ReferencesRemoved(0));
         }
-        let Coordinate { api_version, kind, .. } = self.dependent.clone();
         // Queue the owner, because it is the owner's attempt that must run when the kind is served again.
-        state.kind_queue.add(&state.graph, &self.owner, &api_version, &kind);
-        Step::Done(Outcome::WaitForKind { api_version, kind })
+        state.wait_for_kind(&self.owner, &self.dependent.api_version, &self.dependent.kind)
     }
 }

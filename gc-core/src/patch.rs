@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use gc_graph::{Node, OwnerState, Uid};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::classify::is_orphaning_in;
@@ -30,7 +31,7 @@ pub(crate) enum Edit {
 /// The owners whose references one release removes from a dependent (O1).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OrphaningOwners {
-    pub(crate) releasing: Uid,
+    releasing: Uid,
     /// Sorted for a binary search, because an object may have 100,000 references.
     others: Vec<Uid>,
 }
@@ -41,7 +42,8 @@ impl OrphaningOwners {
     }
 
     /// `releasing`, and all other owners that are orphaning the dependent according to the graph (F2).
-    pub(crate) fn all(releasing: Uid, dependent: Node<'_>) -> OrphaningOwners {
+    pub(crate) fn all(state: &State, releasing: Uid, dependent: &Uid) -> OrphaningOwners {
+        let Some(dependent) = state.graph().get(dependent) else { return OrphaningOwners::only(releasing) };
         let orphaning = dependent.owners().filter(|owner| is_orphaning_in(*owner, dependent.namespace()));
         let mut others: Vec<Uid> = orphaning.map(Node::uid).filter(|uid| *uid != releasing).collect();
         others.sort_unstable();
@@ -54,50 +56,44 @@ impl OrphaningOwners {
 }
 
 /// Creates a patch that edits the owner references of `live`, and applies only to the version that was read (D12).
-/// `edit` gets each reference with its index, and returns `None` to leave the reference unchanged.
+/// `edits` has one element per reference; `None` leaves the reference unchanged.
 pub(crate) fn edit_references(
     state: &State,
     target: &Target,
     live: &ObjectMeta,
-    edit: impl Fn(usize, &OwnerReference) -> Option<Edit>,
+    edits: impl Iterator<Item = Option<Edit>>,
 ) -> Request {
-    let references = live.owner_references.iter().enumerate();
-    let edits: Vec<(usize, Edit)> =
-        references.clone().filter_map(|(i, reference)| Some((i, edit(i, reference)?))).collect();
-    if state.supports_strategic_merge(&target.resource) && can_merge(&live.owner_references, &edit) {
-        let edits =
-            references.filter_map(|(i, reference)| Some(merge_one(&reference.uid, edit(i, reference)?)));
-        return strategic(target, Uid::new(&live.uid), &live.resource_version, edits);
+    let edits: Vec<_> = edits.collect();
+    let (uid, version) = (Uid::new(&live.uid), Some(live.resource_version.as_str()));
+    let references = live.owner_references.iter().zip(edits.iter().copied());
+    if state.supports_strategic_merge(&target.resource) && can_merge(&live.owner_references, &edits) {
+        let edits = references.filter_map(|(reference, edit)| Some(merge_one(&reference.uid, edit?)));
+        return strategic(target, uid, version, edits.collect());
     }
-    let operations = if EDITS_MAX < edits.len() {
-        let unblocked =
-            |it: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..it.clone() };
-        // Serialize each reference immediately, because `Value`s would take ten times as much memory.
-        let edited: Vec<String> = references
-            .filter_map(|(i, reference)| match edit(i, reference) {
-                None => Some(json!(reference).to_string()),
-                Some(Edit::Unblock) => Some(json!(unblocked(reference)).to_string()),
-                Some(Edit::Remove) => None,
-            })
-            .collect();
-        vec![format!(
-            r#"{{"op":"replace","path":"/metadata/ownerReferences","value":[{}]}}"#,
-            edited.join(",")
-        )]
-    } else {
+    if edits.iter().flatten().count() <= EDITS_MAX {
         // Edit in reverse order, because a removal shifts the later indexes.
-        edits.into_iter().rev().map(|(i, edit)| edit_one(i, edit)).collect()
-    };
-    at_version(target, live, PatchedField::OwnerReferences, operations)
+        let operations = (0..edits.len()).rev().filter_map(|i| Some(edit_one(i, edits[i]?)));
+        return json_patch(target, uid, version, PatchedField::OwnerReferences, operations);
+    }
+    let unblocked = |it: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..it.clone() };
+    // Serialize each reference immediately, because `Value`s would take ten times as much memory.
+    let edited = references.filter_map(|(reference, edit)| match edit {
+        None => Some(json!(reference).to_string()),
+        Some(Edit::Unblock) => Some(json!(unblocked(reference)).to_string()),
+        Some(Edit::Remove) => None,
+    });
+    let operation =
+        format!(r#"{{"op":"replace","path":"/metadata/ownerReferences","value":{}}}"#, json_array(edited));
+    json_patch(target, uid, version, PatchedField::OwnerReferences, [operation])
 }
 
 /// Whether a strategic merge patch can make these edits. Such a patch is slow if there are many references. It
 /// identifies references by UID, so it can only keep or remove all references with the same UID.
-fn can_merge(references: &[OwnerReference], edit: impl Fn(usize, &OwnerReference) -> Option<Edit>) -> bool {
+fn can_merge(references: &[OwnerReference], edits: &[Option<Edit>]) -> bool {
     if STRATEGIC_REFERENCES_MAX < references.len() {
         return false;
     }
-    let mut edits: Vec<_> = references.iter().enumerate().map(|(i, it)| (&it.uid, edit(i, it))).collect();
+    let mut edits: Vec<_> = references.iter().zip(edits).map(|(it, edit)| (&it.uid, *edit)).collect();
     edits.sort_unstable_by_key(|(uid, _)| *uid);
     let mut duplicates = edits.windows(2).filter(|pair| pair[0].0 == pair[1].0);
     duplicates.all(|pair| pair[0].1 == pair[1].1 && pair[0].1 != Some(Edit::Unblock))
@@ -110,30 +106,22 @@ fn merge_one(owner: &str, edit: Edit) -> Value {
     }
 }
 
-/// Creates a strategic merge patch of owner references. If `resource_version` is empty, the patch applies to any
-/// version of the object.
-fn strategic(
-    target: &Target,
-    uid: Uid,
-    resource_version: &str,
-    edits: impl Iterator<Item = Value>,
-) -> Request {
+/// Creates a strategic merge patch of owner references. `version` is an optional resourceVersion precondition.
+fn strategic(target: &Target, uid: Uid, version: Option<&str>, edits: Vec<Value>) -> Request {
     let mut metadata = json!({"uid": uid.to_string()});
-    metadata["ownerReferences"] = edits.collect();
-    if !resource_version.is_empty() {
-        metadata["resourceVersion"] = resource_version.into();
+    metadata["ownerReferences"] = edits.into();
+    if let Some(version) = version {
+        metadata["resourceVersion"] = version.into();
     }
     let (target, change, kind) = (target.clone(), PatchedField::OwnerReferences, PatchType::StrategicMerge);
     Request::Patch { target, uid, change, kind, body: json!({ "metadata": metadata }).to_string() }
 }
 
 fn edit_one(index: usize, edit: Edit) -> String {
-    let path = format!("/metadata/ownerReferences/{index}");
-    let operation = match edit {
-        Edit::Remove => json!({"op": "remove", "path": path}),
-        Edit::Unblock => json!({"op": "replace", "path": path + "/blockOwnerDeletion", "value": false}),
-    };
-    operation.to_string()
+    match edit {
+        Edit::Remove => remove(&format!("/metadata/ownerReferences/{index}")),
+        Edit::Unblock => replace(&format!("/metadata/ownerReferences/{index}/blockOwnerDeletion"), false),
+    }
 }
 
 /// Uses the graph to create a patch that removes the dependent's references to `owners`. `version` is an optional
@@ -150,13 +138,11 @@ pub(crate) fn remove_owners(
 ) -> Option<Request> {
     let version = version.map(|it| it.to_string());
     let references = || state.graph().get(dependent).into_iter().flat_map(Node::named_owners).enumerate();
-    let removed = references().filter_map(|(i, (_, state))| match state {
-        OwnerState::Observed(it) | OwnerState::Virtual(it) if owners.contains(&it.uid()) => {
-            Some((i, it.uid()))
-        }
+    let owner_uids = references().filter_map(|(i, (_, state))| match state {
+        OwnerState::Observed(owner) | OwnerState::Virtual(owner) => Some((i, owner.uid())),
         _ => None,
     });
-    let removed: Vec<(usize, Uid)> = removed.take(EDITS_MAX + 1).collect();
+    let removed: Vec<_> = owner_uids.filter(|(_, uid)| owners.contains(uid)).take(EDITS_MAX + 1).collect();
     if EDITS_MAX < removed.len() || !removed.iter().any(|(_, uid)| *uid == owners.releasing) {
         return None;
     }
@@ -164,58 +150,56 @@ pub(crate) fn remove_owners(
     if state.supports_strategic_merge(&target.resource) && has_few_owners {
         let owners: BTreeSet<String> = removed.iter().map(|(_, owner)| owner.to_string()).collect();
         let edits = owners.iter().map(|owner| merge_one(owner, Edit::Remove));
-        return Some(strategic(target, dependent.clone(), &version.unwrap_or_default(), edits));
+        return Some(strategic(target, dependent.clone(), version.as_deref(), edits.collect()));
     }
     // Remove in reverse order, because a removal shifts the later indexes.
     let operations = removed.into_iter().rev().flat_map(|(i, owner)| {
         let path = format!("/metadata/ownerReferences/{i}/uid");
         [test(&path, &owner.to_string()), edit_one(i, Edit::Remove)]
     });
-    let operations = version.as_deref().map(require_version).into_iter().chain(operations);
-    Some(json_patch(target, dependent.clone(), PatchedField::OwnerReferences, operations))
+    Some(json_patch(target, dependent.clone(), version.as_deref(), PatchedField::OwnerReferences, operations))
 }
 
 /// Removes one finalizer at the version that was read, and keeps the order of the others (D13).
 pub(crate) fn remove_finalizer(target: &Target, live: &ObjectMeta, finalizer: &str) -> Request {
     let places = live.finalizers.iter().enumerate().filter(|(_, held)| *held == finalizer);
-    let removals =
-        places.map(|(i, _)| json!({"op": "remove", "path": format!("/metadata/finalizers/{i}")}).to_string());
+    let removals = places.map(|(i, _)| remove(&format!("/metadata/finalizers/{i}")));
     let mut operations: Vec<String> = removals.rev().take(EDITS_MAX + 1).collect();
     if EDITS_MAX < operations.len() {
         // Replace the whole list. A tenant can add the same finalizer so many times that removing each copy would
         // exceed the server's limit on patch operations.
         let others: Vec<&String> = live.finalizers.iter().filter(|held| *held != finalizer).collect();
-        operations =
-            vec![json!({"op": "replace", "path": "/metadata/finalizers", "value": others}).to_string()];
+        operations = vec![replace("/metadata/finalizers", others)];
     }
-    at_version(target, live, PatchedField::Finalizers, operations)
+    let (uid, version) = (Uid::new(&live.uid), Some(live.resource_version.as_str()));
+    json_patch(target, uid, version, PatchedField::Finalizers, operations)
 }
 
-fn at_version(target: &Target, live: &ObjectMeta, change: PatchedField, operations: Vec<String>) -> Request {
-    json_patch(
-        target,
-        Uid::new(&live.uid),
-        change,
-        [require_version(&live.resource_version)].into_iter().chain(operations),
-    )
-}
-
-/// A JSON patch operation that acts as a resourceVersion precondition. If `version` is stale, the server answers 409,
+/// Creates a JSON patch. `version` is an optional resourceVersion precondition: if it is stale, the server answers 409,
 /// or 422 if the patch no longer applies.
-fn require_version(version: &str) -> String {
-    json!({"op": "replace", "path": "/metadata/resourceVersion", "value": version}).to_string()
-}
-
 fn json_patch(
     target: &Target,
     uid: Uid,
+    version: Option<&str>,
     change: PatchedField,
-    operations: impl Iterator<Item = String>,
+    operations: impl IntoIterator<Item = String>,
 ) -> Request {
-    let operations: Vec<String> =
-        [test("/metadata/uid", &uid.to_string())].into_iter().chain(operations).collect();
-    let (target, kind) = (target.clone(), PatchType::Json);
-    Request::Patch { target, uid, change, kind, body: format!("[{}]", operations.join(",")) }
+    let mut preconditions = vec![test("/metadata/uid", &uid.to_string())];
+    preconditions.extend(version.map(|version| replace("/metadata/resourceVersion", version)));
+    let body = json_array(preconditions.into_iter().chain(operations));
+    Request::Patch { target: target.clone(), uid, change, kind: PatchType::Json, body }
+}
+
+fn json_array(elements: impl Iterator<Item = String>) -> String {
+    format!("[{}]", elements.collect::<Vec<_>>().join(","))
+}
+
+fn replace(path: &str, value: impl Serialize) -> String {
+    json!({"op": "replace", "path": path, "value": value}).to_string()
+}
+
+fn remove(path: &str) -> String {
+    json!({"op": "remove", "path": path}).to_string()
 }
 
 fn test(path: &str, value: &str) -> String {

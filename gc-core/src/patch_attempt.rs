@@ -6,7 +6,8 @@ use gc_graph::{Coordinate, Uid};
 use crate::evidence::Evidence;
 use crate::patch::{self, Edit, OrphaningOwners};
 use crate::{
-    ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why,
+    ORPHAN_FINALIZER, ObjectMeta, Outcome, OwnerReference, Reply, Request, State, Step, Target, Why, forget,
+    retry,
 };
 
 /// After this many rejected patches, the attempt ends and is retried later. Most rejections are conflicts with other
@@ -68,19 +69,17 @@ impl PatchAttempt {
             (Sent::Read, Some(Reply::NotFound { proof: true })) => {
                 Step::Done(state.gone(&self.object, &self.target, request_evidence))
             }
-            (Sent::Nothing, _) => self.begin(state),
+            (Sent::Nothing, _) => Step::Call(self.first_request(state)),
             (Sent::Read, Some(Reply::Object(live))) => self.patch(state, keeps_finalizer, &live),
-            (Sent::Patch, Some(Reply::Object(_) | Reply::Deleted)) => {
-                Step::Done(Outcome::Forget(match &self.change {
-                    Change::RemoveFinalizer(finalizer) => Why::FinalizerRemoved(finalizer),
-                    Change::RemoveOwners(_) => Why::ReferencesRemoved(1),
-                    Change::Unblock(owners) => Why::ReferencesUnblocked(owners.len()),
-                }))
-            }
+            (Sent::Patch, Some(Reply::Object(_) | Reply::Deleted)) => forget(match &self.change {
+                Change::RemoveFinalizer(finalizer) => Why::FinalizerRemoved(finalizer),
+                Change::RemoveOwners(_) => Why::ReferencesRemoved(1),
+                Change::Unblock(owners) => Why::ReferencesUnblocked(owners.len()),
+            }),
             (Sent::Patch, Some(Reply::UnsupportedMediaType)) if self.conflicts < CONFLICTS_MAX => {
                 self.conflicts += 1;
                 state.stop_strategic_merge(&self.target.resource);
-                self.begin(state)
+                Step::Call(self.first_request(state))
             }
             // 409 and 422 mean a failed precondition, and a 404 may come from a webhook (D16). Reread the object to
             // find out whether it was changed, recreated or deleted.
@@ -88,7 +87,7 @@ impl PatchAttempt {
                 if self.conflicts < CONFLICTS_MAX =>
             {
                 self.conflicts += 1;
-                self.read()
+                Step::Call(self.read())
             }
             (_, reply) => self.retry(&Reply::describe(reply)),
         }
@@ -103,26 +102,26 @@ impl PatchAttempt {
         })
     }
 
-    fn begin(&mut self, state: &State) -> Step {
-        let patch = match &self.change {
-            Change::RemoveOwners(owners) => {
-                patch::remove_owners(state, &self.target, &self.object.uid, self.graph_version, owners)
-            }
-            Change::RemoveFinalizer(_) | Change::Unblock(_) => None,
-        };
-        self.send(patch.unwrap_or_else(|| Request::Read(self.target.clone())))
+    /// A patch if the graph is enough to create it, or else a read. The next step must get the reply to this request.
+    pub(crate) fn first_request(&mut self, state: &State) -> Request {
+        let (target, uid) = (&self.target, &self.object.uid);
+        if let Change::RemoveOwners(owners) = &self.change
+            && let Some(patch) = patch::remove_owners(state, target, uid, self.graph_version, owners)
+        {
+            self.sent = Sent::Patch;
+            return patch;
+        }
+        self.read()
     }
 
-    fn read(&mut self) -> Step {
-        self.send(Request::Read(self.target.clone()))
+    fn read(&mut self) -> Request {
+        self.sent = Sent::Read;
+        Request::Read(self.target.clone())
     }
 
-    fn send(&mut self, request: Request) -> Step {
-        self.sent = match request {
-            Request::Patch { .. } => Sent::Patch,
-            Request::Read(_) | Request::Delete { .. } => Sent::Read,
-        };
-        Step::Call(request)
+    fn send_patch(&mut self, patch: Request) -> Step {
+        self.sent = Sent::Patch;
+        Step::Call(patch)
     }
 
     fn patch(
@@ -132,39 +131,33 @@ impl PatchAttempt {
         live: &ObjectMeta,
     ) -> Step {
         if Uid::new(&live.uid) != self.object.uid {
-            return Step::Done(Outcome::Forget(Why::Gone));
+            return forget(Why::Gone);
         }
         if let Some(why) = self.reason_to_skip(live) {
-            return Step::Done(Outcome::Forget(why));
+            return forget(why);
         }
         if live.resource_version.is_empty() {
             return self.retry("it was read without a version");
         }
-        let edit = |_: usize, reference: &OwnerReference| self.edit(reference);
-        let request = match self.change {
-            Change::RemoveFinalizer(finalizer) => {
-                if let Some(outcome) = keeps_finalizer(state) {
-                    return Step::Done(outcome);
-                }
-                if finalizer == ORPHAN_FINALIZER {
-                    state.owners.record_orphaned(self.object.clone(), &live.resource_version);
-                }
-                patch::remove_finalizer(&self.target, live, finalizer)
-            }
-            Change::RemoveOwners(_) | Change::Unblock(_) => {
-                patch::edit_references(state, &self.target, live, edit)
-            }
+        let Change::RemoveFinalizer(finalizer) = self.change else {
+            let edits = live.owner_references.iter().map(|reference| self.edit(reference));
+            return self.send_patch(patch::edit_references(state, &self.target, live, edits));
         };
-        self.send(request)
+        if let Some(outcome) = keeps_finalizer(state) {
+            return Step::Done(outcome);
+        }
+        if finalizer == ORPHAN_FINALIZER {
+            state.owners.record_orphaned(self.object.clone(), &live.resource_version);
+        }
+        self.send_patch(patch::remove_finalizer(&self.target, live, finalizer))
     }
 
     fn edit(&self, reference: &OwnerReference) -> Option<Edit> {
+        let owner = || Uid::new(&reference.uid);
         match &self.change {
-            Change::RemoveOwners(owners) if owners.contains(&Uid::new(&reference.uid)) => Some(Edit::Remove),
+            Change::RemoveOwners(owners) if owners.contains(&owner()) => Some(Edit::Remove),
             // Use a binary search, because an object may have 100,000 references.
-            Change::Unblock(owners)
-                if reference.blocks() && owners.binary_search(&Uid::new(&reference.uid)).is_ok() =>
-            {
+            Change::Unblock(owners) if reference.blocks() && owners.binary_search(&owner()).is_ok() => {
                 Some(Edit::Unblock)
             }
             _ => None,
@@ -198,13 +191,9 @@ impl PatchAttempt {
 
     fn retry(&self, reason: &str) -> Step {
         let target = &self.target;
-        Step::Done(Outcome::Retry(match self.change {
-            Change::RemoveFinalizer(finalizer) => {
-                format!("finalizer {finalizer} of {target} not removed: {reason}")
-            }
-            Change::RemoveOwners(_) | Change::Unblock(_) => {
-                format!("owner references of {target} not changed: {reason}")
-            }
-        }))
+        let Change::RemoveFinalizer(finalizer) = self.change else {
+            return retry(format!("owner references of {target} not changed: {reason}"));
+        };
+        retry(format!("finalizer {finalizer} of {target} not removed: {reason}"))
     }
 }

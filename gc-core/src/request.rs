@@ -216,25 +216,22 @@ impl Reply {
 
     /// Describes an unexpected reply, as the reason for a retry.
     pub(crate) fn describe(reply: Option<Reply>) -> String {
+        let Some(reply) = reply else { return "no answer".into() };
         match reply {
-            Some(
-                Reply::Failed(reason)
-                | Reply::Refused(reason)
-                | Reply::TooManyRequests { message: reason, .. },
-            ) => reason,
-            Some(Reply::Invalid(reason)) => format!("the server refused the change: {reason}"),
-            Some(Reply::Malformed(_)) => "it is malformed, and is never changed".into(),
-            Some(Reply::Conflict) => "another client keeps changing it".into(),
-            Some(Reply::NotFound { proof: true }) => "not found".into(),
-            Some(Reply::NotFound { proof: false }) => {
+            Reply::Failed(reason) | Reply::Refused(reason) => reason,
+            Reply::TooManyRequests { message, .. } => message,
+            Reply::Invalid(reason) => format!("the server refused the change: {reason}"),
+            Reply::Malformed(_) => "it is malformed, and is never changed".into(),
+            Reply::Conflict => "another client keeps changing it".into(),
+            Reply::NotFound { proof: true } => "not found".into(),
+            Reply::NotFound { proof: false } => {
                 "404 without naming the object: the path is not served, which proves nothing".into()
             }
-            Some(Reply::Object(_) | Reply::Fields(_) | Reply::Deleted) => {
+            Reply::Object(_) | Reply::Fields(_) | Reply::Deleted => {
                 "an answer that does not match the request".into()
             }
-            Some(Reply::UnsupportedMediaType) => "the server does not support this patch format".into(),
-            Some(Reply::DryRun) => "this is a dry run".into(),
-            None => "no answer".into(),
+            Reply::UnsupportedMediaType => "the server does not support this patch format".into(),
+            Reply::DryRun => "this is a dry run".into(),
         }
     }
 }

@@ -9,12 +9,13 @@ use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
 use crate::cascades::Cascades;
+use crate::classify::is_orphaning_in;
 use crate::evidence::{Clock, Evidence};
 use crate::kind_queue::KindQueue;
 use crate::owner_cache::{CONFIRM_DELAY, OwnerCache};
 use crate::terminating::Terminating;
 use crate::watch_progress::WatchProgress;
-use crate::{ApiResource, CascadeLimit, Finding, Kinds, Outcome, Reply, Target, Why};
+use crate::{ApiResource, CascadeLimit, Finding, Kinds, Outcome, Reply, Step, Target, Why};
 
 /// Settings of the garbage collector.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -214,7 +215,7 @@ impl State {
             match self.graph.get(&owner) {
                 // The graph still shows the finalizer `orphan`, but the owner's attempt may have finished already.
                 // Requeue the owner, so that a new attempt releases this dependent.
-                Some(node) if node.is_orphaning() && ["", seen.namespace].contains(&node.namespace()) => {
+                Some(node) if is_orphaning_in(node, seen.namespace) => {
                     effects.push(Effect::AttemptToOrphan(owner));
                 }
                 Some(node) if self.was_orphaned(&node) => {
@@ -250,9 +251,8 @@ impl State {
     /// Completes a list. Objects of this source that were not in the list are removed from the graph.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.watches.end_list(source);
-        self.delete_unlisted(self.clock.received_at(), effects, |graph, effects| {
-            graph.end_list(source, effects);
-        });
+        let since = self.clock.received_at();
+        self.delete_unlisted(since, effects, |graph, effects| graph.end_list(source, effects));
     }
 
     /// Completes a list that covers only the namespaces in `listed` (S11).
@@ -272,6 +272,7 @@ impl State {
         });
     }
 
+    /// Like [`State::change`], for the removal of objects that a list did not contain.
     fn delete_unlisted(
         &mut self,
         since: Duration,
@@ -321,6 +322,7 @@ impl State {
         self.update_owner_cache(since, effects, first);
     }
 
+    /// Records the orphaning and absent owners in `effects[first..]`, and removes the `Absent` effects.
     fn update_owner_cache(&mut self, since: Duration, effects: &mut Vec<Effect>, first: usize) {
         for effect in effects.iter().skip(first) {
             if let Effect::AttemptToOrphan(uid) = effect
@@ -361,13 +363,17 @@ impl State {
             now.resolve(api_version, kind).is_some() || (might_return && !now.is_unserved(api_version, kind))
         };
         for uid in self.kind_queue.take_served(&self.graph, is_decided) {
-            let is_orphaning = self.graph.get(&uid).is_some_and(Node::is_orphaning);
-            effects.push(if is_orphaning {
-                Effect::AttemptToOrphan(uid)
-            } else {
-                Effect::AttemptToDelete(uid)
+            effects.push(match self.graph.get(&uid) {
+                Some(node) if node.is_orphaning() => Effect::AttemptToOrphan(uid),
+                _ => Effect::AttemptToDelete(uid),
             });
         }
+    }
+
+    /// Ends an attempt that needs an unserved kind. [`State::set_kinds`] requeues `uid` when the kind is served (D17).
+    pub(crate) fn wait_for_kind(&mut self, uid: &Uid, api_version: &str, kind: &str) -> Step {
+        self.kind_queue.add(&self.graph, uid, api_version, kind);
+        Step::Done(Outcome::WaitForKind { api_version: api_version.into(), kind: kind.into() })
     }
 
     /// Queues all nodes that may need an attempt. A new leader starts with them, because it discarded the effects of
@@ -401,8 +407,8 @@ impl State {
     /// Whether a read that found no object at `coordinate` proves it absent (D16). If the graph contains the object,
     /// the server and the watch disagree, so a second read must confirm the absence after [`CONFIRM_DELAY`].
     pub(crate) fn is_proved_absent(&mut self, coordinate: &Coordinate) -> bool {
-        let is_held = self.graph_holds_in_any_version(coordinate);
-        if is_held && !self.owners.confirms_absence(coordinate, self.now()) {
+        let is_in_graph = self.observed_at(coordinate).is_some();
+        if is_in_graph && !self.owners.confirms_absence(coordinate, self.now()) {
             self.absence_unconfirmed_total += 1;
             return false;
         }
@@ -427,9 +433,10 @@ impl State {
         Outcome::Found(Finding::Absent(coordinate.clone(), evidence))
     }
 
-    /// If `reply` contains an object, that object exists, so an earlier read that did not find it no longer counts
-    /// (D16). Call this before handling the reply.
-    pub(crate) fn record_reply(&mut self, reply: Option<&Reply>) {
+    /// Every step of an attempt calls this first. If `reply` contains an object, that object exists, so an earlier read
+    /// that did not find it no longer counts (D16).
+    pub(crate) fn begin_step(&mut self, now: Duration, reply: Option<&Reply>) {
+        self.set_now(now);
         if let Some(Reply::Object(live) | Reply::Malformed(live)) = reply {
             self.owners.forget_unconfirmed(&Uid::new(&live.uid));
         }

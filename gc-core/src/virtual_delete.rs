@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Effect, Graph, Node, Uid};
+use gc_graph::{Coordinate, Effect, Node, Uid};
 
 use crate::{Finding, State};
 
@@ -20,9 +20,8 @@ impl State {
                 return effects.push(Effect::AttemptToDelete(coordinate.uid.clone()));
             }
             Finding::Absent(coordinate, evidence) => {
-                let virtual_delete =
-                    |graph: &mut Graph, effects: &mut Vec<Effect>| graph.virtual_delete(coordinate, effects);
-                self.change(evidence.since(), effects, virtual_delete);
+                let since = evidence.since();
+                self.change(since, effects, |graph, effects| graph.virtual_delete(coordinate, effects));
                 coordinate
             }
             Finding::Impossible(coordinate) => coordinate,
@@ -81,11 +80,11 @@ impl State {
         coordinates.any(|it| self.target(&it).is_some() && self.absent_since_anywhere(&it).is_none())
     }
 
+    /// When the owner was proved absent at `coordinate`. For a cluster-scoped kind, a proof without the namespace
+    /// counts too.
     fn absent_since_anywhere(&self, coordinate: &Coordinate) -> Option<Duration> {
-        let cluster_scoped = self.cluster_scoped(coordinate);
-        self.owners
-            .absent_since(coordinate)
-            .or_else(|| cluster_scoped.and_then(|coordinate| self.owners.absent_since(&coordinate)))
+        let as_named = self.owners.absent_since(coordinate);
+        as_named.or_else(|| self.owners.absent_since(&self.cluster_scoped(coordinate)?))
     }
 
     /// The coordinate without its namespace, if the kind is cluster-scoped. A coordinate from an owner reference has

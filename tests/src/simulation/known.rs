@@ -257,7 +257,7 @@ pub const KNOWN: &[Known] = &[
             },
             Edit::Insert {
                 file: ORPHAN,
-                before: "let Some(FoundDependents { dependents, malformed, failed, has_more }) = self.found.take() else {",
+                before: "let Some(FoundDependents { mut dependents,",
                 new: "return None;",
             },
         ],
@@ -282,8 +282,8 @@ pub const KNOWN: &[Known] = &[
             before: "if live.owner_references.is_empty() {",
             new: "
                 if !self.deleted_version.is_empty() {
-                    let decision = Decision::new(state, &item, live, Source::Read);
-                    return self.delete(state, item, decision, Propagation::Background);
+                    let decision = Decision::new(state, item, live, Source::Read);
+                    return self.delete(state, decision, Propagation::Background);
                 }",
         }],
     ),
@@ -312,7 +312,7 @@ pub const KNOWN: &[Known] = &[
         "DeniedOnce",
         111..2_000,
         &[Check::FinalizerLeft, Check::OrphanedTooEarly, Check::LiveOwner, Check::ReferenceRemoved],
-        &[Edit::Replace { file: STATE, old: "self.graph_holds_in_any_version(coordinate)", new: "false" }],
+        &[Edit::Replace { file: STATE, old: "self.observed_at(coordinate).is_some()", new: "false" }],
     ),
     // An object has two owner references with the same UID, and only one of them must be removed. The collector uses a
     // strategic merge patch, which removes both.
