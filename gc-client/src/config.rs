@@ -507,7 +507,7 @@ mod tests {
         let mut world = World::new("merge");
         world.write("one/config", &kubeconfig("a", "one", "{tokenFile: token}"));
         world.write("one/token", "of one");
-        world.write("two", &format!("{}{}", kubeconfig("b", "two", "{token: t2}"), ""));
+        world.write("two", &kubeconfig("b", "two", "{token: t2}"));
         world.write("three", &kubeconfig("a", "three", "{token: t3}"));
         world.set("KUBECONFIG", "ROOT/missing:ROOT/one/config::ROOT/two:ROOT/three");
         assert_eq!(world.found(None, None), r#"http://one "a" Bearer of one"#);

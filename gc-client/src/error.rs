@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     fn pods() -> ApiResource {
-        ApiResource { resource: "pods".into(), kind: "Pod".into(), ..ApiResource::default() }
+        ApiResource::new("", "v1", "pods", "Pod")
     }
 
     #[test]

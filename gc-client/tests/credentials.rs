@@ -2,13 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use crate::support::{Scratch, Server, json, server_version};
+use crate::support::{Scratch, Server, json, print_credential, server_version};
 use expect_test::expect;
-use gc_client::{Client, Config, Error, Options, Request};
+use gc_client::{Client, Error, Options, Request};
 
 fn client(scratch: &Scratch, server: &Server, user: &str) -> Client {
-    let config = Config::load(Some(&scratch.kubeconfig(&format!("server: {}", server.url()), user)), None);
-    Client::new(&config.unwrap(), &Options::default()).unwrap()
+    scratch.client(&format!("server: {}", server.url()), user)
 }
 
 /// A server that accepts one token.
@@ -25,36 +24,31 @@ fn code(client: &Client) -> u16 {
 
 #[test]
 fn r1_token_file_is_reread_after_a_401() {
-    let (server, scratch) = (server("Bearer new"), Scratch::new("token-file"));
+    let (server, scratch) = (server("Bearer new"), Scratch::new());
     scratch.write("token", "old\n");
     let client = client(&scratch, &server, "token: ignored\ntokenFile: token");
     scratch.write("token", "new\n");
     assert_eq!(code(&client), 200);
-    let sent: Vec<String> = server.seen().iter().map(|seen| seen.header("authorization")).collect();
-    assert_eq!(sent, ["Bearer old", "Bearer new"]);
+    assert_eq!(server.authorizations(), ["Bearer old", "Bearer new"]);
 }
 
 #[test]
 fn r1_permanent_401_is_returned_without_retries() {
-    let (server, scratch) = (server("Bearer new"), Scratch::new("token-401"));
+    let (server, scratch) = (server("Bearer new"), Scratch::new());
     scratch.write("token", "old");
     let client = client(&scratch, &server, "tokenFile: token");
     for _ in 0..3 {
         assert_eq!(code(&client), 401);
     }
-    assert_eq!(server.lines().len(), 3);
-    assert!(server.seen().iter().all(|seen| seen.header("authorization") == "Bearer old"));
+    assert_eq!(server.authorizations(), ["Bearer old"; 3]);
 }
 
 #[test]
 fn r1_basic_authentication_and_impersonation() {
-    let (server, scratch) = (server(""), Scratch::new("impersonation"));
-    let client = client(
-        &scratch,
-        &server,
-        "username: aladdin\npassword: open sesame\nas: jane\nas-uid: u-1\nas-groups: [a, b]\nas-user-extra: {'acme.com/x': [p, q]}",
-    );
-    code(&client);
+    let (server, scratch) = (server(""), Scratch::new());
+    let user = "username: aladdin\npassword: open sesame\n\
+                as: jane\nas-uid: u-1\nas-groups: [a, b]\nas-user-extra: {'acme.com/x': [p, q]}";
+    code(&client(&scratch, &server, user));
     expect![[r#"
         GET /version
         authorization: Basic YWxhZGRpbjpvcGVuIHNlc2FtZQ==
@@ -75,10 +69,8 @@ fn r1_basic_authentication_and_impersonation() {
 /// Creates an exec plugin, and returns the kubeconfig user that calls it. The plugin appends a line to the file `runs`,
 /// and prints a credential with the given `status`, in which `$N` expands to the run number.
 fn plugin(scratch: &Scratch, status: &str) -> String {
-    scratch.plugin(&format!(
-        "cd \"$(dirname \"$0\")\"\necho \"$KUBERNETES_EXEC_INFO $FLAVOUR $*\" >> runs\nN=$(wc -l < runs | tr -d ' ')\n\
-         cat <<END\n{{\"kind\":\"ExecCredential\",\"apiVersion\":\"client.authentication.k8s.io/v1\",\"status\":{status}}}\nEND"
-    ))
+    let count = r#"cd "$(dirname "$0")"; echo "$KUBERNETES_EXEC_INFO $FLAVOUR $*" >> runs; N=$(wc -l < runs | tr -d ' ')"#;
+    scratch.plugin(&format!("{count}\n{}", print_credential(status)))
 }
 
 fn runs(scratch: &Scratch) -> usize {
@@ -87,20 +79,19 @@ fn runs(scratch: &Scratch) -> usize {
 
 #[test]
 fn r1_plugin_runs_again_after_a_401() {
-    let (server, scratch) = (server("Bearer token-2"), Scratch::new("exec"));
+    let (server, scratch) = (server("Bearer token-2"), Scratch::new());
     let client = client(&scratch, &server, &plugin(&scratch, r#"{"token":"token-$N"}"#));
     assert_eq!(runs(&scratch), 0);
     assert_eq!(code(&client), 200);
     assert_eq!(code(&client), 200);
-    let sent: Vec<String> = server.seen().iter().map(|seen| seen.header("authorization")).collect();
-    assert_eq!(sent, ["Bearer token-1", "Bearer token-2", "Bearer token-2"]);
+    assert_eq!(server.authorizations(), ["Bearer token-1", "Bearer token-2", "Bearer token-2"]);
     assert_eq!(runs(&scratch), 2);
 }
 
 #[test]
 fn r1_plugin_runs_again_after_expiry() {
     for (expires, runs_expected) in [("2000-01-01T00:00:00Z", 3), ("2999-01-01T00:00:00Z", 1)] {
-        let (server, scratch) = (server("Bearer t"), Scratch::new(&format!("expiry-{runs_expected}")));
+        let (server, scratch) = (server("Bearer t"), Scratch::new());
         let user = plugin(&scratch, &format!(r#"{{"token":"t","expirationTimestamp":"{expires}"}}"#));
         let client = client(&scratch, &server, &user);
         for _ in 0..3 {
@@ -112,15 +103,14 @@ fn r1_plugin_runs_again_after_expiry() {
 
 #[test]
 fn r1_plugin_gets_arguments_environment_and_cluster() {
-    let (server, scratch) = (server("Bearer t"), Scratch::new("exec-info"));
+    let (server, scratch) = (server("Bearer t"), Scratch::new());
     let user = format!(
         "{}\n  - get\n  - a b\n  env: [{{name: FLAVOUR, value: mint}}]\n  provideClusterInfo: true",
         plugin(&scratch, r#"{"token":"t"}"#)
     );
     let cluster = "server: https://prod.example:6443\ntls-server-name: inside\ninsecure-skip-tls-verify: true\n\
                    proxy-url: URL\nextensions: [{name: client.authentication.k8s.io/exec, extension: {audience: x}}]";
-    let kubeconfig = scratch.kubeconfig(&cluster.replace("URL", &server.url()), &user);
-    let client = Client::new(&Config::load(Some(&kubeconfig), None).unwrap(), &Options::default()).unwrap();
+    let client = scratch.client(&cluster.replace("URL", &server.url()), &user);
     // The test server is not a real proxy, so the request fails, but only after the plugin has run.
     server_version(&client).unwrap_err();
     let ran = std::fs::read_to_string(scratch.path("runs")).unwrap().replace(server.port(), "PORT");
@@ -132,7 +122,7 @@ fn r1_plugin_gets_arguments_environment_and_cluster() {
 
 #[test]
 fn r1_kube_rs_2003_plugin_may_answer_in_yaml() {
-    let (server, scratch) = (server("Bearer yaml"), Scratch::new("exec-yaml"));
+    let (server, scratch) = (server("Bearer yaml"), Scratch::new());
     let user = scratch.plugin(
         "printf 'apiVersion: client.authentication.k8s.io/v1\\nkind: ExecCredential\\nstatus:\\n  token: yaml\\n'",
     );
@@ -141,33 +131,26 @@ fn r1_kube_rs_2003_plugin_may_answer_in_yaml() {
 
 #[test]
 fn r7_plugin_errors_hide_its_output() {
-    let answer = |status: &str| {
-        format!(
-            "cat <<'END'\n{{\"kind\":\"ExecCredential\",\"apiVersion\":\"client.authentication.k8s.io/v1\",\"status\":{status}}}\nEND"
-        )
-    };
     let scripts = [
         "exit 3".to_owned(),
         "echo s3cr3t".to_owned(),
         "echo '{\"kind\":\"ExecCredential\",\"apiVersion\":\"v9\",\"status\":{\"token\":\"s3cr3t\"}}'"
             .to_owned(),
-        answer("{}"),
-        answer("null"),
-        answer("{\"clientCertificateData\":\"s3cr3t\"}"),
-        answer("{\"token\":\"s3cr3t\",\"expirationTimestamp\":\"s3cr3t\"}"),
-        answer("{\"token\":\"s3cr3t\\nX-Evil: 1\"}"),
-        answer("{\"clientCertificateData\":\"s3cr3t\",\"clientKeyData\":\"s3cr3t\"}"),
+        print_credential("{}"),
+        print_credential("null"),
+        print_credential("{\"clientCertificateData\":\"s3cr3t\"}"),
+        print_credential("{\"token\":\"s3cr3t\",\"expirationTimestamp\":\"s3cr3t\"}"),
+        print_credential("{\"token\":\"s3cr3t\\nX-Evil: 1\"}"),
+        print_credential("{\"clientCertificateData\":\"s3cr3t\",\"clientKeyData\":\"s3cr3t\"}"),
         "head -c 2000000 /dev/zero".to_owned(),
     ];
     let mut errors = String::new();
-    for (n, script) in scripts.iter().enumerate() {
-        let (server, scratch) = (server("never"), Scratch::new(&format!("exec-fails-{n}")));
+    for script in &scripts {
+        let (server, scratch) = (server("never"), Scratch::new());
         let user = scratch.plugin(script);
         let error = server_version(&client(&scratch, &server, &user)).unwrap_err();
         assert!(matches!(error, Error::Credentials { .. }), "{error:?}");
-        errors
-            .push_str(&error.to_string().replace(&scratch.path("./plugin").display().to_string(), "PLUGIN"));
-        errors.push('\n');
+        errors += &format!("{error}\n").replace(&scratch.path("./plugin").display().to_string(), "PLUGIN");
         assert!(server.lines().is_empty());
     }
     assert!(!errors.contains("s3cr3t"), "{errors}");
@@ -187,7 +170,7 @@ fn r7_plugin_errors_hide_its_output() {
 
 #[test]
 fn r7_missing_plugin_error_has_install_hint() {
-    let (server, scratch) = (server("never"), Scratch::new("exec-missing"));
+    let (server, scratch) = (server("never"), Scratch::new());
     let exec = scratch.plugin("").replace("./plugin", "no-such-plugin-anywhere");
     let error = |user: &str| server_version(&client(&scratch, &server, user)).unwrap_err().to_string();
     expect!["credentials from the exec plugin no-such-plugin-anywhere: it cannot be started (No such file or directory (os error 2)); install it, or set users[].user.exec.command to its full path"].assert_eq(&error(&exec));
@@ -196,7 +179,7 @@ fn r7_missing_plugin_error_has_install_hint() {
 
 #[test]
 fn r1_failed_plugin_is_not_run_by_every_worker() {
-    let (server, scratch) = (server("never"), Scratch::new("exec-storm"));
+    let (server, scratch) = (server("never"), Scratch::new());
     let client = client(&scratch, &server, &scratch.plugin("echo x >> \"$(dirname \"$0\")/runs\"; exit 1"));
     std::thread::scope(|scope| {
         for _ in 0..20 {
@@ -208,12 +191,9 @@ fn r1_failed_plugin_is_not_run_by_every_worker() {
 
 #[test]
 fn r6_shut_down_ends_a_running_plugin() {
-    let (server, scratch) = (server("never"), Scratch::new("exec-hangs"));
-    let client = client(
-        &scratch,
-        &server,
-        &scratch.plugin("cd \"$(dirname \"$0\")\"; echo x > runs; exec sleep 3600"),
-    );
+    let (server, scratch) = (server("never"), Scratch::new());
+    let user = scratch.plugin("cd \"$(dirname \"$0\")\"; echo x > runs; exec sleep 3600");
+    let client = client(&scratch, &server, &user);
     let started = Instant::now();
     std::thread::scope(|scope| {
         let waiting = scope.spawn(|| server_version(&client));
@@ -228,12 +208,12 @@ fn r6_shut_down_ends_a_running_plugin() {
 
 #[test]
 fn r2_no_secret_is_in_any_debug_output() {
-    let (server, scratch) = (server("never"), Scratch::new("debug"));
+    let (server, scratch) = (server("never"), Scratch::new());
     scratch.write("token", "s3cr3t-file");
     let exec = format!("{}\n  env: [{{name: A, value: s3cr3t-env}}]", scratch.plugin(""));
     for user in ["token: s3cr3t", "tokenFile: token", "username: u\npassword: s3cr3t", &exec] {
         let cluster = format!("server: {}\nproxy-url: http://u:s3cr3t@proxy:1", server.url());
-        let config = Config::load(Some(&scratch.kubeconfig(&cluster, user)), None).unwrap();
+        let config = scratch.load(&cluster, user).unwrap();
         let client = Client::new(&config, &Options::default()).unwrap();
         let shown = format!("{config:?} {config:#?} {client:?} {:?}", server_version(&client));
         assert!(!shown.contains("s3cr3t"), "{shown}");

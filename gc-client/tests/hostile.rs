@@ -1,24 +1,15 @@
 //! Invalid and malicious responses. The client must reject them, using bounded time and memory.
 
-use std::fmt::Write as _;
 use std::io::{Read, Write};
 use std::net::TcpListener;
-use std::ops::ControlFlow;
+use std::ops::ControlFlow::{Break, Continue};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::support::{Reply, Server, config_maps, server_version};
+use crate::support::{Reply, Server, client_with_token, config_maps, server_version};
+use crossbeam_channel::never;
 use expect_test::expect;
-use gc_client::{Client, Error, Options, Reflector, ReflectorOptions, Request, WatchEvent};
-
-fn client(url: &str) -> Client {
-    Client::new(&crate::support::config_with_token(url, "t0k3n"), &Options::default()).unwrap()
-}
-
-/// Removes the server's address, whose port is random.
-fn without_server(text: &str, server: &Server) -> String {
-    text.replace(&format!(" at {}", server.url().trim_start_matches("http://")), "")
-}
+use gc_client::{Error, Reflector, ReflectorOptions, Request, WatchEvent};
 
 /// Sends `head` (the status line and headers) and `body`, then closes the connection.
 fn raw(head: &str, body: &[u8]) -> Reply {
@@ -31,29 +22,25 @@ const JSON: &str = "HTTP/1.1 200 OK\nContent-Type: application/json";
 /// request, with its error or the unexpected event that it produced.
 fn read(answer: impl Fn() -> Reply + Send + Sync + Clone + 'static) -> String {
     let mut results = String::new();
-    for is_watch in [false, true] {
+    for (request, is_watch) in [("list", false), ("watch", true)] {
         let answer = answer.clone();
         let server = Server::plain(move |seen| match seen.line.contains("watch=true") == is_watch {
             true => answer(),
             false => raw(JSON, br#"{"kind":"ConfigMapList","metadata":{"resourceVersion":"5"},"items":[]}"#),
         });
-        let (_stop, stopped) = crossbeam_channel::bounded(0);
-        let reflector = Reflector::new(client(&server.url()), config_maps(), ReflectorOptions::default());
-        reflector.run(&stopped, &mut |event| match event {
-            WatchEvent::ListStarted | WatchEvent::ListDone { .. } | WatchEvent::Watching => {
-                ControlFlow::Continue(())
-            }
-            WatchEvent::Failed(error) => {
-                let what = if is_watch { "watch" } else { "list" };
-                let error = without_server(&error.to_string(), &server);
-                let error = error.replace("GET /api/v1/configmaps: ", "");
-                writeln!(results, "{what}: {error}").unwrap();
-                ControlFlow::Break(())
-            }
-            other => {
-                writeln!(results, "{other:?}").unwrap();
-                ControlFlow::Break(())
-            }
+        let reflector =
+            Reflector::new(client_with_token(&server.url()), config_maps(), ReflectorOptions::default());
+        reflector.run(&never(), &mut |event| {
+            let line = match event {
+                WatchEvent::ListStarted | WatchEvent::ListDone(_) | WatchEvent::Watching => {
+                    return Continue(());
+                }
+                WatchEvent::Failed(error) => format!("{request}: {error}\n"),
+                other => format!("{other:?}\n"),
+            };
+            let address = server.url().replace("http://", " at ");
+            results += &line.replace(&address, "").replace("GET /api/v1/configmaps: ", "");
+            Break(())
         });
     }
     results
@@ -105,7 +92,7 @@ fn r7_redirects_are_not_followed() {
     .assert_eq(&read(move || raw(&format!("HTTP/1.1 302 Found\nLocation: {to}/api/v1/configmaps"), b"")));
     let to = elsewhere.url();
     let server = Server::plain(move |_| raw(&format!("HTTP/1.1 307 X\nLocation: {to}/version"), b""));
-    let client = client(&server.url());
+    let client = client_with_token(&server.url());
     assert_eq!(client.send(&Request::get("/version", "")).unwrap().code, 307);
     assert!(matches!(server_version(&client), Err(Error::Status(_))));
     assert_eq!(elsewhere.seen().len(), 0);
@@ -134,7 +121,7 @@ fn drip(text: &'static str, letter: &'static [u8]) -> String {
 
 #[test]
 fn r7_dripping_response_head_times_out() {
-    let client = client(&drip("HTTP/1.1 200 OK\nX: ", b"x"));
+    let client = client_with_token(&drip("HTTP/1.1 200 OK\nX: ", b"x"));
     let start = Instant::now();
     let error = client.open("/api/v1/configmaps", "", Duration::from_millis(300)).unwrap_err();
     assert!(matches!(error, Error::Transport { .. }), "{error}");
@@ -145,19 +132,18 @@ fn r7_dripping_response_head_times_out() {
 /// request sooner.
 #[test]
 fn r6_shutdown_ends_slow_list() {
-    let client = client(&drip("HTTP/1.1 200 OK\nContent-Type: application/json\n\n", b" "));
+    let client = client_with_token(&drip("HTTP/1.1 200 OK\nContent-Type: application/json\n\n", b" "));
     let closer = client.clone();
     let close = move || {
         thread::sleep(Duration::from_millis(200));
         closer.shut_down();
     };
     let thread = thread::Builder::new().name("closer".into()).spawn(close).unwrap();
-    let (_stop, stopped) = crossbeam_channel::bounded(0);
     let start = Instant::now();
     let mut events = 0;
-    Reflector::new(client, config_maps(), ReflectorOptions::default()).run(&stopped, &mut |_| {
+    Reflector::new(client, config_maps(), ReflectorOptions::default()).run(&never(), &mut |_| {
         events += 1;
-        ControlFlow::Continue(())
+        Continue(())
     });
     assert!(start.elapsed() < Duration::from_secs(10), "{:?}", start.elapsed());
     assert_eq!(events, 1, "the list had begun");

@@ -5,18 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::support::{Reply, Server, config_maps, json, server_version};
+use crate::support::{CHUNKED, Reply, Server, anonymous_client, client_with_token, config_maps, json};
+use crate::support::{response, server_version, stalled_stream};
 use expect_test::expect;
 use gc_client::wire::Parts;
-use gc_client::{
-    Client, Config, DeleteOptions, Error, Method, Options, PatchType, Propagation, Request, Writer,
-};
+use gc_client::{Client, DeleteOptions, Error, Method, PatchType, Propagation, Request, Writer};
 
 const OBJECT: &str = r#"{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/v1","metadata":{"name":"a",
     "namespace":"ns","uid":"u1","resourceVersion":"7","ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"p","uid":"u2"}]}}"#;
 
 fn client(server: &Server) -> Client {
-    Client::new(&crate::support::config_with_token(&server.url(), "t0k3n"), &Options::default()).unwrap()
+    client_with_token(&server.url())
 }
 
 fn writer(server: &Server) -> Writer {
@@ -32,10 +31,7 @@ fn kubernetes_59848_reads_request_metadata_and_bypass_caches() {
     // The request must omit `resourceVersion` to get a quorum read. `resourceVersion=0` could return stale data.
     let server = Server::plain(|_| json(200, "", OBJECT));
     let object = client(&server).read(&config_maps(), "ns", "a").unwrap();
-    assert_eq!(
-        (object.name.as_str(), object.uid.as_str(), object.resource_version.as_str()),
-        ("a", "u1", "7")
-    );
+    assert_eq!([object.name, object.uid, object.resource_version], ["a", "u1", "7"]);
     assert_eq!(object.owner_references[0].uid, "u2");
     expect![[r#"
         GET /api/v1/namespaces/ns/configmaps/a
@@ -98,13 +94,10 @@ fn d11_delete_refuses_names_that_change_the_path() {
 #[test]
 fn r4_client_without_a_writer_changes_nothing() {
     let server = Server::plain(|_| json(200, "", "{}"));
-    let methods = [Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
-    for request in methods.map(|method| Request { method, ..Request::get("/x", "") }) {
-        let refused = client(&server).send(&request).unwrap_err().to_string();
-        assert_eq!(
-            refused,
-            format!("{} /x: not sent: this client only reads; changes need a Writer", request.method)
-        );
+    for method in [Method::POST, Method::PUT, Method::PATCH, Method::DELETE] {
+        let expected = format!("{method} /x: not sent: this client only reads; changes need a Writer");
+        let refused = client(&server).send(&Request { method, ..Request::get("/x", "") }).unwrap_err();
+        assert_eq!(refused.to_string(), expected);
     }
     assert_eq!(server.lines(), Vec::<String>::new());
 }
@@ -147,16 +140,10 @@ fn r2_events_are_created_in_their_namespace() {
 
 #[test]
 fn d16_error_response_can_prove_absence() {
+    let not_found = r#"{"kind":"Status","apiVersion":"v1","reason":"NotFound","code":404,"details":{"name":"a","kind":"configmaps"}}"#;
     let server = Server::plain(|seen| match seen.line.as_str() {
-        "GET /api/v1/namespaces/ns/configmaps/a" => json(
-            404,
-            "",
-            r#"{"kind":"Status","apiVersion":"v1","reason":"NotFound","code":404,"details":{"name":"a","kind":"configmaps"}}"#,
-        ),
-        _ => Reply::Keep(
-            b"HTTP/1.1 404 X\r\nContent-Type: text/plain\r\nContent-Length: 18\r\n\r\n404 page not found"
-                .to_vec(),
-        ),
+        "GET /api/v1/namespaces/ns/configmaps/a" => json(404, "", not_found),
+        _ => response(404, "Content-Type: text/plain\r\n", "404 page not found"),
     });
     let client = client(&server);
     let proves = |name: &str| match client.read(&config_maps(), "ns", name) {
@@ -170,12 +157,8 @@ fn d16_error_response_can_prove_absence() {
 #[test]
 fn non_object_responses_are_errors() {
     let server = Server::plain(|seen| match seen.line.as_str() {
-        line if line.ends_with("/redirect") => {
-            Reply::Keep(b"HTTP/1.1 302 X\r\nLocation: /other\r\nContent-Length: 0\r\n\r\n".to_vec())
-        }
-        _ => Reply::Keep(
-            b"HTTP/1.1 200 X\r\nContent-Type: text/html\r\nContent-Length: 6\r\n\r\n<html>".to_vec(),
-        ),
+        line if line.ends_with("/redirect") => response(302, "Location: /other\r\n", ""),
+        _ => response(200, "Content-Type: text/html\r\n", "<html>"),
     });
     let client = client(&server);
     expect![[r#"GET /api/v1/namespaces/ns/configmaps/a: cannot read the answer: expected protobuf or JSON, found "text/html""#]]
@@ -258,13 +241,11 @@ fn retries_are_bounded() {
         _ => json(503, "Retry-After: 0\r\n", "{}"),
     });
     let client = client(&server);
-    let mut counted = Vec::new();
-    for path in ["/busy", "/silent", "/later", "/starting"] {
+    for (path, requests) in [("/busy", 6), ("/silent", 1), ("/later", 1), ("/starting", 6)] {
         let before = server.lines().len();
         client.send(&Request::get(path, "")).unwrap();
-        counted.push((path, server.lines().len() - before));
+        assert_eq!(server.lines().len() - before, requests, "{path}");
     }
-    assert_eq!(counted, [("/busy", 6), ("/silent", 1), ("/later", 1), ("/starting", 6)]);
 }
 
 #[test]
@@ -291,8 +272,7 @@ fn connections_are_reused() {
     for _ in 0..5 {
         client.send(&Request::get("/x", "")).unwrap();
     }
-    let connections: Vec<usize> = server.seen().iter().map(|seen| seen.connection).collect();
-    assert_eq!(connections, [0, 0, 0, 0, 0]);
+    assert_eq!(server.connections(), [0, 0, 0, 0, 0]);
 }
 
 #[test]
@@ -300,7 +280,7 @@ fn refused_connection_is_reported() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     drop(listener);
-    let client = Client::new(&Config::plain(&url), &Options::default()).unwrap();
+    let client = anonymous_client(&url);
     let error = server_version(&client).unwrap_err().to_string();
     expect!["GET /version at SERVER: connection refused"]
         .assert_eq(&error.replace(url.trim_start_matches("http://"), "SERVER"));
@@ -317,11 +297,7 @@ fn a_path_cannot_choose_another_host() {
 
 #[test]
 fn r7_endless_body_is_cut_off() {
-    let server = Server::plain(|_| {
-        let mut reply = b"HTTP/1.1 200 X\r\nContent-Length: 20000000\r\n\r\n".to_vec();
-        reply.resize(reply.len() + 20_000_000, b'x');
-        Reply::Close(reply)
-    });
+    let server = Server::plain(|_| response(200, "", &"x".repeat(20_000_000)));
     let error = client(&server).send(&Request::get("/big", "")).unwrap_err();
     expect!["GET /big: cannot read the answer: the answer is larger than 16 MiB"]
         .assert_eq(&error.to_string());
@@ -331,14 +307,12 @@ fn r7_endless_body_is_cut_off() {
 #[test]
 fn r7_too_large_response_head_is_explained() {
     let server = Server::plain(|seen| {
-        let mut reply = b"HTTP/1.1 200 X\r\n".to_vec();
-        match seen.line.as_str() {
-            "GET /long" => reply.extend(format!("X-Long: {}\r\n", "x".repeat(9_000)).bytes()),
-            "GET /many" => reply.extend("a: b\r\n".repeat(200).bytes()),
-            _ => reply.extend(format!("X-Long: {}\r\n", "x".repeat(8_000)).bytes()),
-        }
-        reply.extend(b"Content-Length: 0\r\n\r\n");
-        Reply::Close(reply)
+        let headers = match seen.line.as_str() {
+            "GET /long" => format!("X-Long: {}\r\n", "x".repeat(9_000)),
+            "GET /many" => "a: b\r\n".repeat(200),
+            _ => format!("X-Long: {}\r\n", "x".repeat(8_000)),
+        };
+        response(200, &headers, "")
     });
     let client = client(&server);
     let error = |path: &str| client.send(&Request::get(path, "")).unwrap_err().to_string();
@@ -354,13 +328,10 @@ fn r7_too_large_response_head_is_explained() {
     assert!(opened.to_string().ends_with("larger than 8 KiB"), "{opened}");
 }
 
-const CHUNKED: &str =
-    "HTTP/1.1 200 X\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n";
-
 #[test]
 fn s5_stream_survives_timeouts_and_detects_truncation() {
     let server = Server::plain(|seen| match seen.line.as_str() {
-        "GET /watch" => Reply::Hang(format!("{CHUNKED}5\r\nhello\r\n5\r\nwo").into_bytes()),
+        "GET /watch" => stalled_stream("5\r\nhello\r\n5\r\nwo"),
         "GET /cut" => Reply::Close(format!("{CHUNKED}5\r\nhello\r\n5\r\nwo").into_bytes()),
         "GET /whole" => Reply::Close(format!("{CHUNKED}5\r\nhello\r\n0\r\n\r\n").into_bytes()),
         _ => json(410, "", r#"{"kind":"Status","apiVersion":"v1","reason":"Expired","code":410}"#),
@@ -393,7 +364,7 @@ fn s5_stream_survives_timeouts_and_detects_truncation() {
 #[test]
 fn r6_shutdown_wakes_readers_and_senders() {
     let server = Server::plain(|seen| match seen.line.as_str() {
-        "GET /watch" => Reply::Hang(format!("{CHUNKED}5\r\nhello\r\n").into_bytes()),
+        "GET /watch" => stalled_stream("5\r\nhello\r\n"),
         "GET /waiting" => json(429, "Retry-After: 20\r\n", "{}"),
         _ => Reply::Hang(Vec::new()),
     });
@@ -417,67 +388,50 @@ fn r6_shutdown_wakes_readers_and_senders() {
         assert_eq!(waiting.join().unwrap(), Err(Error::ShutDown));
     });
     assert!(started.elapsed() < Duration::from_secs(10));
-    let request =
-        Request { method: Method::POST, path: "/x", accept: "", content_type: "", body: &[], audit_id: "" };
+    let request = Request::json(Method::POST, "/x", b"");
     assert_eq!(Writer::new(client.clone()).send(&request), Err(Error::ShutDown));
     assert!(matches!(client.open("/watch", "", Duration::from_secs(1)), Err(Error::ShutDown)));
 }
 
-/// A server that stops responding on its open connections when `is_stalled` is set. New connections work if
-/// `accepts_new` is true.
-fn stalling_server(is_stalled: &Arc<AtomicBool>, accepts_new: bool) -> Server {
-    let is_stalled = is_stalled.clone();
-    let after = AtomicUsize::new(usize::MAX);
-    Server::plain(move |seen| {
-        let stalled = is_stalled.load(Ordering::SeqCst);
-        if stalled {
-            // The first request after the stall arrives on an old connection. Connections with a higher index count as
-            // new.
-            after.fetch_min(seen.connection, Ordering::SeqCst);
+/// A server whose first connection responds only once. Its other connections respond only if `accepts_new` is true.
+/// `/watch` is an idle stream on any connection.
+fn stalling_server(accepts_new: bool) -> Server {
+    let is_first = AtomicBool::new(true);
+    Server::plain(move |seen| match seen.line.as_str() {
+        "GET /watch" => stalled_stream("2\r\nhi\r\n"),
+        _ if is_first.swap(false, Ordering::SeqCst) || (accepts_new && seen.connection > 0) => {
+            json(200, "", "{}")
         }
-        let is_new =
-            seen.connection > after.load(Ordering::SeqCst) && after.load(Ordering::SeqCst) < usize::MAX;
-        match seen.line.as_str() {
-            "GET /watch" => {
-                Reply::Hang(b"HTTP/1.1 200 X\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n".to_vec())
-            }
-            _ if stalled && !(is_new && accepts_new) => Reply::Hang(Vec::new()),
-            _ => json(200, "", "{}"),
-        }
+        _ => Reply::Hang(Vec::new()),
     })
 }
 
 #[test]
 fn kubernetes_48638_dead_connections_are_found_and_replaced() {
-    let is_stalled = Arc::new(AtomicBool::new(false));
-    let server = stalling_server(&is_stalled, true);
-    let client = Client::new(&Config::plain(&server.url()), &Options::default()).unwrap();
+    let server = stalling_server(true);
+    let client = anonymous_client(&server.url());
     let (probe, within) = (Request::get("/api", ""), Duration::from_millis(300));
     assert_eq!(client.probe(&probe, within).unwrap().code, 200);
     let mut stream = client.open("/watch", "", Duration::from_secs(60)).unwrap();
     assert_eq!(stream.read(&mut [0; 2]).unwrap(), 2);
 
-    is_stalled.store(true, Ordering::SeqCst);
     let start = Instant::now();
     assert_eq!(client.probe(&probe, within).unwrap().code, 200);
     assert!(stream.read(&mut [0; 2]).is_err());
     assert!(start.elapsed() < Duration::from_secs(30), "{:?}", start.elapsed());
     assert_eq!(client.send(&Request::get("/version", "")).unwrap().code, 200);
-    let connections: Vec<usize> = server.seen().iter().map(|seen| seen.connection).collect();
     assert_eq!(server.lines(), ["GET /api", "GET /watch", "GET /api", "GET /api", "GET /version"]);
-    assert_eq!(connections, [0, 1, 0, 2, 3]);
+    assert_eq!(server.connections(), [0, 1, 0, 2, 3]);
 }
 
 #[test]
 fn kubernetes_48638_slow_server_keeps_its_connections() {
-    let is_stalled = Arc::new(AtomicBool::new(false));
-    let server = stalling_server(&is_stalled, false);
-    let client = Client::new(&Config::plain(&server.url()), &Options::default()).unwrap();
+    let server = stalling_server(false);
+    let client = anonymous_client(&server.url());
     let (probe, within) = (Request::get("/api", ""), Duration::from_millis(100));
     client.probe(&probe, within).unwrap();
     let mut stream = client.open("/watch", "", Duration::from_millis(50)).unwrap();
     assert_eq!(stream.read(&mut [0; 2]).unwrap(), 2);
-    is_stalled.store(true, Ordering::SeqCst);
     assert!(matches!(client.probe(&probe, within).unwrap_err(), Error::Transport { .. }));
     // The probe failed on a new connection too, so the server may just be slow. The client must not close the old
     // connections, including this stream.
@@ -486,8 +440,8 @@ fn kubernetes_48638_slow_server_keeps_its_connections() {
 
 #[test]
 fn probe_refuses_to_write() {
-    let server = stalling_server(&Arc::new(AtomicBool::new(false)), true);
-    let client = Client::new(&Config::plain(&server.url()), &Options::default()).unwrap();
+    let server = Server::plain(|_| json(200, "", "{}"));
+    let client = anonymous_client(&server.url());
     let delete = Request::json(Method::DELETE, "/api/v1/namespaces/shop", b"");
     let result = client.probe(&delete, Duration::from_secs(5));
     assert!(matches!(result, Err(Error::Invalid { .. })), "{result:?}");

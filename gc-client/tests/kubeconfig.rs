@@ -1,29 +1,31 @@
 //! Tests of loading valid and invalid kubeconfig files.
 
 use crate::support::Scratch;
-use crate::support::pki::Authority;
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
+use crate::support::pki::{Authority, data, user};
 use expect_test::expect;
-use gc_client::Config;
+use gc_client::{Config, ConfigError};
 
-/// Loads a kubeconfig for each pair of cluster and user. Returns the errors, one per line, with the temporary directory
-/// removed from their paths.
-fn errors(name: &str, cases: &[(&str, &str)]) -> String {
-    let mut errors = String::new();
-    for (n, (cluster, user)) in cases.iter().enumerate() {
-        let scratch = Scratch::new(&format!("{name}-{n}"));
-        let error = Config::load(Some(&scratch.kubeconfig(cluster, user)), None).unwrap_err().to_string();
-        assert_eq!(error.lines().count(), 1, "{error}");
-        errors.push_str(&error.replace(&scratch.path("").display().to_string(), ""));
-        errors.push('\n');
-    }
-    assert!(!errors.contains("s3cr3t"), "{errors}");
-    errors
+/// Returns the error of `load` as one line, without the temporary directory in its paths.
+fn error_line(load: impl FnOnce(&Scratch) -> Result<Config, ConfigError>) -> String {
+    let scratch = Scratch::new();
+    let error = load(&scratch).unwrap_err().to_string();
+    assert!(error.lines().count() == 1 && !error.contains("s3cr3t"), "{error}");
+    error.replace(&scratch.path("").display().to_string(), "") + "\n"
 }
 
-fn data(pem: &str) -> String {
-    BASE64_STANDARD.encode(pem)
+/// The error for a kubeconfig with this cluster and user.
+fn error(cluster: &str, user: &str) -> String {
+    error_line(|scratch| scratch.load(cluster, user))
+}
+
+/// The error for a kubeconfig file with this name and content.
+fn file_error((name, content): (&str, &[u8])) -> String {
+    error_line(|scratch| Config::load(Some(&scratch.write(name, content)), None))
+}
+
+/// The error for a path at which there is no file.
+fn path_error(name: &str) -> String {
+    error_line(|scratch| Config::load(Some(&scratch.path(name)), None))
 }
 
 #[test]
@@ -65,7 +67,6 @@ fn r7_cluster_errors_name_field_and_fix() {
         with(&format!("{roots}\nproxy-url: 'http://u:s3cr3t@a:99999'")),
         with(&format!("{roots}\nproxy-url: 'a:b'")),
     ];
-    let cases: Vec<(&str, &str)> = cases.iter().map(|cluster| (cluster.as_str(), "token: t")).collect();
     expect![[r#"
         config: clusters[prod].cluster.server: it is not set; write the API server's URL, https://HOST:PORT
         config: clusters[prod].cluster.server: it is not a URL; use https://HOST:PORT
@@ -88,28 +89,25 @@ fn r7_cluster_errors_name_field_and_fix() {
         config: clusters[prod].cluster.proxy-url: it is not the URL of a proxy; use http://HOST:PORT, https://HOST:PORT or socks5://HOST:PORT
         config: clusters[prod].cluster.proxy-url: it is not the URL of a proxy; use http://HOST:PORT, https://HOST:PORT or socks5://HOST:PORT
         config: clusters[prod].cluster.proxy-url: it is not the URL of a proxy; use http://HOST:PORT, https://HOST:PORT or socks5://HOST:PORT
-    "#]].assert_eq(&errors("bad-cluster", &cases));
+    "#]].assert_eq(&cases.map(|cluster| error(&cluster, "token: t")).concat());
 }
 
 #[test]
 fn r7_ureq_1077_user_errors_name_field_and_fix() {
     let authority = Authority::new("a");
     let (one, other) = (authority.client(), authority.client());
-    let pair = |certificate: &str, key: &str| {
-        format!("client-certificate-data: {}\nclient-key-data: {}", data(certificate), data(key))
-    };
     let cases = [
         format!("client-certificate-data: {}", data(&one.certificate)),
         format!("client-key-data: {}", data(&one.key)),
-        pair(&one.certificate, &other.key),
-        pair(&one.certificate, "s3cr3t"),
-        pair(&one.certificate, "-----BEGIN PRIVATE KEY-----\ns3cr3t\n-----END PRIVATE KEY-----\n"),
-        pair(&one.certificate, "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"),
-        pair(
+        user(&one.certificate, &other.key),
+        user(&one.certificate, "s3cr3t"),
+        user(&one.certificate, "-----BEGIN PRIVATE KEY-----\ns3cr3t\n-----END PRIVATE KEY-----\n"),
+        user(&one.certificate, "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"),
+        user(
             &one.certificate,
             "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n",
         ),
-        pair("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", &one.key),
+        user("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", &one.key),
         format!("client-certificate-data: {}\nclient-key-data: 's3cr3t!'", data(&one.certificate)),
         format!("client-certificate-data: {}\nclient-key: missing.key", data(&one.certificate)),
         "tokenFile: missing".to_owned(),
@@ -121,7 +119,6 @@ fn r7_ureq_1077_user_errors_name_field_and_fix() {
         "as-groups: [a]".to_owned(),
         "as: \"a\\nb\"".to_owned(),
     ];
-    let cases: Vec<(&str, &str)> = cases.iter().map(|user| (SERVER, user.as_str())).collect();
     expect![[r#"
         config: users[dev].user.client-key: it is not set, but there is a client certificate; set client-key or client-key-data
         config: users[dev].user.client-certificate: it is not set, but there is a client key; set client-certificate or client-certificate-data
@@ -141,7 +138,7 @@ fn r7_ureq_1077_user_errors_name_field_and_fix() {
         config: users[dev].user.exec.interactiveMode: the plugin needs a terminal, which this program does not have; use a plugin that needs no terminal
         config: users[dev].user.as: it is not set, but other fields of impersonation are; set it to the name of a user
         config: users[dev].user.as: an HTTP header cannot contain it; remove control characters
-    "#]].assert_eq(&errors("bad-user", &cases));
+    "#]].assert_eq(&cases.map(|user| error(SERVER, &user)).concat());
 }
 
 #[test]
@@ -159,7 +156,6 @@ fn r7_yaml_errors_quote_no_values() {
         "token: a\ntoken: s3cr3t",
         "s3cr3t: a\ns3cr3t: b",
     ];
-    let cases: Vec<(&str, &str)> = cases.iter().map(|user| (SERVER, *user)).collect();
     expect![[r#"
         config: line 15, column 12 (token): expected string scalar; fix the YAML there
         config: line 15, column 12 (token): expected string scalar; fix the YAML there
@@ -173,13 +169,11 @@ fn r7_yaml_errors_quote_no_values() {
         config: line 16, column 5 (token): duplicate mapping key; fix the YAML there
         config: line 16, column 5: duplicate mapping key; fix the YAML there
     "#]]
-    .assert_eq(&errors("bad-yaml", &cases));
+    .assert_eq(&cases.map(|user| error(SERVER, user)).concat());
 }
 
 #[test]
 fn r7_files_that_are_no_kubeconfig() {
-    let scratch = Scratch::new("no-kubeconfig");
-    let mut errors_text = String::new();
     let cases: [(&str, &[u8]); 5] = [
         ("empty", b""),
         ("binary", b"\xff\xfe\0"),
@@ -187,11 +181,7 @@ fn r7_files_that_are_no_kubeconfig() {
         ("text", b"hello"),
         ("other", b"kind: Pod"),
     ];
-    for (name, bytes) in cases {
-        std::fs::write(scratch.path(name), bytes).unwrap();
-        errors_text += &format!("{}\n", Config::load(Some(&scratch.path(name)), None).unwrap_err());
-    }
-    errors_text += &format!("{}\n", Config::load(Some(&scratch.path("missing")), None).unwrap_err());
+    let errors = cases.map(file_error).concat() + &path_error("missing");
     expect![[r#"
         empty: it has no contexts, clusters or users; check that this is the right file
         binary: it is UTF-16, which PowerShell's > writes; save it as UTF-8
@@ -200,17 +190,14 @@ fn r7_files_that_are_no_kubeconfig() {
         other: it is a Pod, not a kubeconfig; a kubeconfig has kind: Config
         missing: no such file; check the path in --kubeconfig or $KUBECONFIG
     "#]]
-    .assert_eq(&errors_text.replace(&scratch.path("").display().to_string(), ""));
+    .assert_eq(&errors);
 }
 
 #[test]
 fn r7_common_mistakes_get_their_fix() {
     let authority = Authority::new("a");
-    let pair = |leaf: &crate::support::pki::Leaf| {
-        format!("client-certificate-data: {}\nclient-key-data: {}", data(&leaf.certificate), data(&leaf.key))
-    };
     let twice = data(&data(&authority.pem()));
-    let (expired, future) = (pair(&authority.client_of_year(2021)), pair(&authority.client_of_year(2990)));
+    let (expired, future) = (authority.client_of_year(2021).user(), authority.client_of_year(2990).user());
     let cases = [
         ("server: https://a\ncertificate-authority-data: DATA+OMITTED", "token: t"),
         ("server: https://a\ncertificate-authority: ~/.minikube/ca.crt", "token: t"),
@@ -234,7 +221,7 @@ fn r7_common_mistakes_get_their_fix() {
         config: users[dev].user.tokenFile: $HOME/token: no such file; ~ and $VARIABLES are not expanded here; write the full path
         config: users[dev].user.client-certificate-data: the client certificate expired at 2021-12-31T00:00:00Z; get a new kubeconfig from the administrator of the cluster (with kubeadm: kubeadm certs renew admin.conf)
         config: users[dev].user.client-certificate-data: the client certificate is not valid before 2990-01-01T00:00:00Z (check the clock of this machine); get a new kubeconfig from the administrator of the cluster (with kubeadm: kubeadm certs renew admin.conf)
-    "#]].assert_eq(&errors("common", &cases));
+    "#]].assert_eq(&cases.map(|(cluster, user)| error(cluster, user)).concat());
 }
 
 #[test]
@@ -243,18 +230,16 @@ fn r7_credentials_given_as_path_are_not_shown() {
     let certificate = format!("client-certificate-data: {}", data(&client.certificate));
     let encoded = format!("{certificate}\nclient-key: {}", data(&client.key));
     let pem = format!("{certificate}\nclient-key: {:?}", client.key);
-    let cases =
-        [(SERVER, encoded.as_str()), (SERVER, &pem), (SERVER, "tokenFile: eyJhbGciOiJ9.s3cr3t.s3cr3t")];
+    let cases = [encoded.as_str(), &pem, "tokenFile: eyJhbGciOiJ9.s3cr3t.s3cr3t"];
     expect![[r#"
         config: users[dev].user.client-key: it has the contents of a file instead of its path; move the value to client-key-data, in base64
         config: users[dev].user.client-key: it has the contents of a file instead of its path; move the value to client-key-data, in base64
         config: users[dev].user.tokenFile: it has the contents of a file instead of its path; rename the field to token
-    "#]].assert_eq(&errors("contents", &cases));
+    "#]].assert_eq(&cases.map(|user| error(SERVER, user)).concat());
 }
 
 #[test]
 fn r7_files_mistaken_for_a_kubeconfig() {
-    let scratch = Scratch::new("taken-for");
     let good = "clusters: []\ncontexts: []\nusers: []\n";
     let utf_16: Vec<u8> =
         [0xfeff].into_iter().chain(good.encode_utf16()).flat_map(u16::to_le_bytes).collect();
@@ -276,15 +261,7 @@ fn r7_files_mistaken_for_a_kubeconfig() {
         ("unclosed", b"users:\n- name: dev\n  user:\n    token: 's3cr3t"),
         ("indent", b"contexts:\n- name: a\n   context: {}\n"),
     ];
-    let mut errors_text = String::new();
-    for (name, bytes) in cases {
-        std::fs::write(scratch.path(name), bytes).unwrap();
-        errors_text += &format!("{}\n", Config::load(Some(&scratch.path(name)), None).unwrap_err());
-    }
-    for name in [".", "~/config", "missing"] {
-        errors_text += &format!("{}\n", Config::load(Some(&scratch.path(name)), None).unwrap_err());
-    }
-    assert!(!errors_text.contains("s3cr3t"), "{errors_text}");
+    let errors = cases.map(file_error).concat() + &[".", "~/config", "missing"].map(path_error).concat();
     expect![[r#"
         documents: it has several YAML documents; keep the one that is the kubeconfig
         utf-16: it is UTF-16, which PowerShell's > writes; save it as UTF-8
@@ -303,40 +280,32 @@ fn r7_files_mistaken_for_a_kubeconfig() {
         .: it is a directory; use a file in this directory
         ~/config: no such file; ~ and $VARIABLES are not expanded here; write the full path
         missing: no such file; check the path in --kubeconfig or $KUBECONFIG
-    "#]].assert_eq(&errors_text.replace(&scratch.path("").display().to_string(), ""));
+    "#]].assert_eq(&errors);
 }
 
 #[test]
 fn r1_unusual_yaml_is_read_as_kubectl_does() {
-    let scratch = Scratch::new("odd");
-    let kubeconfig = scratch.write(
-        "config",
-        "apiVersion: v1\nkind: Config\npreferences: {}\nnew-key: {a: [1]}\ncurrent-context: 7\n\
+    let kubeconfig = "apiVersion: v1\nkind: Config\npreferences: {}\nnew-key: {a: [1]}\ncurrent-context: 7\n\
          contexts:\n- name: 7\n  context: {cluster: 1.0, user: null, namespace: 0x10, extensions: [{name: m}]}\n\
          clusters:\n- name: 1.0\n  cluster: {server: 'http://127.0.0.1:1/k8s/clusters/c-1/', certificate-authority-data: null, x: y}\n\
-         users: null\n",
-    );
-    let config = Config::load(Some(&kubeconfig), None).unwrap();
+         users: null\n";
+    let config = Config::load(Some(&Scratch::new().write("config", kubeconfig)), None).unwrap();
     assert_eq!((config.server(), config.namespace()), ("http://127.0.0.1:1/k8s/clusters/c-1", "0x10"));
 }
 
 #[test]
 fn r1_server_without_scheme_follows_client_go() {
-    let scratch = Scratch::new("no-scheme");
-    let server = |cluster: &str| {
-        Config::load(Some(&scratch.kubeconfig(cluster, "token: t")), None).unwrap().server().to_owned()
-    };
+    let server = |cluster| Scratch::new().load(cluster, "token: t").unwrap().server().to_owned();
     assert_eq!(server("server: localhost:8080"), "http://localhost:8080");
     assert_eq!(server("server: prod:6443\ninsecure-skip-tls-verify: true"), "https://prod:6443");
 }
 
 #[test]
 fn r1_json_is_yaml_too() {
-    let scratch = Scratch::new("json");
-    let kubeconfig = scratch.write(
-        "config",
-        r#"{"current-context":"c","contexts":[{"name":"c","context":{"cluster":"p","user":"u"}}],
-            "clusters":[{"name":"p","cluster":{"server":"http://127.0.0.1:1"}}],"users":[{"name":"u","user":{"token":"t"}}]}"#,
+    let kubeconfig = r#"{"current-context":"c","contexts":[{"name":"c","context":{"cluster":"p","user":"u"}}],
+            "clusters":[{"name":"p","cluster":{"server":"http://127.0.0.1:1"}}],"users":[{"name":"u","user":{"token":"t"}}]}"#;
+    assert_eq!(
+        Config::load(Some(&Scratch::new().write("config", kubeconfig)), None).unwrap().server(),
+        "http://127.0.0.1:1"
     );
-    assert_eq!(Config::load(Some(&kubeconfig), None).unwrap().server(), "http://127.0.0.1:1");
 }

@@ -10,11 +10,9 @@ use std::fmt::Write as _;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
-use gc_client::{Client, Config, Options, Request};
-use support::pki::Authority;
-use support::{Scratch, Server, json};
+use gc_client::Request;
+use support::pki::{Authority, data};
+use support::{Scratch, Server, json, print_credential};
 
 struct Capture(Mutex<String>);
 
@@ -36,23 +34,16 @@ impl log::Log for Capture {
 fn r2_no_secret_is_logged_at_any_level() {
     log::set_logger(&CAPTURE).unwrap();
     log::set_max_level(log::LevelFilter::Trace);
-    let scratch = Scratch::new("logs");
+    let scratch = Scratch::new();
     let (servers, clients) = (Authority::new("servers"), Authority::new("clients"));
     let leaf = clients.client();
     let tls = Server::tls(servers.server_config(&["127.0.0.1"], Some(&clients)), |_| json(401, "", "{}"));
     let plain = Server::plain(|_| json(401, "", "{}"));
     scratch.write("token", "s3cr3t");
     let basic = "username: u\npassword: s3cr3t";
-    let plugin = scratch.plugin(
-        "echo '{\"kind\":\"ExecCredential\",\"apiVersion\":\"client.authentication.k8s.io/v1\",\"status\":{\"token\":\"s3cr3t\"}}'",
-    );
-    let data = |pem: &str| BASE64_STANDARD.encode(pem);
-    let over_tls = format!("server: {}\ncertificate-authority-data: {}", tls.url(), data(&servers.pem()));
-    let certificate = format!(
-        "token: s3cr3t\nclient-certificate-data: {}\nclient-key-data: {}",
-        data(&leaf.certificate),
-        data(&leaf.key)
-    );
+    let plugin = scratch.plugin(&print_credential(r#"{"token":"s3cr3t"}"#));
+    let over_tls = servers.cluster(&tls.url());
+    let certificate = format!("token: s3cr3t\n{}", leaf.user());
     let over_plain = format!("server: {}", plain.url());
     let through_proxy = format!(
         "server: https://prod.example\ninsecure-skip-tls-verify: true\nproxy-url: http://u:s3cr3t@127.0.0.1:{}",
@@ -67,8 +58,7 @@ fn r2_no_secret_is_logged_at_any_level() {
         (&through_proxy, "token: s3cr3t"),
     ];
     for (cluster, user) in cases {
-        let config = Config::load(Some(&scratch.kubeconfig(cluster, user)), None).unwrap();
-        let client = Client::new(&config, &Options::default()).unwrap();
+        let client = scratch.client(cluster, user);
         // Ignore errors: failed requests produce the most log output to check.
         let _ = client.send(&Request::get("/version", ""));
         let _ = client.open("/watch", "", Duration::from_secs(5));
@@ -76,11 +66,11 @@ fn r2_no_secret_is_logged_at_any_level() {
     let logged = CAPTURE.0.lock().unwrap().clone();
     assert!(plain.seen().iter().any(|seen| seen.header("authorization") == "Bearer s3cr3t"));
     assert!(plain.seen().iter().any(|seen| seen.line.starts_with("CONNECT ")), "{:?}", plain.lines());
-    assert!(tls.seen().iter().any(|seen| seen.tls.client_certificate.is_some()));
+    assert!(tls.seen().iter().any(|seen| seen.client_certificate.is_some()));
     assert!(logged.contains("ureq"), "nothing of ureq was captured");
     assert!(logged.contains("insecure-skip-tls-verify is set"), "{logged}");
     assert!(logged.contains("gc_client::http GET /version: 401 after "), "-v 8 shows each request: {logged}");
-    let encoded = BASE64_STANDARD.encode("u:s3cr3t");
+    let encoded = data("u:s3cr3t");
     let key_line = leaf.key.lines().nth(1).unwrap();
     for secret in ["s3cr3t", &encoded, key_line] {
         let line = logged.lines().find(|line| line.contains(secret));

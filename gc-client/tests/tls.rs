@@ -1,90 +1,75 @@
 //! Which server certificates the client accepts, and which client certificate it sends.
 
 use std::io::{BufRead, Read, Write};
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::support::pki::{Authority, Leaf, der};
-use crate::support::{Reply, Scratch, Server, json, server_version};
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
+use crate::support::{Reply, Scratch, Seen, Server, anonymous_client, hide_address, json, server_version};
+use crate::support::{print_credential, stalled_stream};
 use expect_test::expect;
-use gc_client::{Client, Config, Error, Method, Options, Request, Writer};
+use gc_client::{Client, Error, Method, Request, Writer};
 use rustls::{ServerConnection, StreamOwned};
 
-fn data(pem: &str) -> String {
-    BASE64_STANDARD.encode(pem)
+/// A client with a token and without any files.
+fn client(cluster: &str) -> Client {
+    Scratch::new().client(cluster, "token: t")
 }
 
-fn identity(leaf: &Leaf) -> String {
-    format!("client-certificate-data: {}\nclient-key-data: {}", data(&leaf.certificate), data(&leaf.key))
-}
-
-fn client(scratch: &Scratch, cluster: &str, user: &str) -> Client {
-    let config = Config::load(Some(&scratch.kubeconfig(cluster, user)), None).unwrap();
-    Client::new(&config, &Options::default()).unwrap()
-}
-
-/// Sends a request that must fail, and returns its error with the server's address replaced.
+/// Sends a request that must fail, and returns its error.
 fn error(client: &Client) -> String {
-    without_ports(&server_version(client).unwrap_err().to_string())
+    hide_address(&server_version(client).unwrap_err().to_string())
 }
 
-/// Replaces the server's address with `SERVER`, because the port is random.
-fn without_ports(text: &str) -> String {
-    let words = text.split(' ').map(|word| match word.rsplit_once(':') {
-        Some((_, "")) if word.matches(':').count() > 1 => "SERVER:",
-        _ => word,
-    });
-    words.collect::<Vec<_>>().join(" ")
-}
-
-fn version(_: &crate::support::Seen) -> Reply {
+fn version(_: &Seen) -> Reply {
     json(200, "", r#"{"gitVersion":"v1.36.3"}"#)
+}
+
+/// Starts a server with a certificate for `name`. If `clients` is set, it requires a client certificate from that CA.
+/// Returns the server and a kubeconfig cluster that trusts it.
+fn start(name: &str, clients: Option<&Authority>) -> (Server, String) {
+    let authority = Authority::new("servers");
+    let server = Server::tls(authority.server_config(&[name], clients), version);
+    let cluster = authority.cluster(&server.url());
+    (server, cluster)
+}
+
+/// Returns a client, and a function that accepts its next connection. The test then reads and writes the TLS records.
+fn raw_server() -> (Client, impl Fn() -> StreamOwned<ServerConnection, TcpStream>) {
+    let authority = Authority::new("right");
+    let config = Arc::new(authority.server_config(&["127.0.0.1"], None));
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let client = client(&authority.cluster(&format!("https://{}", listener.local_addr().unwrap())));
+    let connection = move || ServerConnection::new(config.clone()).unwrap();
+    (client, move || StreamOwned::new(connection(), listener.accept().unwrap().0))
 }
 
 #[test]
 fn r1_trusted_server_connection_is_reused() {
-    let authority = Authority::new("right");
-    let server = Server::tls(authority.server_config(&["127.0.0.1"], None), version);
-    let scratch = Scratch::new("right-authority");
-    let roots = data(&authority.pem());
-    let client = client(
-        &scratch,
-        &format!("server: {}\ncertificate-authority-data: {roots}", server.url()),
-        "token: t",
-    );
+    let (server, cluster) = start("127.0.0.1", None);
+    let client = client(&cluster);
     for _ in 0..3 {
         assert_eq!(server_version(&client), Ok("v1.36.3".into()));
     }
-    let seen = server.seen();
-    assert!(seen.iter().all(|seen| seen.connection == 0 && seen.header("authorization") == "Bearer t"));
+    assert_eq!(server.connections(), [0; 3]);
+    assert_eq!(server.authorizations(), ["Bearer t"; 3]);
 }
 
 #[test]
 fn r1_plain_server_behind_an_https_proxy() {
     let authority = Authority::new("right");
     let proxy = Server::tls(authority.server_config(&["127.0.0.1"], None), version);
-    let (url, roots) = (proxy.url(), data(&authority.pem()));
-    let cluster =
-        format!("server: http://prod.example\nproxy-url: {url}\ncertificate-authority-data: {roots}");
+    let cluster = format!("{}\nproxy-url: {}", authority.cluster("http://prod.example"), proxy.url());
     // The test server is not a real proxy, so only the first request matters.
-    _ = server_version(&client(&Scratch::new("https-proxy"), &cluster, "token: t"));
+    _ = server_version(&client(&cluster));
     assert_eq!(proxy.lines().first().map(String::as_str), Some("CONNECT prod.example:80"));
 }
 
 #[test]
 fn r1_untrusted_server_gets_no_token() {
-    let (right, wrong) = (Authority::new("right"), Authority::new("wrong"));
-    let server = Server::tls(right.server_config(&["127.0.0.1"], None), version);
-    let scratch = Scratch::new("wrong-authority");
-    let roots = data(&wrong.pem());
-    let client = client(
-        &scratch,
-        &format!("server: {}\ncertificate-authority-data: {roots}", server.url()),
-        "token: t",
-    );
+    let (server, _) = start("127.0.0.1", None);
+    let client = client(&Authority::new("wrong").cluster(&server.url()));
     expect!["GET /version at SERVER: TLS: invalid peer certificate: UnknownIssuer; set certificate-authority to the authority that signed the server's certificate"].assert_eq(&error(&client));
     assert!(server.seen().is_empty());
 }
@@ -94,63 +79,50 @@ fn r1_untrusted_server_gets_no_token() {
 fn r7_an_expired_server_certificate_says_since_when() {
     let authority = Authority::new("right");
     let server = Server::tls(authority.server_config_of_year(2021, &["127.0.0.1"]), version);
-    let scratch = Scratch::new("expired-server");
-    let cluster = format!("server: {}\ncertificate-authority-data: {}", server.url(), data(&authority.pem()));
-    expect!["GET /version at SERVER: TLS: the server's certificate expired at 2021-12-31T00:00:00Z; renew it (with kubeadm: kubeadm certs renew apiserver)"].assert_eq(&error(&client(&scratch, &cluster, "token: t")));
+    let cluster = authority.cluster(&server.url());
+    expect!["GET /version at SERVER: TLS: the server's certificate expired at 2021-12-31T00:00:00Z; renew it (with kubeadm: kubeadm certs renew apiserver)"].assert_eq(&error(&client(&cluster)));
 }
 
 #[test]
 fn r1_server_certificate_for_another_name_is_refused() {
-    let authority = Authority::new("right");
-    let server = Server::tls(authority.server_config(&["other.example"], None), version);
-    let scratch = Scratch::new("wrong-name");
-    let cluster = format!("server: {}\ncertificate-authority-data: {}", server.url(), data(&authority.pem()));
-    let error = error(&client(&scratch, &cluster, "token: t"));
+    let (server, cluster) = start("other.example", None);
+    let error = error(&client(&cluster));
     assert!(error.contains("set tls-server-name"), "{error}");
     assert!(server.seen().is_empty());
 }
 
 #[test]
 fn r1_tls_server_name_sets_sni_and_expected_name() {
-    let authority = Authority::new("right");
-    let server = Server::tls(authority.server_config(&["kubernetes.default"], None), version);
-    let scratch = Scratch::new("server-name");
-    let roots = data(&authority.pem());
-    let cluster = format!(
-        "server: {}\ncertificate-authority-data: {roots}\ntls-server-name: kubernetes.default",
-        server.url()
-    );
-    assert_eq!(server_version(&client(&scratch, &cluster, "token: t")), Ok("v1.36.3".into()));
+    let (server, cluster) = start("kubernetes.default", None);
+    let cluster = cluster + "\ntls-server-name: kubernetes.default";
+    assert_eq!(server_version(&client(&cluster)), Ok("v1.36.3".into()));
     let seen = &server.seen()[0];
-    assert_eq!(seen.tls.server_name.as_deref(), Some("kubernetes.default"));
+    assert_eq!(seen.server_name.as_deref(), Some("kubernetes.default"));
     assert_eq!(seen.header("host"), format!("127.0.0.1:{}", server.port()));
 
     let cluster = cluster.replace("kubernetes.default", "evil.example");
-    let error = error(&client(&scratch, &cluster, "token: t"));
+    let error = error(&client(&cluster));
     assert!(error.contains("set tls-server-name"), "{error}");
 }
 
 #[test]
 fn r1_insecure_skip_tls_verify_accepts_any_certificate() {
-    let server = Server::tls(Authority::new("any").server_config(&["other.example"], None), version);
-    let scratch = Scratch::new("insecure");
+    let (server, _) = start("other.example", None);
     let cluster = format!("server: {}\ninsecure-skip-tls-verify: true", server.url());
-    assert_eq!(server_version(&client(&scratch, &cluster, "token: t")), Ok("v1.36.3".into()));
+    assert_eq!(server_version(&client(&cluster)), Ok("v1.36.3".into()));
 }
 
 #[test]
 fn r1_only_the_right_client_certificate_authenticates() {
-    let (servers, clients) = (Authority::new("servers"), Authority::new("clients"));
-    let server = Server::tls(servers.server_config(&["127.0.0.1"], Some(&clients)), version);
-    let scratch = Scratch::new("client-certificate");
-    let cluster = format!("server: {}\ncertificate-authority-data: {}", server.url(), data(&servers.pem()));
+    let (clients, scratch) = (Authority::new("clients"), Scratch::new());
+    let (server, cluster) = start("127.0.0.1", Some(&clients));
     let leaf = clients.client();
-    assert_eq!(server_version(&client(&scratch, &cluster, &identity(&leaf))), Ok("v1.36.3".into()));
-    assert_eq!(server.seen()[0].tls.client_certificate, Some(der(&leaf.certificate).to_vec()));
+    assert_eq!(server_version(&scratch.client(&cluster, &leaf.user())), Ok("v1.36.3".into()));
+    assert_eq!(server.seen()[0].client_certificate, Some(der(&leaf.certificate).to_vec()));
 
     let foreign = Authority::new("foreign").client();
-    for user in ["token: t", &identity(&foreign)] {
-        let refused = server_version(&client(&scratch, &cluster, user)).unwrap_err();
+    for user in ["token: t", &foreign.user()] {
+        let refused = server_version(&scratch.client(&cluster, user)).unwrap_err();
         assert!(matches!(refused, Error::Transport { .. }), "{refused}");
     }
     assert_eq!(server.seen().len(), 1);
@@ -158,20 +130,23 @@ fn r1_only_the_right_client_certificate_authenticates() {
 
 #[test]
 fn r1_plugin_can_supply_client_certificate() {
-    let (servers, clients) = (Authority::new("servers"), Authority::new("clients"));
-    let server = Server::tls(servers.server_config(&["127.0.0.1"], Some(&clients)), version);
-    let scratch = Scratch::new("exec-certificate");
+    let (clients, scratch) = (Authority::new("clients"), Scratch::new());
+    let (server, cluster) = start("127.0.0.1", Some(&clients));
     let leaf = clients.client();
     let status = serde_json::json!({"clientCertificateData": leaf.certificate, "clientKeyData": leaf.key});
-    let answer = serde_json::json!({
-        "kind": "ExecCredential", "apiVersion": "client.authentication.k8s.io/v1", "status": status,
-    });
-    let cluster = format!("server: {}\ncertificate-authority-data: {}", server.url(), data(&servers.pem()));
-    let client = client(&scratch, &cluster, &scratch.plugin(&format!("cat <<'END'\n{answer}\nEND")));
+    let client = scratch.client(&cluster, &scratch.plugin(&print_credential(&status.to_string())));
     assert_eq!(server_version(&client), Ok("v1.36.3".into()));
     let seen = &server.seen()[0];
-    assert_eq!(seen.tls.client_certificate, Some(der(&leaf.certificate).to_vec()));
+    assert_eq!(seen.client_certificate, Some(der(&leaf.certificate).to_vec()));
     assert_eq!(seen.header("authorization"), "");
+}
+
+/// The kubeconfig user for the files of [`write_identity`].
+const IDENTITY_FILES: &str = "client-certificate: pki/client.crt\nclient-key: pki/client.key";
+
+fn write_identity(scratch: &Scratch, leaf: &Leaf) {
+    scratch.write("pki/client.crt", &leaf.certificate);
+    scratch.write("pki/client.key", &leaf.key);
 }
 
 /// Returns a server that answers 401 unless the client presents `accepted`, and a client that still has an old
@@ -181,31 +156,26 @@ fn rotating(scratch: &Scratch, clients: &Authority, accepted: &Leaf) -> (Server,
     let accepted = der(&accepted.certificate).to_vec();
     let config = servers.server_config(&["127.0.0.1"], Some(clients));
     let server = Server::tls(config, move |seen| {
-        match (seen.line.as_str(), seen.tls.client_certificate.as_ref() == Some(&accepted)) {
-            ("GET /watch", _) => {
-                Reply::Hang(b"HTTP/1.1 200 X\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n".to_vec())
-            }
+        match (seen.line.as_str(), seen.client_certificate.as_ref() == Some(&accepted)) {
+            ("GET /watch", _) => stalled_stream("2\r\nhi\r\n"),
             (_, true) => version(seen),
             (_, false) => json(401, "", "{}"),
         }
     });
-    let old = clients.client();
-    scratch.write("pki/client.crt", &old.certificate);
-    scratch.write("pki/client.key", &old.key);
-    scratch.write("ca.crt", &servers.pem());
+    write_identity(scratch, &clients.client());
+    scratch.write("ca.crt", servers.pem());
     let cluster = format!("server: {}\ncertificate-authority: ca.crt", server.url());
-    let client = client(scratch, &cluster, "client-certificate: pki/client.crt\nclient-key: pki/client.key");
+    let client = scratch.client(&cluster, IDENTITY_FILES);
     (server, client)
 }
 
 #[test]
 fn r1_rotated_certificates_do_not_interrupt_streams() {
-    let (clients, scratch) = (Authority::new("clients"), Scratch::new("rotating-certificate"));
+    let (clients, scratch) = (Authority::new("clients"), Scratch::new());
     let new = clients.client();
     let (server, client) = rotating(&scratch, &clients, &new);
     let mut stream = client.open("/watch", "", Duration::from_secs(60)).unwrap();
-    scratch.write("pki/client.crt", &new.certificate);
-    scratch.write("pki/client.key", &new.key);
+    write_identity(&scratch, &new);
     assert_eq!(server_version(&client), Ok("v1.36.3".into()));
     assert_eq!(server.lines(), ["GET /watch", "GET /version", "GET /version"]);
     // The stream that was opened with the old certificate must stay open until the client shuts down.
@@ -219,7 +189,7 @@ fn r1_rotated_certificates_do_not_interrupt_streams() {
 
 #[test]
 fn r1_incomplete_rotation_keeps_old_certificate() {
-    let (clients, scratch) = (Authority::new("clients"), Scratch::new("half-rotation"));
+    let (clients, scratch) = (Authority::new("clients"), Scratch::new());
     let new = clients.client();
     let (server, client) = rotating(&scratch, &clients, &new);
     // Simulate a half-finished rotation: the certificate is replaced, but the key is not.
@@ -232,28 +202,22 @@ fn r1_incomplete_rotation_keeps_old_certificate() {
 fn r1_authority_is_reread_after_untrusted_certificate() {
     let (old, new) = (Authority::new("old"), Authority::new("new"));
     let server = Server::tls(new.server_config(&["127.0.0.1"], None), version);
-    let scratch = Scratch::new("rotating-authority");
-    scratch.write("ca.crt", &old.pem());
+    let scratch = Scratch::new();
+    scratch.write("ca.crt", old.pem());
     let cluster = format!("server: {}\ncertificate-authority: ca.crt", server.url());
-    let client = client(&scratch, &cluster, "token: t");
-    scratch.write("ca.crt", &new.pem());
+    let client = scratch.client(&cluster, "token: t");
+    scratch.write("ca.crt", new.pem());
     assert_eq!(server_version(&client), Ok("v1.36.3".into()));
     assert_eq!(server.lines(), ["GET /version"]);
 }
 
 #[test]
 fn r1_client_certificate_is_reread_after_failed_handshake() {
-    let (servers, clients) = (Authority::new("servers"), Authority::new("clients"));
-    let server = Server::tls(servers.server_config(&["127.0.0.1"], Some(&clients)), version);
-    let scratch = Scratch::new("rotating-handshake");
-    let write = |leaf: &Leaf| {
-        scratch.write("client.crt", &leaf.certificate);
-        scratch.write("client.key", &leaf.key);
-    };
-    write(&Authority::new("foreign").client());
-    let cluster = format!("server: {}\ncertificate-authority-data: {}", server.url(), data(&servers.pem()));
-    let client = client(&scratch, &cluster, "client-certificate: client.crt\nclient-key: client.key");
-    write(&clients.client());
+    let (clients, scratch) = (Authority::new("clients"), Scratch::new());
+    let (server, cluster) = start("127.0.0.1", Some(&clients));
+    write_identity(&scratch, &Authority::new("foreign").client());
+    let client = scratch.client(&cluster, IDENTITY_FILES);
+    write_identity(&scratch, &clients.client());
     assert_eq!(server_version(&client), Ok("v1.36.3".into()));
     assert_eq!(server.lines(), ["GET /version"]);
 }
@@ -261,12 +225,9 @@ fn r1_client_certificate_is_reread_after_failed_handshake() {
 #[test]
 fn s5_tls_stream_survives_timeouts() {
     let authority = Authority::new("right");
-    let server = Server::tls(authority.server_config(&["127.0.0.1"], None), |_| {
-        Reply::Hang(b"HTTP/1.1 200 X\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n5\r\nwo".to_vec())
-    });
-    let scratch = Scratch::new("tls-stream");
-    let cluster = format!("server: {}\ncertificate-authority-data: {}", server.url(), data(&authority.pem()));
-    let client = client(&scratch, &cluster, "token: t");
+    let config = authority.server_config(&["127.0.0.1"], None);
+    let server = Server::tls(config, |_| stalled_stream("5\r\nhello\r\n5\r\nwo"));
+    let client = client(&authority.cluster(&server.url()));
     let mut stream = client.open("/watch", "", Duration::from_millis(300)).unwrap();
     let mut bytes = [0; 7];
     stream.read_exact(&mut bytes).unwrap();
@@ -295,10 +256,7 @@ fn s5_long_tls_list_arrives_complete() {
             let bytes = [head.as_bytes(), &sent[..end]].concat();
             if is_whole { Reply::Keep(bytes) } else { Reply::Close(bytes) }
         });
-        let scratch = Scratch::new(&format!("tls-records-{record_bytes}"));
-        let ca = data(&authority.pem());
-        let cluster = format!("server: {}\ncertificate-authority-data: {ca}", server.url());
-        let client = client(&scratch, &cluster, "token: t");
+        let client = client(&authority.cluster(&server.url()));
         let read = |path| {
             let mut came = Vec::new();
             let mut stream = client.open(path, "", Duration::from_secs(60)).unwrap();
@@ -307,21 +265,16 @@ fn s5_long_tls_list_arrives_complete() {
         assert!(read("/whole").unwrap() == body, "records of {record_bytes} bytes");
         let cut = read("/cut").unwrap_err();
         assert_eq!(cut.kind(), std::io::ErrorKind::UnexpectedEof, "records of {record_bytes} bytes: {cut}");
-        // Both requests used the same connection.
-        assert_eq!(server.seen().iter().map(|seen| seen.connection).max(), Some(0));
+        assert_eq!(server.connections(), [0, 0]);
     }
 }
 
 /// Headers and body must share one TLS record. Otherwise the server would process two packets for each deletion.
 #[test]
 fn a_request_and_its_body_are_one_record() {
-    let authority = Authority::new("right");
-    let config = Arc::new(authority.server_config(&["127.0.0.1"], None));
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("https://{}", listener.local_addr().unwrap());
+    let (client, accept) = raw_server();
     let serve = move || {
-        let (socket, _) = listener.accept().unwrap();
-        let mut stream = StreamOwned::new(ServerConnection::new(config).unwrap(), socket);
+        let mut stream = accept();
         let mut records = Vec::new();
         for _ in 0..3 {
             // `fill_buf` returns the plaintext of one TLS record.
@@ -334,9 +287,7 @@ fn a_request_and_its_body_are_one_record() {
         records.concat()
     };
     let server = std::thread::Builder::new().name("server".into()).spawn(serve).unwrap();
-    let scratch = Scratch::new("one-record");
-    let cluster = format!("server: {url}\ncertificate-authority-data: {}", data(&authority.pem()));
-    let writer = Writer::new(client(&scratch, &cluster, "token: t"));
+    let writer = Writer::new(client);
     for (method, body) in [(Method::DELETE, "{one}"), (Method::GET, ""), (Method::PATCH, "{three}")] {
         let request = Request { method, body: body.as_bytes(), ..Request::get("/x", "a/b") };
         assert_eq!(writer.send(&request).unwrap().code, 200);
@@ -353,16 +304,12 @@ fn a_request_and_its_body_are_one_record() {
 /// request, or all later responses would be off by one.
 #[test]
 fn d16_unsolicited_response_answers_no_request() {
-    let authority = Authority::new("right");
-    let config = Arc::new(authority.server_config(&["127.0.0.1"], None));
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("https://{}", listener.local_addr().unwrap());
+    let (client, accept) = raw_server();
     let serve = move || {
         // Keeps the connections open.
         let mut streams = Vec::new();
         for answers in [&["first", "surplus"][..], &["second"]] {
-            let (socket, _) = listener.accept().unwrap();
-            let mut stream = StreamOwned::new(ServerConnection::new(config.clone()).unwrap(), socket);
+            let mut stream = accept();
             let asked = stream.fill_buf().unwrap().len();
             stream.consume(asked);
             for answer in answers {
@@ -376,28 +323,23 @@ fn d16_unsolicited_response_answers_no_request() {
         }
     };
     std::thread::Builder::new().name("server".into()).spawn(serve).unwrap();
-    let scratch = Scratch::new("surplus");
-    let cluster = format!("server: {url}\ncertificate-authority-data: {}", data(&authority.pem()));
-    let client = client(&scratch, &cluster, "token: t");
     assert_eq!([(); 2].map(|()| server_version(&client).unwrap()), ["first", "second"]);
 }
 
 #[test]
 fn r7_tls_to_a_plain_port_is_explained() {
     let server = Server::plain(version);
-    let scratch = Scratch::new("plain-port");
     let cluster =
         format!("server: {}\ninsecure-skip-tls-verify: true", server.url().replace("http:", "https:"));
     expect![
         "GET /version at SERVER: TLS: received corrupt message of type InvalidContentType; if the server has no TLS, write http:// instead of https:// in its URL"
     ]
-    .assert_eq(&error(&client(&scratch, &cluster, "token: t")));
+    .assert_eq(&error(&client(&cluster)));
 }
 
 #[test]
 fn r7_plain_http_to_a_tls_port_is_explained() {
-    let server = Server::tls(Authority::new("any").server_config(&["127.0.0.1"], None), version);
-    let client =
-        Client::new(&Config::plain(&server.url().replace("https:", "http:")), &Options::default()).unwrap();
+    let (server, _) = start("127.0.0.1", None);
+    let client = anonymous_client(&server.url().replace("https:", "http:"));
     expect!["GET /version at SERVER: the server does not speak HTTP/1.1 (http parse fail: invalid HTTP version); check the scheme and the port of its URL"].assert_eq(&error(&client));
 }

@@ -9,9 +9,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::encode::{self, EncodeMeta};
-use crate::support::{Reply, Seen, Server, config_maps, json};
+use crate::support::{Reply, Seen, Server, anonymous_client, config_maps, hide_address, json};
+use crossbeam_channel::never;
 use expect_test::expect;
-use gc_client::{ApiResource, Client, Config, MetaRef, Options, Reflector, ReflectorOptions, WatchEvent};
+use gc_client::{ApiResource, Client, MetaRef, Reflector, ReflectorOptions, WatchEvent};
 use gc_client::{Error, Field, Fields, ObjectFields};
 
 const PROTOBUF: &str = "application/vnd.kubernetes.protobuf";
@@ -33,7 +34,7 @@ fn quick() -> ReflectorOptions {
 }
 
 fn client(server: &Server) -> Client {
-    Client::new(&Config::plain(&server.url()), &Options::default()).unwrap()
+    anonymous_client(&server.url())
 }
 
 fn head(content_type: &str) -> Vec<u8> {
@@ -61,9 +62,17 @@ fn hang(content_type: &str, body: &[u8]) -> Reply {
 }
 
 fn status(code: u16, reason: &str) -> Reply {
-    let body =
-        format!(r#"{{"kind":"Status","apiVersion":"v1","code":{code},"reason":"{reason}","message":"m"}}"#);
-    json(code, "", &body)
+    json(code, "", &status_body(code, reason, "m"))
+}
+
+fn status_body(code: u16, reason: &str, message: &str) -> String {
+    format!(
+        r#"{{"kind":"Status","apiVersion":"v1","code":{code},"reason":"{reason}","message":"{message}"}}"#
+    )
+}
+
+fn late(seconds: u64, reply: Reply) -> Reply {
+    Reply::Late(Duration::from_secs(seconds), Box::new(reply))
 }
 
 fn meta<'a>(name: &'a str, resource_version: &'a str) -> EncodeMeta<'a> {
@@ -81,12 +90,16 @@ fn event(event_type: &str, name: &str, resource_version: &str) -> Vec<u8> {
 
 /// Formats an event, with the requested fields of its object.
 fn text(event: &WatchEvent<MetaRef<'_>>) -> String {
-    let text = match event {
+    let fields = |meta: &MetaRef<'_>| match meta.fields {
+        [] => String::new(),
+        fields => format!(" {fields:?}"),
+    };
+    match event {
         WatchEvent::ListStarted => "list started".into(),
-        WatchEvent::Listed(meta) => format!("listed {}", meta.name),
+        WatchEvent::Listed(meta) => format!("listed {}{}", meta.name, fields(meta)),
         WatchEvent::ListDone(resource_version) => format!("list done at {resource_version}"),
-        WatchEvent::Applied(meta) => format!("applied {} at {}", meta.name, meta.resource_version),
-        WatchEvent::Deleted(meta) => format!("deleted {} at {}", meta.name, meta.resource_version),
+        WatchEvent::Applied(it) => format!("applied {} at {}{}", it.name, it.resource_version, fields(it)),
+        WatchEvent::Deleted(it) => format!("deleted {} at {}{}", it.name, it.resource_version, fields(it)),
         WatchEvent::Bookmark(resource_version) => format!("bookmark {resource_version}"),
         WatchEvent::NamespacesListed(namespaces) => format!("listed {namespaces:?}"),
         WatchEvent::VersionDecreased(resource_version) => format!("went back to {resource_version}"),
@@ -94,27 +107,13 @@ fn text(event: &WatchEvent<MetaRef<'_>>) -> String {
         WatchEvent::Probing => "probing".into(),
         WatchEvent::Watching => "watching".into(),
         WatchEvent::Resumed => "resumed".into(),
-        WatchEvent::Failed(error) => format!("failed: {}", without_server(&error.to_string())),
+        WatchEvent::Failed(error) => format!("failed: {}", error_text(error)),
         WatchEvent::Died => "died".into(),
-    };
-    match event {
-        WatchEvent::Listed(meta) | WatchEvent::Applied(meta) | WatchEvent::Deleted(meta)
-            if !meta.fields.is_empty() =>
-        {
-            format!("{text} {:?}", meta.fields)
-        }
-        _ => text,
     }
 }
 
-/// Removes the server's address, whose port is random.
-fn without_server(text: &str) -> String {
-    match text.split_once(" at 127.0.0.1:") {
-        Some((before, after)) => {
-            format!("{before}{}", after.trim_start_matches(|c: char| c.is_ascii_digit()))
-        }
-        None => text.to_owned(),
-    }
+fn error_text(error: &Error) -> String {
+    hide_address(&error.to_string()).replace(" at SERVER", "")
 }
 
 /// A server that sends these responses, one after the other.
@@ -131,8 +130,7 @@ fn reflect(script: Vec<Reply>) -> String {
 fn reflect_with(options: ReflectorOptions, script: Vec<Reply>) -> String {
     let (server, fields) = (scripted(script), options.fields.clone());
     let (mut log, mut requests) = (String::new(), 0);
-    let (_stop, stopped) = crossbeam_channel::bounded(0);
-    Reflector::new(client(&server), pods(), options).run(&stopped, &mut |event| {
+    Reflector::new(client(&server), pods(), options).run(&never(), &mut |event| {
         let event = text(&event);
         if event.contains("ScriptIsOver") {
             return ControlFlow::Break(());
@@ -341,6 +339,15 @@ fn kubernetes_48638_watch_without_bookmarks_is_reopened() {
         bookmark_within: Duration::from_millis(100),
         ..quick()
     };
+    let script = vec![
+        list(&[], "5", ""),
+        hang(PROTOBUF_WATCH, &event("ADDED", "a", "6")),
+        list(&[], "6", ""),
+        hang(PROTOBUF_WATCH, &event("ADDED", "b", "7")),
+        list(&[], "7", ""),
+        hang(PROTOBUF_WATCH, &event("BOOKMARK", "", "8")),
+        list(&[], "8", ""),
+    ];
     expect![[r#"
         list started
         >?limit=2; list done at 5
@@ -351,18 +358,7 @@ fn kubernetes_48638_watch_without_bookmarks_is_reopened() {
         >?watch timeoutSeconds=3600&resourceVersion=7; watching; bookmark 8; probing
         >?limit=1; resumed
     "#]]
-    .assert_eq(&reflect_with(
-        options,
-        vec![
-            list(&[], "5", ""),
-            hang(PROTOBUF_WATCH, &event("ADDED", "a", "6")),
-            list(&[], "6", ""),
-            hang(PROTOBUF_WATCH, &event("ADDED", "b", "7")),
-            list(&[], "7", ""),
-            hang(PROTOBUF_WATCH, &event("BOOKMARK", "", "8")),
-            list(&[], "8", ""),
-        ],
-    ));
+    .assert_eq(&reflect_with(options, script));
 }
 
 #[test]
@@ -370,7 +366,6 @@ fn r6_shutdown_wakes_watch() {
     let server = idle_server();
     let client = client(&server);
     let (hangs, hanging) = crossbeam_channel::bounded::<()>(1);
-    let (_stop, stopped) = crossbeam_channel::bounded(0);
     let closer = client.clone();
     let thread = thread::Builder::new().name("closer".into()).spawn(move || {
         hanging.recv().unwrap();
@@ -379,7 +374,7 @@ fn r6_shutdown_wakes_watch() {
     // The reflector checks for a stop only once an hour, so the shutdown itself must wake the watch.
     let options = ReflectorOptions { watch_within: Duration::from_secs(3600), ..quick() };
     let mut failures = Vec::new();
-    Reflector::new(client, pods(), options).run(&stopped, &mut |event| {
+    Reflector::new(client, pods(), options).run(&never(), &mut |event| {
         match event {
             WatchEvent::Bookmark { .. } => hangs.send(()).unwrap(),
             WatchEvent::Failed(error) => failures.push(error.to_string()),
@@ -394,10 +389,9 @@ fn r6_shutdown_wakes_watch() {
 #[test]
 fn s5_unreachable_server_is_retried() {
     let address = Server::plain(|_| status(500, "Never")).url();
-    let client = Client::new(&Config::plain(&address), &Options::default()).unwrap();
-    let (_stop, stopped) = crossbeam_channel::bounded(0);
+    let client = anonymous_client(&address);
     let mut failures = 0;
-    Reflector::new(client, pods(), quick()).run(&stopped, &mut |event| {
+    Reflector::new(client, pods(), quick()).run(&never(), &mut |event| {
         failures += i32::from(matches!(event, WatchEvent::Failed(_)));
         if failures == 4 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
@@ -463,7 +457,7 @@ fn t2_read_returns_fields_of_requested_object() {
                 let (name, version) = (meta.name, meta.resource_version);
                 writeln!(results, "{name} at {version} {values:?}, server's time {server_time_ms:?}")
             }
-            Err(error) => writeln!(results, "{}", without_server(&error.to_string())),
+            Err(error) => writeln!(results, "{}", error_text(&error)),
         }
         .unwrap();
     }
@@ -533,7 +527,7 @@ fn list_once(script: Vec<Reply>) -> String {
     let server = scripted(script);
     let mut names = Vec::new();
     let end = client(&server).list(&pods(), "ns", &mut |meta| names.push(meta.name.to_owned()));
-    let end = end.map_or_else(|error| without_server(&error.to_string()), |()| "complete".into());
+    let end = end.map_or_else(|error| error_text(&error), |()| "complete".into());
     let lines = server.lines().join(" ").replace("GET /api/v1/namespaces/ns/pods", ">");
     format!("{lines}: {}: {end}\n", names.join(" "))
 }
@@ -579,9 +573,8 @@ fn s5_reflectors_retry_when_an_outage_ends() {
     });
     let client = client(&server);
     let options = ReflectorOptions { backoff_base: Duration::from_secs(30), ..quick() };
-    let (_stop, stopped) = crossbeam_channel::bounded(0);
     let start = Instant::now();
-    Reflector::new(client.clone(), pods(), options).run(&stopped, &mut |event| match event {
+    Reflector::new(client.clone(), pods(), options).run(&never(), &mut |event| match event {
         WatchEvent::Failed(_) => {
             is_away.store(false, Ordering::SeqCst);
             // Another request of the same client succeeds, which signals the end of the outage.
@@ -644,8 +637,7 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
 #[test]
 fn s11_slow_failure_is_not_repeated_each_round() {
     let (empty, failure) = (|| list(&[], "1", ""), || status(500, "InternalError"));
-    let Reply::Keep(slow) = list(&[], "1", "next") else { unreachable!() };
-    let mut script = vec![failure(), failure(), Reply::Late(Duration::from_secs(3), slow), failure()];
+    let mut script = vec![failure(), failure(), late(3, list(&[], "1", "next")), failure()];
     script.extend([empty(), list(&["tenant"], "1", ""), failure(), empty()]);
     script.extend([empty(), list(&["tenant"], "1", ""), empty()]);
     script.push(list(&["a"], "2", ""));
@@ -671,9 +663,7 @@ fn s11_slow_failure_is_not_repeated_each_round() {
 }
 
 fn cache_cannot_list() -> Reply {
-    let message = "storage is (re)initializing: failed to list";
-    let body = format!(r#"{{"kind":"Status","apiVersion":"v1","code":429,"message":"{message}"}}"#);
-    json(429, "Retry-After: 30\r\n", &body)
+    json(429, "Retry-After: 30\r\n", &status_body(429, "", "storage is (re)initializing: failed to list"))
 }
 
 #[test]
@@ -724,8 +714,7 @@ fn s11_broken_watch_cache_prevents_cluster_wide_lists() {
 
 #[test]
 fn s11_one_slow_failure_suffices_if_the_cache_fails() {
-    let Reply::Keep(failure) = status(504, "Timeout") else { unreachable!() };
-    let mut script = vec![Reply::Late(Duration::from_secs(2), failure), cache_cannot_list()];
+    let mut script = vec![late(2, status(504, "Timeout")), cache_cannot_list()];
     script.extend(unreadable_object(0, &["victim"]));
     script.push(list(&["a"], "1", ""));
     expect![[r#"
@@ -743,10 +732,8 @@ fn s11_one_slow_failure_suffices_if_the_cache_fails() {
 /// A list of complete objects begins with 200, takes long, and then breaks off. Here, an invalid chunk ends it.
 #[test]
 fn s11_slow_truncated_list_leads_to_lists_by_namespace() {
-    let Reply::Close(begun) = cut("application/json", br#"{"kind":"PodList","items":["#) else {
-        unreachable!()
-    };
-    let mut script = vec![Reply::Late(Duration::from_secs(2), [begun, b"x\r\n".to_vec()].concat())];
+    let begun = [head("application/json"), chunk(br#"{"kind":"PodList","items":["#), b"x\r\n".to_vec()];
+    let mut script = vec![late(2, Reply::Keep(begun.concat()))];
     script.extend(unreadable_object(0, &["victim"]));
     script.push(json(200, "", r#"{"kind":"PodList","metadata":{"resourceVersion":"1"},"items":[]}"#));
     let options = ReflectorOptions { fields: Some(phase()), ..quick() };
@@ -797,8 +784,7 @@ fn s11_broken_storage_ends_the_lists_by_namespace() {
 /// make the server decode a very slow object again.
 #[test]
 fn s5_slow_probe_leads_to_a_check_of_the_watch_cache() {
-    let Reply::Keep(probe) = list(&[], "9", "") else { unreachable!() };
-    let probe = Reply::Late(Duration::from_secs(3), probe);
+    let probe = late(3, list(&[], "9", ""));
     let script = vec![list(&[], "5", ""), whole(PROTOBUF_WATCH, b""), probe, cache_is_behind()];
     expect![[r#"
         list started
@@ -811,11 +797,7 @@ fn s5_slow_probe_leads_to_a_check_of_the_watch_cache() {
 }
 
 fn cache_is_behind() -> Reply {
-    let message = "Timeout: Too large resource version: 9, current: 5";
-    let body = format!(
-        r#"{{"kind":"Status","apiVersion":"v1","code":504,"reason":"Timeout","message":"{message}"}}"#
-    );
-    json(504, "", &body)
+    json(504, "", &status_body(504, "Timeout", "Timeout: Too large resource version: 9, current: 5"))
 }
 
 #[test]

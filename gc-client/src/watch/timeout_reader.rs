@@ -73,6 +73,8 @@ impl<R: Read> Read for TimeoutReader<'_, R> {
 mod tests {
     use std::thread;
 
+    use crossbeam_channel::never;
+
     use super::*;
 
     /// A reader that times out `ticks` times and then returns the bytes of `then`. Each read takes a millisecond.
@@ -96,32 +98,26 @@ mod tests {
 
     #[test]
     fn s5_short_timeouts_are_tolerated() {
-        let (_stop, stopped) = crossbeam_channel::bounded(0);
-        let mut bytes = [0; 8];
-        let count = TimeoutReader::new(Quiet { ticks: 3, then: b"ab" }, &stopped, LONG, &Cell::new(LONG))
-            .read(&mut bytes)
-            .unwrap();
+        let (quiet, mut bytes) = (Quiet { ticks: 3, then: b"ab" }, [0; 8]);
+        let count = TimeoutReader::new(quiet, &never(), LONG, &Cell::new(LONG)).read(&mut bytes).unwrap();
         assert_eq!(&bytes[..count], b"ab");
     }
 
     #[test]
     fn kars_456_silent_peer_times_out() {
-        let (_stop, stopped) = crossbeam_channel::bounded(0);
         let short = Duration::from_millis(20);
         for (reading_max, silence_max) in [(short, LONG), (LONG, short)] {
             let quiet = Quiet { ticks: u32::MAX, then: b"" };
-            let error = TimeoutReader::new(quiet, &stopped, reading_max, &Cell::new(silence_max))
-                .read(&mut [0])
-                .unwrap_err();
-            assert_eq!(error.kind(), io::ErrorKind::TimedOut);
+            let read =
+                TimeoutReader::new(quiet, &never(), reading_max, &Cell::new(silence_max)).read(&mut [0]);
+            assert_eq!(read.unwrap_err().kind(), io::ErrorKind::TimedOut);
         }
     }
 
     #[test]
     fn kars_456_trickling_peer_times_out() {
-        let (_stop, stopped) = crossbeam_channel::bounded(0);
         let quiet = Quiet { ticks: 0, then: &[b'x'; 100_000] };
-        let long = Cell::new(LONG);
+        let (stopped, long) = (never(), Cell::new(LONG));
         let mut reader = TimeoutReader::new(quiet, &stopped, Duration::from_millis(20), &long);
         let mut reads = 0;
         let error = loop {
@@ -136,9 +132,8 @@ mod tests {
 
     #[test]
     fn slow_sink_causes_no_timeout() {
-        let (_stop, stopped) = crossbeam_channel::bounded(0);
         let short = Duration::from_millis(500);
-        let silence_max = Cell::new(short);
+        let (stopped, silence_max) = (never(), Cell::new(short));
         let mut reader = TimeoutReader::new(Quiet { ticks: 1, then: b"ab" }, &stopped, short, &silence_max);
         thread::sleep(short * 2);
         assert_eq!(reader.read(&mut [0]).unwrap(), 1);

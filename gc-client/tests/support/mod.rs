@@ -9,28 +9,34 @@ use std::fmt::Write as _;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::Builder;
+use std::time::Duration;
 
 pub mod pki;
 
-use gc_client::{ApiResource, Client, Error, Request};
+use gc_client::{ApiResource, Client, Config, ConfigError, Error, Options, Request};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
-/// ConfigMaps, as discovery returns them.
 pub fn config_maps() -> ApiResource {
-    ApiResource {
-        group: String::new(),
-        version: "v1".into(),
-        resource: "configmaps".into(),
-        kind: "ConfigMap".into(),
-        namespaced: true,
-        preferred: true,
-        can_delete: true,
-        can_list: true,
-        can_watch: true,
-    }
+    ApiResource { namespaced: true, ..ApiResource::new("", "v1", "configmaps", "ConfigMap") }
+}
+
+/// A client without credentials for the server at `url`.
+pub fn anonymous_client(url: &str) -> Client {
+    Client::new(&Config::plain(url), &Options::default()).unwrap()
+}
+
+/// A client with the bearer token `t0k3n` for the server at `url`.
+pub fn client_with_token(url: &str) -> Client {
+    Scratch::new().client(&format!("server: {url}"), "token: t0k3n")
+}
+
+/// Replaces the server's address with `SERVER`, because the port is random.
+pub fn hide_address(text: &str) -> String {
+    let Some((before, after)) = text.split_once("127.0.0.1:") else { return text.to_owned() };
+    format!("{before}SERVER{}", after.trim_start_matches(|c: char| c.is_ascii_digit()))
 }
 
 /// Reads the server's version. Tests call this when any request will do.
@@ -41,7 +47,7 @@ pub fn server_version(client: &Client) -> Result<String, Error> {
 }
 
 /// A received request.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Seen {
     /// The method and the path, for example `GET /version`.
     pub line: String,
@@ -50,15 +56,9 @@ pub struct Seen {
     pub body: String,
     /// The index of the connection on which the request arrived.
     pub connection: usize,
-    pub tls: Tls,
-}
-
-/// What the server knows about the client from the TLS handshake.
-#[derive(Clone, Debug, Default)]
-pub struct Tls {
-    /// The requested server name (SNI).
+    /// The server name (SNI) in the TLS handshake.
     pub server_name: Option<String>,
-    /// The client's certificate.
+    /// The client's certificate in the TLS handshake.
     pub client_certificate: Option<Vec<u8>>,
 }
 
@@ -90,18 +90,28 @@ pub enum Reply {
     Close(Vec<u8>),
     /// Write, then stall until the client closes the connection.
     Hang(Vec<u8>),
-    /// Like `Keep`, after this delay.
-    Late(std::time::Duration, Vec<u8>),
+    /// Send the reply after this delay.
+    Late(Duration, Box<Reply>),
 }
 
 /// A complete response with a JSON body.
 pub fn json(code: u16, extra_headers: &str, body: &str) -> Reply {
-    let length = body.len();
-    Reply::Keep(
-        format!("HTTP/1.1 {code} X\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n{extra_headers}\r\n{body}")
-            .into_bytes(),
-    )
+    response(code, &format!("Content-Type: application/json\r\n{extra_headers}"), body)
 }
+
+/// A complete response. Each of the `headers` ends with CRLF.
+pub fn response(code: u16, headers: &str, body: &str) -> Reply {
+    Reply::Keep(format!("HTTP/1.1 {code} X\r\n{headers}Content-Length: {}\r\n\r\n{body}", body.len()).into())
+}
+
+/// A chunked response that stalls after `chunks`.
+pub fn stalled_stream(chunks: &str) -> Reply {
+    Reply::Hang(format!("{CHUNKED}{chunks}").into())
+}
+
+/// The head of a chunked JSON response.
+pub const CHUNKED: &str =
+    "HTTP/1.1 200 X\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n";
 
 pub struct Server {
     address: String,
@@ -133,10 +143,13 @@ impl Server {
                     return;
                 }
                 let (tls, handler, seen) = (tls.clone(), handler.clone(), seen.clone());
-                // Errors are ignored: some tests expect the client to disconnect or to reject the certificate.
-                let serve = move || {
-                    let _ = serve(stream.unwrap(), tls, &handler, &seen, connection);
+                let answer = move |request: Seen| {
+                    let request = Seen { connection, ..request };
+                    seen.lock().unwrap().push(request.clone());
+                    handler(&request)
                 };
+                // Errors are ignored: some tests expect the client to disconnect or to reject the certificate.
+                let serve = move || _ = serve(stream.unwrap(), tls, answer);
                 Builder::new().name("connection".into()).spawn(serve).unwrap();
             }
         };
@@ -156,6 +169,16 @@ impl Server {
         self.seen.lock().unwrap().clone()
     }
 
+    /// The connection index of each received request.
+    pub fn connections(&self) -> Vec<usize> {
+        self.seen().iter().map(|seen| seen.connection).collect()
+    }
+
+    /// The `Authorization` header of each received request.
+    pub fn authorizations(&self) -> Vec<String> {
+        self.seen().iter().map(|seen| seen.header("authorization")).collect()
+    }
+
     /// The method and path of each received request.
     pub fn lines(&self) -> Vec<String> {
         self.seen().into_iter().map(|seen| seen.line).collect()
@@ -173,66 +196,53 @@ impl Drop for Server {
 fn serve(
     stream: TcpStream,
     tls: Option<Arc<ServerConfig>>,
-    handler: &Handler,
-    seen: &Mutex<Vec<Seen>>,
-    connection: usize,
+    answer: impl Fn(Seen) -> Reply,
 ) -> io::Result<()> {
-    match tls {
-        None => talk(BufReader::new(stream), handler, seen, connection, |_| Tls::default()),
-        Some(config) => {
-            let conn = ServerConnection::new(config).map_err(io::Error::other)?;
-            talk(BufReader::new(StreamOwned::new(conn, stream)), handler, seen, connection, |stream| {
-                let client_certificate = stream.conn.peer_certificates().and_then(|chain| chain.first());
-                Tls {
-                    server_name: stream.conn.server_name().map(str::to_owned),
-                    client_certificate: client_certificate.map(|der| der.to_vec()),
-                }
-            })
-        }
-    }
+    let Some(config) = tls else { return talk(stream, |_, request| answer(request)) };
+    let stream = StreamOwned::new(ServerConnection::new(config).unwrap(), stream);
+    talk(stream, |StreamOwned { conn, .. }, request| {
+        let server_name = conn.server_name().map(str::to_owned);
+        let client_certificate = conn.peer_certificates().map(|chain| chain[0].to_vec());
+        answer(Seen { server_name, client_certificate, ..request })
+    })
 }
 
 /// Reads requests and writes responses until the connection ends.
-fn talk<S: Read + Write>(
-    mut stream: BufReader<S>,
-    handler: &Handler,
-    seen: &Mutex<Vec<Seen>>,
-    connection: usize,
-    tls: impl Fn(&S) -> Tls,
-) -> io::Result<()> {
+fn talk<S: Read + Write>(stream: S, answer: impl Fn(&S, Seen) -> Reply) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
     loop {
-        let mut request = match read_request(&mut stream, connection) {
-            Ok(Some(request)) => request,
+        let reply = match read_request(&mut stream) {
+            Ok(Some(request)) => answer(stream.get_ref(), request),
             Ok(None) => return Ok(()),
             // Go's HTTP server also answers 400 to data that is not HTTP.
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                return stream.get_mut().write_all(b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
+                Reply::Close(b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n".into())
             }
             Err(error) => return Err(error),
         };
-        request.tls = tls(stream.get_ref());
-        seen.lock().unwrap().push(request.clone());
-        let (bytes, close, hang) = match handler(&request) {
-            Reply::Keep(bytes) => (bytes, false, false),
-            Reply::Close(bytes) => (bytes, true, false),
-            Reply::Hang(bytes) => (bytes, false, true),
-            Reply::Late(delay, bytes) => {
-                std::thread::sleep(delay);
-                (bytes, false, false)
-            }
-        };
-        stream.get_mut().write_all(&bytes)?;
-        stream.get_mut().flush()?;
-        if hang {
-            io::copy(&mut stream, &mut io::sink())?;
-        }
-        if close || hang {
+        if !send(stream.get_mut(), &reply)? {
             return Ok(());
         }
     }
 }
 
-fn read_request(stream: &mut impl BufRead, connection: usize) -> io::Result<Option<Seen>> {
+/// Sends `reply`. Returns whether the connection stays open.
+fn send(stream: &mut (impl Read + Write), reply: &Reply) -> io::Result<bool> {
+    match reply {
+        Reply::Keep(bytes) | Reply::Close(bytes) | Reply::Hang(bytes) => stream.write_all(bytes)?,
+        Reply::Late(delay, reply) => {
+            std::thread::sleep(*delay);
+            return send(stream, reply);
+        }
+    }
+    stream.flush()?;
+    if let Reply::Hang(_) = reply {
+        io::copy(stream, &mut io::sink())?;
+    }
+    Ok(matches!(reply, Reply::Keep(_)))
+}
+
+fn read_request(stream: &mut impl BufRead) -> io::Result<Option<Seen>> {
     let mut line = String::new();
     if stream.read_line(&mut line)? == 0 {
         return Ok(None);
@@ -248,15 +258,17 @@ fn read_request(stream: &mut impl BufRead, connection: usize) -> io::Result<Opti
     let length = headers.iter().find(|(n, _)| n == "content-length").and_then(|(_, v)| v.parse().ok());
     let mut body = vec![0; length.unwrap_or(0)];
     stream.read_exact(&mut body)?;
-    Ok(Some(Seen { line, headers, body: String::from_utf8(body).unwrap(), connection, tls: Tls::default() }))
+    Ok(Some(Seen { line, headers, body: String::from_utf8(body).unwrap(), ..Seen::default() }))
 }
 
 /// A directory for one test, removed when the test ends.
 pub struct Scratch(PathBuf);
 
 impl Scratch {
-    pub fn new(name: &str) -> Scratch {
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
+    pub fn new() -> Scratch {
+        static COUNT: AtomicUsize = AtomicUsize::new(0);
+        let name = format!("gc-client-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::SeqCst));
+        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
         std::fs::create_dir_all(&path).unwrap();
         Scratch(path)
     }
@@ -265,7 +277,7 @@ impl Scratch {
         self.0.join(name)
     }
 
-    pub fn write(&self, name: &str, text: &str) -> PathBuf {
+    pub fn write(&self, name: &str, text: impl AsRef<[u8]>) -> PathBuf {
         let path = self.path(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(&path, text).unwrap();
@@ -285,19 +297,20 @@ impl Scratch {
         )
     }
 
-    /// Writes a kubeconfig with one context, from the YAML of its cluster and its user.
-    pub fn kubeconfig(&self, cluster: &str, user: &str) -> PathBuf {
+    /// Writes and loads a kubeconfig with one context, from the YAML of its cluster and its user.
+    pub fn load(&self, cluster: &str, user: &str) -> Result<Config, ConfigError> {
         let indented = |text: &str| text.lines().map(|line| format!("    {line}\n")).collect::<String>();
-        self.write(
-            "config",
-            &format!(
-                "apiVersion: v1\nkind: Config\ncurrent-context: c\n\
-                 contexts:\n- name: c\n  context: {{cluster: prod, user: dev}}\n\
-                 clusters:\n- name: prod\n  cluster:\n{}users:\n- name: dev\n  user:\n{}",
-                indented(cluster),
-                indented(user)
-            ),
-        )
+        let (cluster, user) = (indented(cluster), indented(user));
+        let text = format!(
+            "apiVersion: v1\nkind: Config\ncurrent-context: c\n\
+             contexts:\n- name: c\n  context: {{cluster: prod, user: dev}}\n\
+             clusters:\n- name: prod\n  cluster:\n{cluster}users:\n- name: dev\n  user:\n{user}"
+        );
+        Config::load(Some(&self.write("config", text)), None)
+    }
+
+    pub fn client(&self, cluster: &str, user: &str) -> Client {
+        Client::new(&self.load(cluster, user).unwrap(), &Options::default()).unwrap()
     }
 }
 
@@ -307,11 +320,8 @@ impl Drop for Scratch {
     }
 }
 
-/// A client configuration for the server at `url`, with `token` as the bearer token.
-pub fn config_with_token(url: &str, token: &str) -> gc_client::Config {
-    let kubeconfig = format!(
-        "current-context: a\ncontexts: [{{name: a, context: {{cluster: a, user: a}}}}]\n\
-         clusters: [{{name: a, cluster: {{server: '{url}'}}}}]\nusers: [{{name: a, user: {{token: {token}}}}}]\n"
-    );
-    gc_client::Config::from_kubeconfig_bytes(kubeconfig.as_bytes(), None).unwrap()
+/// A shell script that prints an ExecCredential with this `status`. The shell expands variables in it.
+pub fn print_credential(status: &str) -> String {
+    let kind = r#""kind":"ExecCredential","apiVersion":"client.authentication.k8s.io/v1""#;
+    format!("cat <<END\n{{{kind},\"status\":{status}}}\nEND")
 }

@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
-    date_time_ymd,
-};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use rcgen::ExtendedKeyUsagePurpose::{self, ClientAuth, ServerAuth};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -31,25 +30,21 @@ impl Authority {
         self.0.pem()
     }
 
-    /// A certificate for a server with these names or addresses.
-    pub fn server(&self, names: &[&str]) -> Leaf {
-        self.issue(names, ExtendedKeyUsagePurpose::ServerAuth)
+    /// The kubeconfig cluster for a server at `url` that has a certificate from this CA.
+    pub fn cluster(&self, url: &str) -> String {
+        format!("server: {url}\ncertificate-authority-data: {}", data(&self.pem()))
     }
 
     pub fn client(&self) -> Leaf {
-        self.issue(&[], ExtendedKeyUsagePurpose::ClientAuth)
+        self.issue(None, &[], ClientAuth)
     }
 
     /// A client certificate that is valid only during `year`.
     pub fn client_of_year(&self, year: i32) -> Leaf {
-        self.issue_in(Some(year), &[], ExtendedKeyUsagePurpose::ClientAuth)
+        self.issue(Some(year), &[], ClientAuth)
     }
 
-    fn issue(&self, names: &[&str], usage: ExtendedKeyUsagePurpose) -> Leaf {
-        self.issue_in(None, names, usage)
-    }
-
-    fn issue_in(&self, year: Option<i32>, names: &[&str], usage: ExtendedKeyUsagePurpose) -> Leaf {
+    fn issue(&self, year: Option<i32>, names: &[&str], usage: ExtendedKeyUsagePurpose) -> Leaf {
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
         let mut params = CertificateParams::new(names).unwrap();
         if let Some(year) = year {
@@ -64,13 +59,13 @@ impl Authority {
 
     /// A server configuration whose certificate is valid only during `year`.
     pub fn server_config_of_year(&self, year: i32, names: &[&str]) -> ServerConfig {
-        Authority::config(&self.issue_in(Some(year), names, ExtendedKeyUsagePurpose::ServerAuth), None)
+        Authority::config(&self.issue(Some(year), names, ServerAuth), None)
     }
 
     /// A server configuration with a certificate for `names`. If `clients` is set, the server requires a client
     /// certificate from that CA.
     pub fn server_config(&self, names: &[&str], clients: Option<&Authority>) -> ServerConfig {
-        Authority::config(&self.server(names), clients)
+        Authority::config(&self.issue(None, names, ServerAuth), clients)
     }
 
     fn config(leaf: &Leaf, clients: Option<&Authority>) -> ServerConfig {
@@ -83,18 +78,30 @@ impl Authority {
             Some(authority) => {
                 let mut roots = rustls::RootCertStore::empty();
                 roots.add(authority.0.der().clone()).unwrap();
-                builder.with_client_cert_verifier(
-                    WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build().unwrap(),
-                )
+                let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
+                builder.with_client_cert_verifier(verifier.build().unwrap())
             }
         };
-        builder
-            .with_single_cert(
-                vec![der(&leaf.certificate)],
-                PrivateKeyDer::from_pem_slice(leaf.key.as_bytes()).unwrap(),
-            )
-            .unwrap()
+        let key = PrivateKeyDer::from_pem_slice(leaf.key.as_bytes()).unwrap();
+        builder.with_single_cert(vec![der(&leaf.certificate)], key).unwrap()
     }
+}
+
+impl Leaf {
+    /// The kubeconfig user with this client certificate.
+    pub fn user(&self) -> String {
+        user(&self.certificate, &self.key)
+    }
+}
+
+/// The kubeconfig user with this client certificate and key, which need not be valid.
+pub fn user(certificate: &str, key: &str) -> String {
+    format!("client-certificate-data: {}\nclient-key-data: {}", data(certificate), data(key))
+}
+
+/// Encodes `text` for a `…-data` field of a kubeconfig.
+pub fn data(text: &str) -> String {
+    BASE64_STANDARD.encode(text)
 }
 
 pub fn der(pem: &str) -> CertificateDer<'static> {

@@ -12,7 +12,7 @@ fn error(words: &[&str]) -> Error {
     let status = |code: u16, reason: &str, retry_after_s: &str| {
         let retry_after = retry_after_s.parse().ok().map(Duration::from_secs);
         let reason = reason.to_owned();
-        Error::Status(Box::new(Status { code, reason, retry_after, is_status: true, ..Status::default() }))
+        Status { code, reason, retry_after, is_status: true, ..Status::default() }.into()
     };
     match words {
         ["transport"] => Error::Transport { request: String::new(), cause: String::new() },
@@ -57,9 +57,7 @@ fn apply(list_watch: &mut ListWatch, line: &str, text: &mut String) {
         ["bookmark", resource_version] => _ = list_watch.event(WireEvent::Bookmark(resource_version), sink),
         ["ended", lasted_s] => list_watch.ended(Duration::from_secs_f64(lasted_s.parse().unwrap())),
         ["unopened", words @ ..] => _ = list_watch.failed(&error(words), Duration::from_secs(15), sink),
-        ["failed", "late", words @ ..] => {
-            let _ = list_watch.failed(&error(words), Duration::from_secs(60), sink);
-        }
+        ["failed", "late", words @ ..] => _ = list_watch.failed(&error(words), Duration::from_secs(60), sink),
         ["failed", words @ ..] => _ = list_watch.failed(&error(words), Duration::ZERO, sink),
         other => panic!("no such outcome: {other:?}"),
     }
@@ -68,10 +66,7 @@ fn apply(list_watch: &mut ListWatch, line: &str, text: &mut String) {
 /// Appends the next request to the trace, preceded by any back-off.
 fn next(list_watch: &mut ListWatch, text: &mut String) {
     let call = list_watch.next_call(&mut |event| write_event(text, &event));
-    let parameter = |path: &str, name: &str| {
-        let value = path.split_once(&format!("&{name}="))?.1;
-        Some(value.replace("%2F", "/"))
-    };
+    let parameter = |path: &str, name| Some(path.split_once(&format!("&{name}="))?.1.replace("%2F", "/"));
     *text += " ";
     *text += &match call {
         ControlFlow::Continue(Call::Wait(wait)) => {
@@ -94,36 +89,25 @@ fn next(list_watch: &mut ListWatch, text: &mut String) {
 /// Replays `expected` as a script, and compares the resulting trace with it. In each line, the text before the colon is
 /// the outcome of a request.
 fn check(expected: &Expect) {
-    with(&ReflectorOptions { seed: 1, ..ReflectorOptions::default() }).check(expected);
-}
-
-fn with(options: &ReflectorOptions) -> Scripted {
-    Scripted(ListWatch::new(&pods(), options))
-}
-
-struct Scripted(ListWatch);
-
-impl Scripted {
-    fn check(mut self, expected: &Expect) {
-        let mut trace = String::new();
-        for line in expected.data().lines().filter_map(|line| Some(line.trim().split_once(':')?.0)) {
-            trace += line;
-            trace += ":";
-            if line != "start" {
-                apply(&mut self.0, line, &mut trace);
-            }
-            // A watch stays open after an event, so no new request follows a `saw` line.
-            if !line.starts_with("saw") {
-                next(&mut self.0, &mut trace);
-            }
-            trace += "\n";
+    let mut list_watch =
+        ListWatch::new(&pods(), &ReflectorOptions { seed: 1, ..ReflectorOptions::default() });
+    let mut trace = String::new();
+    for line in expected.data().lines().filter_map(|line| Some(line.trim().split_once(':')?.0)) {
+        trace += &format!("{line}:");
+        if line != "start" {
+            apply(&mut list_watch, line, &mut trace);
         }
-        expected.assert_eq(&trace);
+        // A watch stays open after an event, so no new request follows a `saw` line.
+        if !line.starts_with("saw") {
+            next(&mut list_watch, &mut trace);
+        }
+        trace += "\n";
     }
+    expected.assert_eq(&trace);
 }
 
 fn pods() -> ApiResource {
-    ApiResource { version: "v1".into(), resource: "pods".into(), ..ApiResource::default() }
+    ApiResource::new("", "v1", "pods", "Pod")
 }
 
 #[test]

@@ -1,43 +1,31 @@
 //! Tests of reading fields besides the metadata, such as `status.conditions`, from JSON objects.
 
-use std::fmt::Write as _;
-use std::io::Read;
-use std::ops::ControlFlow;
-
 use expect_test::expect;
 use serde_json::json;
 
-use crate::Field;
-use crate::fields::{FIELD_BYTES_MAX, Fields};
-use crate::wire::{Format, Parts, WatchReader, WireEvent, read_list, read_object_fields, read_object_parts};
+use crate::fields::FIELD_BYTES_MAX;
+use crate::wire::*;
 
 fn fields(paths: &[&str]) -> Fields {
     Fields::new(paths.iter().map(|path| path.split('.'))).unwrap()
 }
 
-fn one(path: &str, body: &str) -> Field {
-    read_object_fields(Format::Json, body.as_bytes(), Some(&fields(&[path]))).unwrap().1.remove(0)
+fn decode(paths: &[&str], body: &str) -> (ObjectMeta, Vec<Field>) {
+    read_object_fields(Format::Json, body.as_bytes(), Some(&fields(paths))).unwrap()
 }
 
 /// Formats one `path = value` line for each field.
 fn lines(fields: &Fields, values: &[Field]) -> String {
-    let mut text = String::new();
-    for (path, value) in fields.paths().iter().zip(values) {
-        let value = match value {
-            Field::Value(value) => value.to_string(),
-            other => format!("{other:?}"),
-        };
-        writeln!(text, "{} = {value}", path.join(".")).unwrap();
-    }
-    text
+    let line = |(path, value): (&Vec<String>, &Field)| match value {
+        Field::Value(value) => format!("{} = {value}\n", path.join(".")),
+        other => format!("{} = {other:?}\n", path.join(".")),
+    };
+    fields.paths().iter().zip(values).map(line).collect()
 }
 
 fn read(paths: &[&str], body: &str) -> String {
-    let fields = fields(paths);
-    match read_object_fields(Format::Json, body.as_bytes(), Some(&fields)) {
-        Ok((meta, values)) => format!("{} uid={}\n{}", meta.name, meta.uid, lines(&fields, &values)),
-        Err(error) => format!("{error}\n"),
-    }
+    let (meta, values) = decode(paths, body);
+    format!("{} uid={}\n{}", meta.name, meta.uid, lines(&fields(paths), &values))
 }
 
 const JOB: &str = r#"{"kind":"Job","apiVersion":"batch/v1",
@@ -48,6 +36,14 @@ const JOB: &str = r#"{"kind":"Job","apiVersion":"batch/v1",
 
 #[test]
 fn t1_the_fields_of_a_job() {
+    let paths = [
+        "status.conditions",
+        "spec.ttlSecondsAfterFinished",
+        "metadata.annotations.example_com",
+        "metadata.creationTimestamp",
+        "metadata.labels",
+        "spec.suspend",
+    ];
     expect![[r#"
         backup uid=u
         status.conditions = [{"lastTransitionTime":"2026-01-01T00:01:00Z","status":"True","type":"Complete"}]
@@ -57,17 +53,7 @@ fn t1_the_fields_of_a_job() {
         metadata.labels = {"app":"x"}
         spec.suspend = Absent
     "#]]
-    .assert_eq(&read(
-        &[
-            "status.conditions",
-            "spec.ttlSecondsAfterFinished",
-            "metadata.annotations.example_com",
-            "metadata.creationTimestamp",
-            "metadata.labels",
-            "spec.suspend",
-        ],
-        JOB,
-    ));
+    .assert_eq(&read(&paths, JOB));
     let protect = Fields::new([["metadata", "annotations", "example.com/protect"]]).unwrap();
     let (meta, values) = read_object_fields(Format::Json, JOB.as_bytes(), Some(&protect)).unwrap();
     assert_eq!(values, [Field::Value("true".into())]);
@@ -78,6 +64,7 @@ fn t1_the_fields_of_a_job() {
 fn one_path_may_extend_another() {
     let paths =
         ["status.state", "status.state.phase", "status.state.phase.x", "status.state.phase", "status"];
+    let body = r#"{"metadata":{"name":"a"},"status":{"state":{"phase":"Completed","none":null},"n":1}}"#;
     expect![[r#"
         a uid=
         status.state = {"none":null,"phase":"Completed"}
@@ -86,13 +73,10 @@ fn one_path_may_extend_another() {
         status.state.phase = "Completed"
         status = {"n":1,"state":{"none":null,"phase":"Completed"}}
     "#]]
-    .assert_eq(&read(
-        &paths,
-        r#"{"metadata":{"name":"a"},"status":{"state":{"phase":"Completed","none":null},"n":1}}"#,
-    ));
+    .assert_eq(&read(&paths, body));
     let huge =
         json!({"metadata": {}, "status": {"state": {"phase": "x".repeat(FIELD_BYTES_MAX)}}}).to_string();
-    let (_, values) = read_object_fields(Format::Json, huge.as_bytes(), Some(&fields(&paths))).unwrap();
+    let (_, values) = decode(&paths, &huge);
     assert_eq!(values.iter().filter(|value| **value == Field::TooLarge).count(), 4, "all but phase.x");
 }
 
@@ -109,7 +93,7 @@ fn last_duplicate_key_wins_after_unescaping() {
         r#"{"\u0062":"\ud83d\ude00"}"#,
         r#"{"B":1,"b\u0000":2,"b ":3,"\\u0062":4}"#,
     ]
-    .map(|a| format!("{a}: {:?}\n", one("a.b", &format!(r#"{{"metadata":{{}},"a":{a}}}"#))));
+    .map(|a| format!("{a}: {:?}\n", decode(&["a.b"], &format!(r#"{{"metadata":{{}},"a":{a}}}"#)).1[0]));
     expect![[r#"
         {"b":1,"b":2}: Value(Number(2))
         {"b":1,"b":null}: Absent
@@ -135,8 +119,7 @@ fn too_large_field_affects_no_other() {
         (nested(9_000), true),
     ] {
         let body = format!(r#"{{"metadata":{{"name":"a"}},"a":{{"a":1,"b":{value},"c":3}}}}"#);
-        let fields = fields(&["a.a", "a.b", "a.c"]);
-        let (meta, values) = read_object_fields(Format::Json, body.as_bytes(), Some(&fields)).unwrap();
+        let (meta, values) = decode(&["a.a", "a.b", "a.c"], &body);
         assert_eq!((&values[0], &values[2]), (&Field::Value(1.into()), &Field::Value(3.into())));
         assert_eq!((meta.name.as_str(), values[1] == Field::TooLarge), ("a", is_too_large));
     }
@@ -147,7 +130,7 @@ fn large_unrequested_fields_are_skipped_within_a_limit() {
     let object = |bytes: u64| {
         let head = &br#"{"metadata":{"name":"a"},"spec":{"template":""#[..];
         let tail = &br#"","ttlSecondsAfterFinished":5},"status":{}}"#[..];
-        let body = head.chain(std::io::repeat(b'x').take(bytes)).chain(tail);
+        let body = head.chain(io::repeat(b'x').take(bytes)).chain(tail);
         read_object_fields(Format::Json, body, Some(&fields(&["spec.ttlSecondsAfterFinished"])))
     };
     assert_eq!(object(60 << 20).unwrap().1, [Field::Value(5.into())]);
@@ -161,14 +144,13 @@ fn s3_incomplete_lists_of_full_objects_are_errors() {
         let mut text = String::new();
         let fields = fields(&["status.phase"]);
         let end = read_list(Format::Json, body.as_bytes(), Some(&fields), &mut |meta| {
-            write!(text, "{} {}", meta.name, lines(&fields, meta.fields)).unwrap();
+            text += &format!("{} {}", meta.name, lines(&fields, meta.fields));
             ControlFlow::Continue(())
         });
         match end {
-            Ok(end) => writeln!(text, "end rv={}", end.resource_version).unwrap(),
-            Err(error) => writeln!(text, "error: {error}").unwrap(),
+            Ok(end) => format!("{text}end rv={}\n", end.resource_version),
+            Err(error) => format!("{text}error: {error}\n"),
         }
-        text
     };
     let results = [
         // Field values must not leak from one object into the next.
@@ -214,7 +196,7 @@ fn s5_watch_events_have_their_own_fields() {
     let fields = fields(&["status.phase"]);
     let mut watch = WatchReader::new(Format::Json, body.as_bytes(), Some(fields.clone()));
     let mut results = String::new();
-    loop {
+    let error = loop {
         let event = watch.next(|event| match event {
             WireEvent::Added(meta) | WireEvent::Modified(meta) | WireEvent::Deleted(meta) => {
                 format!("{} {}", meta.name, lines(&fields, meta.fields))
@@ -222,14 +204,11 @@ fn s5_watch_events_have_their_own_fields() {
             other => format!("{other:?}\n"),
         });
         match event {
-            Ok(Some(event)) => results += &event,
-            Ok(None) => break,
-            Err(error) => {
-                writeln!(results, "error: {error}").unwrap();
-                break;
-            }
+            Ok(event) => results += &event.expect("the last event is an error"),
+            Err(error) => break error,
         }
-    }
+    };
+    results += &format!("error: {error}\n");
     expect![[r#"
         a status.phase = "Running"
         a status.phase = "Completed"
@@ -265,9 +244,9 @@ fn r7_invalid_field_paths() {
     let results = ["", "a..b", &long, "metadata", "metadata.name", "metadata.ownerReferences.0", "kind"]
         .map(refused)
         .concat()
-        + &Fields::new(vec![["a"]; 17]).unwrap_err().to_string()
+        + &Fields::new(vec![["a"]; 17]).unwrap_err()
         + "\n"
-        + &Fields::new(Vec::<[&str; 1]>::new()).unwrap_err().to_string();
+        + &Fields::new(Vec::<[&str; 1]>::new()).unwrap_err();
     expect![[r#"
         the path [] must have 1 to 16 keys, none of them empty
         the path ["a", "", "b"] must have 1 to 16 keys, none of them empty

@@ -3,7 +3,6 @@
 mod fields;
 pub(super) mod pieces;
 
-use std::fmt::Write as _;
 use std::io::{self, Read};
 use std::ops::ControlFlow;
 
@@ -20,12 +19,10 @@ fn line(meta: &MetaRef<'_>) -> String {
     let mut text = format!("{} @{} uid={} rv={}", meta.name, meta.namespace, meta.uid, meta.resource_version);
     for owner in meta.owner_references {
         let OwnerReferenceRef { api_version, kind, name, uid, controller, block_owner_deletion } = owner;
-        write!(text, " owner={api_version}/{kind}/{name}={uid}").unwrap();
-        write!(text, "(controller {controller:?}, block {block_owner_deletion:?})").unwrap();
+        text += &format!(" owner={api_version}/{kind}/{name}={uid}");
+        text += &format!("(controller {controller:?}, block {block_owner_deletion:?})");
     }
-    for finalizer in meta.finalizers {
-        write!(text, " finalizer={finalizer}").unwrap();
-    }
+    text.extend(meta.finalizers.iter().map(|finalizer| format!(" finalizer={finalizer}")));
     text += if meta.being_deleted { " deleting" } else { "" };
     text + &meta.malformed.map(|why| format!(" malformed: {why}")).unwrap_or_default()
 }
@@ -34,16 +31,13 @@ fn line(meta: &MetaRef<'_>) -> String {
 fn list_text(format: Format, body: impl AsRef<[u8]>) -> String {
     let mut text = String::new();
     let result = read_list(format, Pieces::new(body.as_ref(), 3), None, &mut |meta| {
-        writeln!(text, "{}", line(&meta)).unwrap();
+        text += &(line(&meta) + "\n");
         ControlFlow::Continue(())
     });
     match result {
-        Ok(ListEnd { resource_version, continue_token }) => {
-            writeln!(text, "end rv={resource_version} continue={continue_token}").unwrap();
-        }
-        Err(error) => writeln!(text, "error: {error}").unwrap(),
+        Ok(end) => format!("{text}end rv={} continue={}\n", end.resource_version, end.continue_token),
+        Err(error) => format!("{text}error: {error}\n"),
     }
-    text
 }
 
 fn watch_text(format: Format, body: impl AsRef<[u8]>) -> String {
@@ -58,7 +52,7 @@ fn watch_text(format: Format, body: impl AsRef<[u8]>) -> String {
             WireEvent::Error(status) => format!("error event: {status} retry_after={:?}", status.retry_after),
         });
         match event {
-            Ok(Some(event)) => writeln!(text, "{event}").unwrap(),
+            Ok(Some(event)) => text += &(event + "\n"),
             Ok(None) => return text + "end\n",
             Err(error) => return format!("{text}error: {error}\n"),
         }
@@ -68,6 +62,11 @@ fn watch_text(format: Format, body: impl AsRef<[u8]>) -> String {
 /// The body of a watch with these events.
 fn json_watch(events: &[Value]) -> Vec<u8> {
     events.iter().flat_map(|event| (event.to_string() + "\n").into_bytes()).collect()
+}
+
+/// Where `part` begins in `bytes`.
+fn position(bytes: &[u8], part: &[u8]) -> usize {
+    bytes.windows(part.len()).position(|window| window == part).unwrap()
 }
 
 #[test]
@@ -140,20 +139,18 @@ fn s3_incomplete_lists_are_errors() {
 fn s3_d16_lists_that_may_hide_objects_are_errors() {
     let items = ["a", "b"].map(|name| EncodeMeta { name, uid: name, ..EncodeMeta::default() });
     let list = encode::partial_object_metadata_list(&items, "9", "", None);
-    let at = |what: &[u8]| list.windows(what.len()).position(|window| window == what).unwrap();
     // Each item starts four bytes before its name field: the item and its metadata each have a tag and a length.
-    let (first, second) = (at(b"\x0a\x01a") - 4, at(b"\x0a\x01b") - 4);
+    let (first, second) = (position(&list, b"\x0a\x01a") - 4, position(&list, b"\x0a\x01b") - 4);
     assert_eq!((list[first], list[second]), (0x12, 0x12), "items");
-    let damaged = |places: &[(usize, u8)]| {
+    let damaged = |(at, byte): (usize, u8)| {
         let mut damaged = list.clone();
-        for &(at, byte) in places {
-            damaged[at] = byte;
-        }
+        damaged[at] = byte;
         list_text(Format::Protobuf, &damaged)
     };
     // Each of four corruptions must fail the list. The second item becomes an unknown field, becomes duplicate list
     // metadata, merges into the first item, or loses its metadata.
     let both = u8::try_from(usize::from(list[first + 1]) + 2 + usize::from(list[second + 1])).unwrap();
+    let changes = [(second, 0x1a), (second, 0x0a), (first + 1, both), (second + 2, 0x1a)];
     expect![[r#"
         a @ uid=a rv=
         error: a list with a field 3 (after 84 bytes)
@@ -166,15 +163,7 @@ fn s3_d16_lists_that_may_hide_objects_are_errors() {
         a @ uid=a rv=
         error: an object with a field 3 in a list of metadata (after 86 bytes)
     "#]]
-    .assert_eq(
-        &[
-            damaged(&[(second, 0x1a)]),
-            damaged(&[(second, 0x0a)]),
-            damaged(&[(first + 1, both)]),
-            damaged(&[(second + 2, 0x1a)]),
-        ]
-        .join("\n"),
-    );
+    .assert_eq(&changes.map(damaged).join("\n"));
 }
 
 #[test]
@@ -257,11 +246,7 @@ fn endless_event_is_an_error() {
         assert_eq!(error(Format::Json, event.as_bytes(), then), expected);
     }
     let head = b"\x7f\xff\xff\xff\x0a\xff\xff\xff\x0f";
-    expect!["more metadata than any server stores (after 9 bytes)"].assert_eq(&error(
-        Format::Protobuf,
-        head,
-        b'x',
-    ));
+    assert_eq!(error(Format::Protobuf, head, b'x'), "more metadata than any server stores (after 9 bytes)");
 }
 
 /// A UID in UUID format, as API servers assign.
@@ -275,6 +260,18 @@ fn list_around(object: &EncodeMeta<'_>) -> Vec<u8> {
     encode::partial_object_metadata_list(&[other("first"), *object, other("last")], "9", "", None)
 }
 
+/// A blocking reference to a ConfigMap.
+fn owner<'a>(name: &'a str, uid: &'a str) -> OwnerReferenceRef<'a> {
+    let (controller, block_owner_deletion) = (None, Some(true));
+    OwnerReferenceRef { api_version: "v1", kind: "ConfigMap", name, uid, controller, block_owner_deletion }
+}
+
+/// Encodes an object with the UID `b` in protobuf, and decodes it again.
+fn round_trip(name: &str, owner_references: &[OwnerReferenceRef<'_>]) -> ObjectMeta {
+    let meta = EncodeMeta { name, uid: "b", owner_references, ..EncodeMeta::default() };
+    read_object(Format::Protobuf, &encode::partial_object_metadata(&meta)[..]).unwrap()
+}
+
 /// Replaces each `~` by a byte that is not valid in UTF-8.
 fn with_invalid_bytes(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes.iter_mut().filter(|byte| **byte == b'~').for_each(|byte| *byte = 0xff);
@@ -283,14 +280,6 @@ fn with_invalid_bytes(mut bytes: Vec<u8>) -> Vec<u8> {
 
 #[test]
 fn s9_invalid_utf8_affects_one_object() {
-    let owner = |name, uid| OwnerReferenceRef {
-        api_version: "v1",
-        kind: "ConfigMap",
-        name,
-        uid,
-        controller: None,
-        block_owner_deletion: Some(true),
-    };
     let owners = [owner("ow~er", "o"), owner("owner", "~"), owner("owner", "p")];
     let bad = EncodeMeta {
         name: "bad",
@@ -324,8 +313,7 @@ fn s9_invalid_utf8_affects_one_object() {
         added bad @ns uid=b rv=2 owner=v1/ConfigMap/=o(controller None, block Some(true)) owner=v1/ConfigMap/owner=(controller None, block Some(true)) owner=v1/ConfigMap/owner=p(controller None, block Some(true)) finalizer= finalizer=foregroundDeletion malformed: its metadata has text that is not valid UTF-8
         end
     "#]]
-    .assert_eq(&watch_text(Format::Protobuf,
-    with_invalid_bytes(event)));
+    .assert_eq(&watch_text(Format::Protobuf, with_invalid_bytes(event)));
 }
 
 /// An object whose name is not valid UTF-8 must not fail the list. Such names can occur, because the API server accepts
@@ -351,8 +339,7 @@ fn s9_object_with_invalid_name_is_listed() {
 #[test]
 fn s9_too_many_finalizers_affect_one_object() {
     let uid = uuid(1);
-    let owners =
-        [OwnerReferenceRef { uid: &uid, block_owner_deletion: Some(true), ..OwnerReferenceRef::default() }];
+    let owners = [owner("n", &uid)];
     let mut finalizers = vec!["a"; 500_000];
     finalizers.extend(["foregroundDeletion", "orphan", "orphan"]);
     let bad = EncodeMeta {
@@ -384,17 +371,7 @@ fn s9_too_many_finalizers_affect_one_object() {
 fn s9_real_owners_survive_too_many_references() {
     let uids: Vec<String> =
         (0..100_000).map(|n| if n % 1_000 == 999 { uuid(n) } else { format!("{n:x}") }).collect();
-    let owner = |uid| OwnerReferenceRef {
-        api_version: "v",
-        kind: "K",
-        name: "n",
-        uid,
-        controller: None,
-        block_owner_deletion: Some(true),
-    };
-    let owners: Vec<OwnerReferenceRef<'_>> = uids.iter().map(|uid| owner(uid)).collect();
-    let bad = EncodeMeta { name: "bad", uid: "b", owner_references: &owners, ..EncodeMeta::default() };
-    let object = read_object(Format::Protobuf, &encode::partial_object_metadata(&bad)[..]).unwrap();
+    let object = round_trip("bad", &uids.iter().map(|uid| owner("n", uid)).collect::<Vec<_>>());
     assert_eq!((object.uid.as_str(), object.malformed), ("b", Some(Malformed::TooLarge)));
     let kept: Vec<&str> = object.owner_references.iter().map(|owner| owner.uid.as_str()).collect();
     let real: Vec<&str> = uids.iter().map(String::as_str).filter(|uid| uid.len() == 36).collect();
@@ -405,10 +382,7 @@ fn s9_real_owners_survive_too_many_references() {
 #[test]
 fn f3_s9_huge_owner_uid_is_not_kept() {
     for (length, kept, malformed) in [(512, 512, None), (513, 0, Some(Malformed::TooLarge))] {
-        let uid = "u".repeat(length);
-        let owners = [OwnerReferenceRef { uid: &uid, ..OwnerReferenceRef::default() }];
-        let meta = EncodeMeta { name: "a", uid: "a", owner_references: &owners, ..EncodeMeta::default() };
-        let object = read_object(Format::Protobuf, &encode::partial_object_metadata(&meta)[..]).unwrap();
+        let object = round_trip("a", &[owner("n", &"u".repeat(length))]);
         assert_eq!((object.owner_references[0].uid.len(), object.malformed), (kept, malformed));
     }
 }
@@ -416,9 +390,7 @@ fn f3_s9_huge_owner_uid_is_not_kept() {
 #[test]
 fn f3_s9_huge_names_are_not_kept() {
     let huge = "n".repeat(7_001);
-    let owners = [OwnerReferenceRef { name: &huge, uid: "o", ..OwnerReferenceRef::default() }];
-    let meta = EncodeMeta { name: &huge, uid: "a", owner_references: &owners, ..EncodeMeta::default() };
-    let object = read_object(Format::Protobuf, &encode::partial_object_metadata(&meta)[..]).unwrap();
+    let object = round_trip(&huge, &[owner(&huge, "o")]);
     assert_eq!((object.name, object.malformed), ("n".repeat(100) + "%...", Some(Malformed::TooLarge)));
     assert_eq!((&*object.owner_references[0].name, &*object.owner_references[0].uid), ("", "o"));
 }
@@ -427,16 +399,8 @@ fn f3_s9_huge_names_are_not_kept() {
 #[test]
 fn s9_largest_storable_owner_list_is_read() {
     let uids: Vec<String> = (0..30_000).map(uuid).collect();
-    let owner = |uid| OwnerReferenceRef {
-        api_version: "v",
-        kind: "K",
-        name: "n",
-        uid,
-        ..OwnerReferenceRef::default()
-    };
-    let owners: Vec<OwnerReferenceRef<'_>> = uids.iter().map(|uid| owner(uid)).collect();
-    let full = EncodeMeta { name: "full", uid: "f", owner_references: &owners, ..EncodeMeta::default() };
-    let object = read_object(Format::Protobuf, &encode::partial_object_metadata(&full)[..]).unwrap();
+    let owners: Vec<_> = uids.iter().map(|uid| owner("n", uid)).collect();
+    let object = round_trip("full", &owners);
     assert_eq!((object.owner_references.len(), object.malformed), (30_000, None));
 }
 
@@ -455,18 +419,11 @@ fn s9_wrong_type_affects_one_object() {
          @ uid=c rv=
         end rv=9 continue=
     "#]]
-    .assert_eq(&list_text(Format::Json,
-    list));
+    .assert_eq(&list_text(Format::Json, list));
     // Wrong types in protobuf: the name (field 1) becomes a varint, and the finalizer (field 14) a fixed64.
-    let object = encode::partial_object_metadata_list(
-        &[EncodeMeta { name: "x", uid: "b", finalizers: &["1234567"], ..EncodeMeta::default() }],
-        "9",
-        "",
-        None,
-    );
-    let at = |what: &[u8]| object.windows(what.len()).position(|window| window == what).unwrap();
-    let (name, finalizer) = (at(b"\x0a\x01x"), at(b"\x72\x071234567"));
-    let mut damaged = object.clone();
+    let object = EncodeMeta { name: "x", uid: "b", finalizers: &["1234567"], ..EncodeMeta::default() };
+    let mut damaged = encode::partial_object_metadata_list(&[object], "9", "", None);
+    let (name, finalizer) = (position(&damaged, b"\x0a\x01x"), position(&damaged, b"\x72\x071234567"));
     // Encode the varint in two bytes, so that the field keeps its size and the lengths of the enclosing messages stay
     // valid.
     damaged[name..name + 3].copy_from_slice(b"\x08\x81\x00");
@@ -512,18 +469,11 @@ fn s9_object_without_uid_is_listed() {
 
 #[test]
 fn huge_unwanted_content_is_skipped() {
-    let huge = "x".repeat(3 * METADATA_BYTES_MAX);
+    let huge = "x".repeat(3 * meta_buffer::METADATA_BYTES_MAX);
     let annotations = [("note", huge.as_str())];
     let meta = EncodeMeta { name: "a", annotations: &annotations, ..EncodeMeta::default() };
     // Encode `huge` as protobuf field 2, which follows the metadata in a full object.
-    let mut rest = vec![0x12];
-    let mut length = huge.len();
-    while length >= 0x80 {
-        rest.push((length & 0x7f) as u8 | 0x80);
-        length >>= 7;
-    }
-    rest.push(length as u8);
-    rest.extend_from_slice(huge.as_bytes());
+    let rest = encode::nested(&[2], huge.as_bytes());
     let object = encode::full_object(&EncodeMeta { kind: "ConfigMap", ..meta }, &rest);
     assert_eq!(read_object(Format::Protobuf, &object[..]).unwrap().name, "a");
     let object = json!({"metadata": {"name": "a", "annotations": {"note": huge}}}).to_string();
