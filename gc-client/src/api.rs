@@ -1,9 +1,8 @@
 //! Reads of single objects.
 
 use crate::http::{Client, Method, Request, Response, format_of};
-use crate::wire::Parts;
-use crate::{ApiResource, Error, Fields, ObjectFields, ObjectMeta};
-use crate::{Field, wire};
+use crate::wire::{self, Parts};
+use crate::{ApiResource, Error, Field, Fields, ObjectFields, ObjectMeta};
 
 /// The `Accept` header for one object. In order of preference: protobuf metadata, JSON metadata, the full JSON object.
 pub(crate) const ACCEPT_METADATA: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,\

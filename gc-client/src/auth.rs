@@ -31,9 +31,8 @@ const PLUGIN_OUTPUT_BYTES_MAX: u64 = 1 << 20;
 const EXPIRY_MARGIN_S: i64 = 10;
 
 /// How the client authenticates. A client certificate from the kubeconfig is stored separately, in `TlsSettings`.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) enum Auth {
-    #[default]
     None,
     /// A token or a password, as the value of the header `Authorization`.
     Header {
@@ -49,7 +48,7 @@ pub(crate) enum Auth {
 }
 
 /// The credentials for a request.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(crate) struct Credential {
     /// The value of the header `Authorization`.
     pub(crate) authorization: Option<Secret>,
@@ -61,9 +60,8 @@ pub(crate) struct Credential {
 
 impl Credential {
     /// Whether the credential has expired or is about to expire, so that the exec plugin must run again.
-    pub(crate) fn is_stale(&self, now: jiff::Timestamp) -> bool {
-        let renew_at = now.as_second().saturating_add(EXPIRY_MARGIN_S);
-        self.expires.is_some_and(|expires| renew_at >= expires.as_second())
+    pub(crate) fn is_stale(&self) -> bool {
+        self.expires.is_some_and(|at| at.as_second() <= jiff::Timestamp::now().as_second() + EXPIRY_MARGIN_S)
     }
 }
 
@@ -241,7 +239,7 @@ impl ExecPlugin {
 
     /// Parses the output, which is JSON or YAML. Errors omit the parser's message, which may contain a part of the
     /// token.
-    pub(crate) fn parse(&self, output: &[u8]) -> Result<Credential, Error> {
+    fn parse(&self, output: &[u8]) -> Result<Credential, Error> {
         let not_a_credential = || {
             self.error("it printed no ExecCredential in JSON or YAML; run it by hand to see what it prints")
         };

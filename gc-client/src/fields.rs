@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 /// The maximum number of paths in one [`Fields`].
-pub const FIELDS_MAX: usize = 16;
+pub(crate) const FIELDS_MAX: usize = 16;
 /// The maximum number of keys in one path.
-pub const FIELD_KEYS_MAX: usize = 16;
+const FIELD_KEYS_MAX: usize = 16;
 /// The size limit for the value of one field, as JSON text. As a parsed value it can take eighty times as much memory.
-pub const FIELD_BYTES_MAX: usize = 64 << 10;
+pub(crate) const FIELD_BYTES_MAX: usize = 64 << 10;
 
 /// The paths of the fields that a list, a watch or a read returns besides the metadata. Each path is a list of keys
 /// from the top of the object.
@@ -35,8 +35,8 @@ impl Fields {
     ///
     /// # Errors
     ///
-    /// If there are no paths or more than [`FIELDS_MAX`], if a path has no keys, an empty key or more than
-    /// [`FIELD_KEYS_MAX`] keys, or if it refers to a field that is always decoded, such as `metadata.name`.
+    /// If there are no paths or more than 16, if a path has no keys, an empty key or more than 16 keys, or if it refers
+    /// to a field that is always decoded, such as `metadata.name`.
     pub fn new<P, K>(paths: impl IntoIterator<Item = P>) -> Result<Fields, String>
     where
         P: IntoIterator<Item = K>,

@@ -147,7 +147,8 @@ struct Inner {
     gate: Gate,
     session: Session,
     outages: Outages,
-    options: Options,
+    /// The limit for [`Client::with_response_timeout`].
+    response_timeout_max: Duration,
 }
 
 impl Client {
@@ -161,7 +162,7 @@ impl Client {
         let session = Session::new(config, options)?;
         session::warn_of_risks(config);
         let (base, outages) = (config.server().to_owned(), Outages::default());
-        let inner = Inner { base, gate, session, outages, options: options.clone() };
+        let inner = Inner { base, gate, session, outages, response_timeout_max: options.response_timeout };
         Ok(Client { inner: Arc::new(inner), response_timeout: options.response_timeout })
     }
 
@@ -169,7 +170,7 @@ impl Client {
     /// value that the client was created with.
     #[must_use]
     pub fn with_response_timeout(&self, timeout: Duration) -> Client {
-        let response_timeout = timeout.min(self.inner.options.response_timeout);
+        let response_timeout = timeout.min(self.inner.response_timeout_max);
         Client { inner: Arc::clone(&self.inner), response_timeout }
     }
 
@@ -299,7 +300,7 @@ impl Client {
             if response.code == 401 && self.inner.renew(&mut retry, &current)? {
                 continue;
             }
-            return Err(Error::Status(Box::new(response.status())));
+            return Err(response.status().into());
         }
     }
 
@@ -356,9 +357,9 @@ impl Client {
         self.inner.outages.ended()
     }
 
-    /// The server's host and port, for errors.
-    pub(crate) fn host_and_port(&self) -> &str {
-        host_and_port(&self.inner.base)
+    /// Returns an [`Error::Transport`] for `request` that names the server.
+    pub(crate) fn transport_error(&self, request: &str, cause: String) -> Error {
+        self.inner.transport_error(request, cause)
     }
 
     pub(crate) fn is_shut_down(&self) -> bool {
@@ -493,11 +494,11 @@ impl Inner {
     fn finish(&self, response: Head, request: &Request<'_>) -> Result<Response, Failure> {
         let code = response.status().as_u16();
         let content_type = header(&response, http::header::CONTENT_TYPE);
-        let retry_after = header(&response, http::header::RETRY_AFTER);
+        let retry_after = retry_after(&header(&response, http::header::RETRY_AFTER));
         let date = header(&response, http::header::DATE);
         let reader = response.into_body().into_with_config().limit(BODY_BYTES_MAX).reader();
         let body = read_within(reader, BODY_TIMEOUT).map_err(|error| self.failure(request, &error))?;
-        Ok(Response { code, content_type, retry_after: self::retry_after(&retry_after), date, body })
+        Ok(Response { code, content_type, retry_after, date, body })
     }
 
     fn failure(&self, request: &Request<'_>, error: &ureq::Error) -> Failure {
@@ -523,9 +524,15 @@ impl Inner {
         };
         let error = match too_large {
             Some(cause) => Error::Decode { request: label, cause: cause.to_owned() },
-            None => Error::Transport { request: format!("{label} at {}", host_and_port(&self.base)), cause },
+            None => self.transport_error(&label, cause),
         };
         Failure { kind, error }
+    }
+
+    fn transport_error(&self, request: &str, cause: String) -> Error {
+        let behind_scheme = self.base.split_once("://").map_or(&*self.base, |(_, rest)| rest);
+        let host_and_port = behind_scheme.split('/').next().unwrap_or_default();
+        Error::Transport { request: format!("{request} at {host_and_port}"), cause }
     }
 
     /// Returns the delay before a retry, or `None` if the response is final.
@@ -572,18 +579,12 @@ fn on_own_thread(
 
 /// Turns a status of 300 or more into an error.
 pub(crate) fn require_success(response: Response) -> Result<Response, Error> {
-    if response.code >= 300 { Err(Error::Status(Box::new(response.status()))) } else { Ok(response) }
-}
-
-/// The host and port of a URL.
-fn host_and_port(base: &str) -> &str {
-    let behind_scheme = base.split_once("://").map_or(base, |(_, rest)| rest);
-    behind_scheme.split('/').next().unwrap_or_default()
+    if response.code >= 300 { Err(response.status().into()) } else { Ok(response) }
 }
 
 /// Parses `Retry-After` as a number of seconds. API servers do not use the form with a date. Values that overflow a
 /// `u32` are ignored.
-pub(crate) fn retry_after(header: &str) -> Option<Duration> {
+fn retry_after(header: &str) -> Option<Duration> {
     header.trim().parse::<u32>().ok().map(|s| Duration::from_secs(u64::from(s)))
 }
 

@@ -155,7 +155,6 @@ impl<T> Entry<T> {
 /// The merged kubeconfig files. If several files define the same entry or `current-context`, the first file wins.
 #[derive(Default)]
 struct Merged {
-    files: String,
     current_context: Option<String>,
     clusters: Vec<Entry<Cluster>>,
     contexts: Vec<Entry<Context>>,
@@ -170,20 +169,27 @@ pub(crate) fn load(
     context: Option<&str>,
     read: impl Fn(&Path) -> Result<Vec<u8>, String>,
 ) -> Result<Config, ConfigError> {
-    let mut merged = Merged {
-        files: files.iter().map(|file| file.display().to_string()).collect::<Vec<_>>().join(", "),
-        ..Merged::default()
-    };
+    let names = files.iter().map(|file| file.display().to_string()).collect::<Vec<_>>().join(", ");
     let existing: Vec<&PathBuf> = files.iter().filter(|file| files.len() == 1 || file.exists()).collect();
     if existing.is_empty() {
         let cause = "none of these files exists; correct $KUBECONFIG, or set --kubeconfig FILE";
-        return Err(ConfigError(format!("{}: {cause}", merged.files)));
+        return Err(ConfigError(format!("{names}: {cause}")));
     }
+    let mut merged = Merged::default();
     for file in existing {
         let config = read(file).and_then(|bytes| parse(&bytes));
         merged.add(config.map_err(|error| ConfigError(format!("{}: {error}", file.display())))?, file);
     }
-    resolve(environment, &merged, context)
+    if merged.contexts.is_empty() && merged.clusters.is_empty() && merged.users.is_empty() {
+        let cause = "it has no contexts, clusters or users; check that this is the right file";
+        return Err(ConfigError(format!("{names}: {cause}")));
+    }
+    let location = Location::new(names, if context.is_some() { "--context" } else { "current-context" });
+    let wanted = context.or(non_empty(&merged.current_context)).ok_or_else(|| {
+        let fix = format!("choose a context with --context; {}", known("context", &merged.contexts));
+        location.error("it is not set", &fix)
+    })?;
+    resolve(environment, &merged, find(&merged.contexts, wanted, "context", &location)?)
 }
 
 fn parse(bytes: &[u8]) -> Result<Kubeconfig, String> {
@@ -295,21 +301,8 @@ fn non_empty(value: &Option<String>) -> Option<&str> {
 fn resolve(
     environment: &Environment<'_>,
     merged: &Merged,
-    context: Option<&str>,
+    context: &Entry<Context>,
 ) -> Result<Config, ConfigError> {
-    let named_by = if context.is_some() { "--context" } else { "current-context" };
-    let location = Location::new(merged.files.as_str(), named_by);
-    if merged.contexts.is_empty() && merged.clusters.is_empty() && merged.users.is_empty() {
-        let cause = "it has no contexts, clusters or users; check that this is the right file";
-        return Err(ConfigError(format!("{}: {cause}", merged.files)));
-    }
-    let wanted = context.or(non_empty(&merged.current_context)).ok_or_else(|| {
-        location.error(
-            "it is not set",
-            &format!("choose a context with --context; {}", known("context", &merged.contexts)),
-        )
-    })?;
-    let context = find(&merged.contexts, wanted, "context", &location)?;
     let location = context.location("cluster");
     let cluster_name = non_empty(&context.value.cluster)
         .ok_or_else(|| location.error("it is not set", &known("cluster", &merged.clusters)))?;

@@ -35,7 +35,7 @@ pub use api::MERGE_PATCH;
 pub use config::{Config, ConfigError, file_error, read_file};
 pub use discovery::{Get, discover, discover_with};
 pub use error::parse_status;
-pub use fields::{FIELD_BYTES_MAX, FIELD_KEYS_MAX, FIELDS_MAX, Fields};
+pub use fields::Fields;
 pub use gc_core::api::{
     ApiResource, Discovery, Error, Field, Malformed, MetaRef, ObjectFields, ObjectMeta, OwnerReference,
     OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent,
@@ -43,6 +43,5 @@ pub use gc_core::api::{
 pub use http::{Client, Method, Options, Request, Response, StatusCode, Stream};
 pub use review::Review;
 pub use similar::similar_resource;
-pub use watch::list_watch;
-pub use watch::{Reflector, ReflectorOptions};
+pub use watch::{Reflector, ReflectorOptions, list_watch};
 pub use writer::{DeleteOptions, Writer};

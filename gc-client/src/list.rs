@@ -128,6 +128,7 @@ impl Client {
         let page_size = if fields.is_some() { FULL_PAGE_SIZE } else { PAGE_SIZE };
         let (mut continue_token, never) = (String::new(), crossbeam_channel::never());
         let mut is_paged = true;
+        let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
         for _ in 0..PAGES_MAX {
             is_paged = is_paged && can_continue(&continue_token);
             let page = if is_paged { page_path(&path, page_size, &continue_token) } else { path.clone() };
@@ -150,13 +151,11 @@ impl Client {
                 }
                 _ => {
                     let Some(other) = other_namespace else { return Ok(()) };
-                    let cause = format!("the list has objects of another namespace, {other:.100?}");
-                    return Err(Error::Decode { request: format!("GET {path}"), cause });
+                    return Err(invalid(format!("the list has objects of another namespace, {other:.100?}")));
                 }
             }
         }
-        let cause = format!("the list has more than {PAGES_MAX} pages");
-        Err(Error::Decode { request: format!("GET {path}"), cause })
+        Err(invalid(format!("the list has more than {PAGES_MAX} pages")))
     }
 
     /// Reads one page, and passes its objects to `sink`. `silence_max` is the timeout for the headers and for each
@@ -186,11 +185,8 @@ impl Client {
     pub(crate) fn stream_error(&self, request: String, error: WireError) -> Error {
         match error {
             WireError::Status(status) => Error::Status(status),
-            WireError::Io(error) => {
-                let request = format!("{request} at {}", self.host_and_port());
-                Error::Transport { request, cause: error.to_string() }
-            }
-            error @ (WireError::Malformed { .. } | WireError::Stopped) => {
+            WireError::Io(error) => self.transport_error(&request, error.to_string()),
+            WireError::Malformed { .. } | WireError::Stopped => {
                 Error::Decode { request, cause: error.to_string() }
             }
         }

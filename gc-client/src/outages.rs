@@ -5,9 +5,7 @@ use std::time::Instant;
 
 /// Counts the outages that the lists and watches of a client have noticed.
 #[derive(Debug, Default)]
-pub(crate) struct Outages {
-    state: Mutex<State>,
-}
+pub(crate) struct Outages(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -38,7 +36,7 @@ impl Outages {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -12,14 +12,13 @@ use crate::secret::Secret;
 /// Returns the proxy URL from `HTTPS_PROXY` or `HTTP_PROXY`, depending on the server's scheme, and the variable that it
 /// came from. Returns `None` if the variable is not set, or if the server is on loopback or matches `NO_PROXY`.
 pub(crate) fn from_environment(environment: &Environment<'_>, server: &Uri) -> Option<(Secret, Location)> {
-    let names = match server.scheme_str() {
-        Some("https") => ["HTTPS_PROXY", "https_proxy"],
-        _ => ["HTTP_PROXY", "http_proxy"],
+    let (names, default_port) = match server.scheme_str() {
+        Some("https") => (["HTTPS_PROXY", "https_proxy"], 443),
+        _ => (["HTTP_PROXY", "http_proxy"], 80),
     };
     let (name, url) = names.into_iter().find_map(|name| environment.get(name).map(|url| (name, url)))?;
     let exempt = environment.get("NO_PROXY").or_else(|| environment.get("no_proxy")).unwrap_or_default();
     let host = without_brackets(server.host().unwrap_or_default());
-    let default_port = if server.scheme_str() == Some("https") { 443 } else { 80 };
     let port = server.port_u16().unwrap_or(default_port);
     if is_loopback(host) || exempt.split(',').any(|entry| matches(entry.trim(), host, port)) {
         return None;
@@ -46,7 +45,7 @@ fn matches(entry: &str, host: &str, port: u16) -> bool {
     }
     let address = host.parse::<IpAddr>().ok();
     if let Some((network, bits)) = entry.split_once('/') {
-        return in_block(address, network, bits);
+        return address.is_some_and(|address| in_block(address, network, bits));
     }
     let (name, wanted_port) = split_port(entry);
     if name.is_empty() || wanted_port.is_some_and(|wanted| wanted != port) {
@@ -73,11 +72,8 @@ fn split_port(entry: &str) -> (&str, Option<u16>) {
     }
 }
 
-fn in_block(address: Option<IpAddr>, network: &str, bits: &str) -> bool {
-    let (Some(address), Ok(network), Ok(bits)) = (address, network.parse::<IpAddr>(), bits.parse::<u32>())
-    else {
-        return false;
-    };
+fn in_block(address: IpAddr, network: &str, bits: &str) -> bool {
+    let (Ok(network), Ok(bits)) = (network.parse::<IpAddr>(), bits.parse::<u32>()) else { return false };
     let (address, network, width) = match (address, network) {
         (IpAddr::V4(a), IpAddr::V4(n)) => (u128::from(a.to_bits()), u128::from(n.to_bits()), 32),
         (IpAddr::V6(a), IpAddr::V6(n)) => (a.to_bits(), n.to_bits(), 128),

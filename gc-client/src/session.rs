@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 
 use ureq::http::{HeaderName, HeaderValue};
 
+use crate::Error;
 use crate::auth::{Auth, Credential};
 use crate::config::{Config, ConfigError, Location};
 use crate::gate::Gate;
 use crate::http::Options;
 use crate::proxy::is_loopback;
 use crate::tls::{self, CachingResolver, Material, PLAINTEXT_BYTES, TlsConnector};
-use crate::{Error, auth};
 
 /// How often token and certificate files are read again. Kubernetes rotates a projected service account token at least
 /// two minutes before it expires, so the client picks up the new token in time.
@@ -68,12 +68,14 @@ impl Agents {
     }
 }
 
+/// The `Authorization` header and the impersonation headers.
+type Headers = Arc<[(HeaderName, HeaderValue)]>;
+
 /// The connections and headers for a request.
 #[derive(Clone)]
 pub(crate) struct Snapshot {
     pub(crate) agents: Arc<Agents>,
-    /// The `Authorization` header and the impersonation headers.
-    pub(crate) headers: Arc<[(HeaderName, HeaderValue)]>,
+    pub(crate) headers: Headers,
     /// Incremented when credentials or certificates change. After a 401, `refresh` uses it to tell whether another
     /// thread has already renewed the credentials.
     pub(crate) generation: u64,
@@ -133,10 +135,8 @@ impl Session {
     pub(crate) fn current(&self, gate: &Gate) -> Result<Snapshot, Error> {
         let mut state = self.lock();
         let now = Instant::now();
-        if let Auth::Exec(plugin) = &self.config.auth
-            && state.credential.is_stale(jiff::Timestamp::now())
-        {
-            self.run_plugin(&mut state, plugin, gate, now)?;
+        if state.credential.is_stale() {
+            self.run_plugin(&mut state, gate, now)?;
         }
         if now.saturating_duration_since(state.files_read_at) >= FILE_RELOAD_INTERVAL {
             self.reread_files(&mut state, now);
@@ -152,9 +152,7 @@ impl Session {
         let too_soon = state.refreshed_at.is_some_and(|at| is_recent(at, now));
         if state.current.generation == generation && !too_soon {
             state.refreshed_at = Some(now);
-            if let Auth::Exec(plugin) = &self.config.auth {
-                self.run_plugin(&mut state, plugin, gate, now)?;
-            }
+            self.run_plugin(&mut state, gate, now)?;
             self.reread_files(&mut state, now);
         }
         Ok(state.current.generation != generation)
@@ -190,13 +188,9 @@ impl Session {
         }
     }
 
-    fn run_plugin(
-        &self,
-        state: &mut State,
-        plugin: &auth::ExecPlugin,
-        gate: &Gate,
-        now: Instant,
-    ) -> Result<(), Error> {
+    /// Runs the exec plugin, if there is one. Shortly after a failed run, returns the same error instead.
+    fn run_plugin(&self, state: &mut State, gate: &Gate, now: Instant) -> Result<(), Error> {
+        let Auth::Exec(plugin) = &self.config.auth else { return Ok(()) };
         if let Some((_, failure)) = state.failure.as_ref().filter(|(at, _)| is_recent(*at, now)) {
             return Err(failure.clone());
         }
@@ -260,10 +254,7 @@ fn is_recent(at: Instant, now: Instant) -> bool {
     now.saturating_duration_since(at) < REFRESH_PAUSE
 }
 
-fn headers(
-    config: &Config,
-    credential: &Credential,
-) -> Result<Arc<[(HeaderName, HeaderValue)]>, ConfigError> {
+fn headers(config: &Config, credential: &Credential) -> Result<Headers, ConfigError> {
     let mut headers = Vec::new();
     if let Some(authorization) = &credential.authorization {
         let mut value = HeaderValue::from_bytes(authorization.reveal()).map_err(|_| {
@@ -334,8 +325,6 @@ pub(crate) fn warn_of_risks(config: &Config) {
 
 #[cfg(test)]
 mod tests {
-    use std::path::PathBuf;
-
     use super::*;
 
     /// Backdates the last read of the token file by `ago`, then returns the session's `Authorization` header.
@@ -344,16 +333,12 @@ mod tests {
             session.lock().files_read_at = then;
         }
         let current = session.current(&Gate::new(1, 0.0, 0)).unwrap();
-        current
-            .headers
-            .iter()
-            .map(|(_, value)| String::from_utf8_lossy(value.as_bytes()).into_owned())
-            .collect()
+        current.headers.iter().map(|(_, value)| value.to_str().unwrap()).collect()
     }
 
     #[test]
     fn r1_token_files_are_reread_every_minute() {
-        let path: PathBuf = std::env::temp_dir().join(format!("gc-client-session-{}", std::process::id()));
+        let path = std::env::temp_dir().join(format!("gc-client-session-{}", std::process::id()));
         std::fs::write(&path, "old").unwrap();
         let location = Location::new("test", "token");
         let mut config = Config::plain("http://127.0.0.1:1");

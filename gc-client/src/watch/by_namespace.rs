@@ -176,8 +176,7 @@ impl Reflector {
     /// Returns the names of all namespaces. Fails if the resource cannot be listed even in `TRUSTED_NAMESPACE`.
     fn namespaces(&self) -> Result<BTreeSet<String>, Error> {
         self.list_trusted_namespace()?;
-        let resource =
-            ApiResource { version: "v1".into(), resource: "namespaces".into(), ..ApiResource::default() };
+        let resource = ApiResource::new("", "v1", "namespaces", "Namespace");
         let mut names = BTreeSet::new();
         self.client.list(&resource, "", &mut |meta| _ = names.insert(meta.name.to_owned()))?;
         Ok(names)

@@ -154,8 +154,8 @@ pub struct ListWatch {
     plain_accept: bool,
     /// The number of failures in a row.
     failures: u32,
-    /// 1 if a watch has failed with 410 (expired resourceVersion) since the last successful watch, and otherwise 0.
-    expiries: u32,
+    /// Whether a watch has failed with 410 (expired resourceVersion) since the last successful watch.
+    has_expired: bool,
     /// The number of watches that timed out or failed without a bookmark. Any bookmark resets it.
     watches_without_bookmark: u32,
     /// The number of watches in a row that failed before their response headers.
@@ -185,7 +185,7 @@ impl ListWatch {
             watch_timeout: Duration::ZERO,
             has_ended: false,
             failures: 0,
-            expiries: 0,
+            has_expired: false,
             watches_without_bookmark: 0,
             unopened_watches: 0,
             short_watches: 0,
@@ -451,8 +451,8 @@ impl ListWatch {
             }
             // Relist without back-off after the first 410, which is normal after a server restart. Repeated 410s back
             // off, because immediate relists would only add load.
-            Phase::Watch if code == 410 && self.expiries == 0 => {
-                self.expiries = 1;
+            Phase::Watch if code == 410 && !self.has_expired => {
+                self.has_expired = true;
                 self.start_list();
             }
             Phase::Watch if matches!(code, 400 | 404 | 405 | 410 | 422) => {
@@ -464,7 +464,7 @@ impl ListWatch {
             Phase::Watch | Phase::Probe => {
                 self.back_off(retry_after);
                 self.phase = Phase::Probe;
-                if !is_temporary(error) && self.failures >= FAILURES_BEFORE_LIST {
+                if !is_temporary(error) && self.keeps_failing() {
                     self.start_list();
                 }
             }
@@ -473,7 +473,7 @@ impl ListWatch {
 
     fn reset_failures(&mut self) {
         self.failures = 0;
-        self.expiries = 0;
+        self.has_expired = false;
         self.short_watches = 0;
     }
 
@@ -524,7 +524,7 @@ impl ListWatch {
     }
 
     /// Whether the server is assumed to send bookmarks, so that a silent watch may indicate a dead connection.
-    pub fn expects_bookmarks(&self) -> bool {
+    pub(super) fn expects_bookmarks(&self) -> bool {
         self.watches_without_bookmark < WATCHES_WITHOUT_BOOKMARK_MAX
     }
 
@@ -552,10 +552,7 @@ fn is_temporary(error: &Error) -> bool {
 
 /// Whether `resource_version` is numerically lower than `than`. Returns false if either is not a number.
 fn is_older(resource_version: &str, than: &str) -> bool {
-    match (resource_version.parse::<u64>(), than.parse::<u64>()) {
-        (Ok(this), Ok(than)) => this < than,
-        _ => false,
-    }
+    matches!((resource_version.parse::<u64>(), than.parse::<u64>()), (Ok(this), Ok(than)) if this < than)
 }
 
 #[cfg(test)]

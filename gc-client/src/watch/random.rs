@@ -5,12 +5,12 @@ use std::time::Duration;
 
 /// A pseudorandom number generator.
 #[derive(Debug)]
-pub struct Random(u64);
+pub(super) struct Random(u64);
 
 impl Random {
     /// Creates a generator from `seed` and a hash (FNV-1a) of `text`. A reflector passes its resource's path as `text`,
     /// so that each resource has its own sequence.
-    pub fn new(seed: u64, text: &str) -> Random {
+    pub(super) fn new(seed: u64, text: &str) -> Random {
         let hash = text.bytes().fold(seed ^ 0xcbf2_9ce4_8422_2325, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
         });
@@ -19,7 +19,7 @@ impl Random {
     }
 
     /// Returns a duration from zero up to but not including the bound.
-    pub fn below(&mut self, bound: Duration) -> Duration {
+    pub(super) fn below(&mut self, bound: Duration) -> Duration {
         // With 32 random bits the product does not overflow.
         let share = self.next() >> 32;
         let nanos = bound.as_nanos().saturating_mul(u128::from(share)) >> 32;
@@ -27,7 +27,7 @@ impl Random {
     }
 
     /// Returns a number in `range`. If the range is empty, returns its start.
-    pub fn within(&mut self, range: &RangeInclusive<u64>) -> u64 {
+    pub(super) fn within(&mut self, range: &RangeInclusive<u64>) -> u64 {
         let span = range.end().saturating_sub(*range.start()).saturating_add(1);
         range.start() + self.next() % span
     }

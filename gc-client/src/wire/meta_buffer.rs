@@ -1,16 +1,18 @@
 //! A reusable buffer for the metadata of the object being decoded.
 
 use std::borrow::Cow;
+use std::io::Read;
 use std::ops::Range;
 
 use gc_core::api::{NAME_BYTES_MAX, append};
 
+use super::source::Source;
 use super::{ItemSink, WireError};
 use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status};
 
 /// The size limit for the metadata of one object, in bytes. The size is the length of all strings, plus `ENTRY_BYTES`
 /// for each finalizer and owner reference.
-pub const METADATA_BYTES_MAX: usize = 10 << 20;
+pub(super) const METADATA_BYTES_MAX: usize = 10 << 20;
 
 // The following limits for finalizers and owner references are below `METADATA_BYTES_MAX`. This leaves room for the
 // name and UID of an object that has a huge number of finalizers or owners.
@@ -186,14 +188,14 @@ impl MetaBuffer {
         Some(Span::new(start, text.len()))
     }
 
-    /// Calls `fill`, which must append exactly `length` bytes. The caller has checked that they fit.
-    pub(super) fn append<E>(
+    /// Appends the next `length` bytes of `source`. The caller has checked that they fit.
+    pub(super) fn read_text(
         &mut self,
+        source: &mut Source<impl Read>,
         length: usize,
-        fill: impl FnOnce(&mut Vec<u8>) -> Result<(), E>,
-    ) -> Result<Span, E> {
+    ) -> Result<Span, WireError> {
         let start = self.text.len();
-        fill(&mut self.text)?;
+        source.take(length, &mut self.text)?;
         Ok(Span::new(start, length))
     }
 
@@ -313,11 +315,8 @@ fn escape_if_invalid(bytes: &[u8]) -> Cow<'_, str> {
 /// Returns a slice of `count` elements. It uses `few` if that is long enough, to avoid an allocation, and otherwise
 /// `many`.
 fn slots<'a, T: Clone + Default>(few: &'a mut [T], many: &'a mut Vec<T>, count: usize) -> &'a mut [T] {
-    match few.get_mut(..count) {
-        Some(slots) => slots,
-        None => {
-            many.resize(count, T::default());
-            many
-        }
-    }
+    few.get_mut(..count).unwrap_or_else(|| {
+        many.resize(count, T::default());
+        many
+    })
 }

@@ -59,11 +59,10 @@ use std::ops::ControlFlow;
 
 use crate::error::shorten;
 use crate::{Field, Fields, MetaRef, ObjectMeta, Status};
-pub use meta_buffer::METADATA_BYTES_MAX;
 use meta_buffer::MetaBuffer;
 use source::Source;
 
-/// The error for a protobuf string of [`METADATA_BYTES_MAX`] or more, and for a list whose own metadata is too large or
+/// The error for a protobuf string of `METADATA_BYTES_MAX` or more, and for a list whose own metadata is too large or
 /// malformed.
 const OVER_LIMIT: &str = "more metadata than any server stores";
 

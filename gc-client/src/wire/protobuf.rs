@@ -318,9 +318,8 @@ impl<R: Read> Decoder<'_, R> {
             2 => Value::Bytes(self.varint(end)?),
             5 => Value::Fixed(4),
             other => {
-                return Err(self
-                    .source
-                    .malformed(format!("wire type {other}, which Kubernetes does not write")));
+                let what = format!("wire type {other}, which Kubernetes does not write");
+                return Err(self.source.malformed(what));
             }
         };
         if let Value::Bytes(length) | Value::Fixed(length) = value
@@ -374,9 +373,7 @@ impl<R: Read> Decoder<'_, R> {
             self.skip_too_long(length)?;
             return Ok(Span::default());
         }
-        let source = &mut *self.source;
-        let length = length as usize;
-        self.buffer.append(length, |text| source.take(length, text))
+        self.buffer.read_text(self.source, length as usize)
     }
 
     /// Reads a string that must be valid UTF-8.
