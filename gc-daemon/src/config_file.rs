@@ -16,7 +16,7 @@ use serde_json::Value;
 const API_VERSION: &str = "gc-daemon/v1";
 
 /// The keys of the file, with their values.
-pub(crate) type Contents = Vec<(String, String)>;
+pub(crate) type Contents = BTreeMap<String, String>;
 
 pub(crate) fn read(file: &Path) -> Result<Contents, String> {
     let bytes = gc_client::read_file(file, "check the path")?;
@@ -29,7 +29,7 @@ pub(crate) fn read(file: &Path) -> Result<Contents, String> {
 
 fn parse(text: &str) -> Result<Contents, String> {
     let flags: BTreeMap<String, Value> = serde_saphyr::from_str(text).map_err(|error| one_line(&error))?;
-    let mut set = Vec::new();
+    let mut contents = Contents::new();
     for (name, value) in flags {
         let one = |value: &Value| match value {
             Value::Null | Value::Array(_) | Value::Object(_) => Err(format!("{name}: needs a value")),
@@ -45,13 +45,13 @@ fn parse(text: &str) -> Result<Contents, String> {
                 "apiVersion {value:?}: is unknown; write {API_VERSION}, or use a newer gc-daemon"
             ));
         }
-        set.push((name, value));
+        contents.insert(name, value);
     }
-    Ok(set)
+    Ok(contents)
 }
 
 /// Converts flag values to the keys and values of an equivalent configuration file.
-pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> BTreeMap<String, String> {
+pub(crate) fn with_flags(mut values: BTreeMap<String, String>) -> Contents {
     values.retain(|name, value| name != "config" && !value.is_empty());
     values.insert("apiVersion".into(), API_VERSION.into());
     values

@@ -24,7 +24,7 @@ use crate::run::run;
 use crate::serve::access::Access;
 use crate::serve::certificate::{Certificate, Files};
 use crate::serve::{self, Pages, Security, Server};
-use crate::threads::{self, lock};
+use crate::threads;
 use crate::{namespaces, open_files, reload, ttl};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -65,7 +65,7 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
         sources.journal.write_to(path.clone())?;
     }
     let metrics = Arc::new(Metrics::new(sources.clone()));
-    let pages = pages(flags, &sources, &metrics);
+    let pages = Pages::new(sources.clone(), metrics.clone(), flags);
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, pages)?;
@@ -127,18 +127,6 @@ fn client_options(flags: &Flags, profiles: &[Profile]) -> Options {
     }
 }
 
-fn pages(flags: &Flags, sources: &Sources, metrics: &Arc<Metrics>) -> Pages {
-    let state = Arc::clone(&sources.state);
-    Pages {
-        sources: sources.clone(),
-        lease: flags.lease(),
-        flags: Arc::new(flags.values.clone().into()),
-        metrics: Arc::clone(metrics),
-        graph_dot: Arc::new(move |uids| lock(&state).graph().dot(uids)),
-        is_secure: false,
-    }
-}
-
 /// Starts the HTTPS server. Returns `None` if `--secure-port` is 0.
 fn serve_securely(
     flags: &Flags,
@@ -152,9 +140,8 @@ fn serve_securely(
     let files = flags.tls_cert_file.clone().zip(flags.tls_private_key_file.clone());
     let files = files.map(|(certificate, key)| Files { certificate, key });
     let security = Security { certificate: Certificate::new(files)?, access: Access::new(config, options)? };
-    let pages = Pages { is_secure: true, ..pages.clone() };
     let address = SocketAddr::new(flags.bind_address, flags.secure_port);
-    let server = Server::start(address, pages, Some(security))
+    let server = Server::start(address, pages.clone(), Some(security))
         .map_err(|error| cannot_serve(&format!("--secure-port {}", flags.secure_port), &error))?;
     info!("health and metrics are at https://{address}");
     Ok(Some(server))
@@ -193,8 +180,8 @@ mod tests {
     #[test]
     fn r1_burst_is_the_rate_by_default() {
         let burst = |flags: &str| {
-            let args = flags.split(' ').chain(["--leader-elect=false"]);
-            client_options(&Flags::from_args(std::iter::once("gc-daemon").chain(args)).unwrap(), &[]).burst
+            let flags = Flags::from_args(std::iter::once("gc-daemon").chain(flags.split(' '))).unwrap();
+            client_options(&flags, &[]).burst
         };
         assert_eq!(burst("--kube-api-qps=20"), 20);
         assert_eq!(burst("--kube-api-qps=0.5"), 1);

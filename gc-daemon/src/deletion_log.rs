@@ -149,14 +149,8 @@ mod tests {
     use super::*;
 
     fn target(resource: &str, group: &str) -> Target {
-        let resource = ApiResource {
-            group: group.into(),
-            version: "v1".into(),
-            resource: resource.into(),
-            kind: String::new(),
-            namespaced: true,
-            ..ApiResource::default()
-        };
+        let resource =
+            ApiResource { group: group.into(), resource: resource.into(), ..ApiResource::default() };
         Target { resource: Arc::new(resource), namespace: "ns".into(), name: "a".into() }
     }
 
@@ -172,7 +166,7 @@ mod tests {
             "deleted 1850 more objects within 10 s: 1800 pods, 50 replicasets.apps (-v 2 logs each of them)"
         ]
         .assert_eq(&limiter.summary(start + Duration::from_secs(10), SUMMARY_EVERY).unwrap());
-        assert_eq!(limiter.summary(start + Duration::from_secs(60), Duration::ZERO), None, "told once");
+        assert_eq!(limiter.summary(start + Duration::from_secs(60), Duration::ZERO), None, "logged once");
     }
 
     #[test]

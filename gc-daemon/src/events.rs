@@ -19,7 +19,7 @@ use prometheus_client::metrics::counter::Counter;
 use serde_json::{Value, json};
 
 use crate::metrics::Metrics;
-use crate::text::shorten;
+use crate::text::{is_dns_subdomain, shorten};
 use crate::threads;
 
 /// The source of the garbage collector's events, as in kube-controller-manager.
@@ -288,11 +288,7 @@ fn event(note: &Note, now: Timestamp, last_ns: &mut i128) -> Value {
 /// invalid, for example for a cluster role with a colon in its name (kubernetes/kubernetes#127594).
 fn event_name(component: &str, object: &str, nanoseconds: i128) -> String {
     let name = format!("{object}.{nanoseconds:x}");
-    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);
-    let is_subdomain = name.len() <= 253
-        && name.bytes().all(is_allowed)
-        && name.split('.').all(|label| !label.is_empty() && !label.starts_with('-') && !label.ends_with('-'));
-    if is_subdomain { name } else { format!("{component}.{nanoseconds:x}") }
+    if is_dns_subdomain(&name) { name } else { format!("{component}.{nanoseconds:x}") }
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use hashbrown::HashSet;
 use jiff::SignedDuration;
 
 use crate::config_file::{self, Contents};
+use crate::text::is_dns_subdomain;
 
 /// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
 /// nothing.
@@ -75,8 +76,6 @@ const QPS_MIN: f32 = 0.1;
 const IGNORED_RESOURCES_MAX: usize = 1_000;
 /// The upper bound for duration flags: ten years. For an unlimited wait, `--orphan-wait-limit` accepts 0.
 const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
-/// The maximum length of an object's name.
-const NAME_LENGTH_MAX: usize = 253;
 /// The upper bound for `-v`: the highest log level that Kubernetes components use.
 const VERBOSITY_MAX: u8 = 10;
 /// The maximum number of characters of a flag's value that an error message quotes, to keep the message short.
@@ -461,7 +460,7 @@ impl Flags {
         let mut command = Flags::command();
         command.build();
         let mut args = Vec::new();
-        for (name, value) in contents.iter().filter(|(name, _)| name != "apiVersion") {
+        for (name, value) in contents.iter().filter(|(name, _)| *name != "apiVersion") {
             if name == "config" {
                 return Err("config: a file cannot name another one; remove it".into());
             }
@@ -497,10 +496,8 @@ impl Flags {
     /// Without such an entry, the controller runs if the list contains `*`.
     pub(crate) fn runs(&self, controller: Controller) -> bool {
         let named = self.controllers.iter().find(|choice| choice.controller == Some(controller));
-        match named {
-            Some(choice) => choice.runs,
-            None => self.controllers.iter().any(|choice| choice.controller.is_none()),
-        }
+        let all = self.controllers.iter().find(|choice| choice.controller.is_none());
+        named.or(all).is_some_and(|choice| choice.runs)
     }
 
     /// The resources that the flags name, grouped by flag. The event loop warns about those that discovery does not
@@ -516,15 +513,13 @@ impl Flags {
 
     fn check_combinations(&self) -> Result<(), String> {
         for controller in Controller::ALL {
+            let name = controller.name();
             let is_named =
                 |runs| self.controllers.contains(&ControllerChoice { controller: Some(controller), runs });
             if is_named(true) && is_named(false) {
-                let name = controller.name();
                 return Err(format!("--controllers: contains both {name} and -{name}; remove one"));
             }
-            let can_run_dry = controller == Controller::GarbageCollector;
-            if self.dry_run && !can_run_dry && self.runs(controller) {
-                let name = controller.name();
+            if self.dry_run && controller != Controller::GarbageCollector && self.runs(controller) {
                 return Err(format!(
                     "--dry-run: {name} does not support it; remove this controller from --controllers"
                 ));
@@ -677,8 +672,8 @@ impl Exit {
         let flags: Vec<&str> = command.get_arguments().filter_map(Arg::get_long).collect();
         args.iter().skip(1).find_map(|arg| {
             let arg = arg.to_str()?;
-            let name = arg.trim_start_matches(['-', '–', '—']).split('=').next().unwrap_or_default();
-            let dashes = arg.strip_suffix(arg.trim_start_matches(['-', '–', '—']))?;
+            let rest = arg.trim_start_matches(['-', '–', '—']);
+            let (dashes, name) = (arg.strip_suffix(rest)?, rest.split('=').next()?);
             let is_wrong = !matches!(dashes, "" | "--") && 1 < name.len() && flags.contains(&name);
             is_wrong.then(|| {
                 Exit::bad_flag(&format!("{dashes}{name}: flags begin with two hyphens; write --{name}"))
@@ -709,9 +704,7 @@ impl Exit {
                 };
                 format!("{}: no such flag; {advice}", shown(&argument))
             }
-            ErrorKind::ArgumentConflict => {
-                format!("{flag}: is set more than once; remove one")
-            }
+            ErrorKind::ArgumentConflict => format!("{flag}: is set more than once; remove one"),
             ErrorKind::UnknownArgument if argument == "true" || argument == "false" => {
                 format!(
                     "{argument}: the flag before it takes no value; write the flag alone, or leave it out"
@@ -841,11 +834,8 @@ fn namespace_name(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Validates the name of an object (RFC 1123).
 fn object_name(text: &str) -> Result<String, String> {
-    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-    let is_label = |it: &str| !it.is_empty() && it.trim_matches('-') == it && it.chars().all(is_allowed);
-    if NAME_LENGTH_MAX < text.len() || !text.split('.').all(is_label) {
+    if !is_dns_subdomain(text) {
         return Err("must be a name of lowercase letters, digits, hyphens and dots, such as my-name.example"
             .to_owned());
     }
@@ -960,11 +950,10 @@ fn metrics_bind_address(text: &str) -> Result<MetricsBindAddress, String> {
 /// Validates a resource name as kubectl prints it: `deployments.apps`, or `pods` for the core group.
 fn group_resource(text: &str) -> Result<String, String> {
     let text = text.trim();
-    let (resource, group) = text.split_once('.').unwrap_or((text, ""));
-    let is_core = !text.contains('.');
-    let is_group = group.split('.').all(is_dns_label) && group.len() <= 253;
+    let group = text.split_once('.').map(|(_, group)| group);
     // The core group has no name, so reject `pods.core` and `pods.v1`.
-    if !is_dns_label(resource) || !(is_core || is_group) || matches!(group, "core" | "v1") {
+    let is_valid_group = group.is_none_or(|group| group.len() <= 253 && !matches!(group, "core" | "v1"));
+    if !text.split('.').all(is_dns_label) || !is_valid_group {
         return Err(
             "is not a resource; write the plural and the group, such as deployments.apps or pods".to_owned()
         );
@@ -974,11 +963,7 @@ fn group_resource(text: &str) -> Result<String, String> {
 
 /// Checks for a DNS label (RFC 1123): at most 63 lower-case letters, digits and inner hyphens.
 fn is_dns_label(text: &str) -> bool {
-    !text.is_empty()
-        && text.len() <= 63
-        && text.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-')
-        && !text.starts_with('-')
-        && !text.ends_with('-')
+    text.len() <= 63 && !text.contains('.') && is_dns_subdomain(text)
 }
 
 /// Formats a value for an error message: on one line, shortened, and quoted if it is empty or contains whitespace.

@@ -2,14 +2,13 @@
 //! tries a few hundred cases of each input; `cargo xtask fuzz` runs for longer.
 
 use std::os::unix::ffi::OsStringExt;
-use std::sync::Arc;
 
 use gc_tests::fuzz::{self, Memory, Plan, Target, ensure, ensure_one_line, outline};
 
 use crate::flags::Flags;
-use crate::metrics::{Metrics, Sources};
 use crate::serve::access::Viewer;
-use crate::serve::{Pages, answer};
+use crate::serve::answer;
+use crate::serve::tests::pages;
 
 const FLAGS: Target = Target {
     name: "flags",
@@ -156,16 +155,7 @@ const HTTP_HEAD: Target = Target {
     ],
     memory: Memory { fixed_bytes: 1 << 20, per_input_byte: 200 },
     check: |head| {
-        let sources = Sources::new(gc_core::State::new(gc_core::Options::default()), 1);
-        let pages = Pages {
-            sources: sources.clone(),
-            lease: None,
-            flags: Arc::default(),
-            metrics: Arc::new(Metrics::new(sources)),
-            graph_dot: Arc::new(|uids| format!("{uids:?}")),
-            is_secure: false,
-        };
-        let answered = answer(head, &pages, &|_, _| Ok(Viewer::Unrestricted)).to_bytes();
+        let answered = answer(head, &pages(), &|_, _| Ok(Viewer::Unrestricted)).to_bytes();
         let text = String::from_utf8(answered).map_err(|_| "the answer is not valid UTF-8")?;
         let (head_of_answer, body) = text.split_once("\r\n\r\n").ok_or("the answer has no header")?;
         let length = head_of_answer.lines().find_map(|line| line.strip_prefix("Content-Length: "));

@@ -181,11 +181,11 @@ impl Health {
                 (false, error) if error.is_empty() => "is being listed".to_owned(),
                 (false, error) => error.clone(),
             };
-            Problem { name: name.clone(), since: kind.since.clone(), message, ..Problem::default() }
+            Problem { since: kind.since.clone(), ..Problem::of(name, message) }
         });
         let missing = state.missing.iter().map(|(name, since)| {
             let message = "is defined, but the API server does not serve it".to_owned();
-            Problem { name: name.clone(), since: since.clone(), message, ..Problem::default() }
+            Problem { since: since.clone(), ..Problem::of(name, message) }
         });
         let failing: Vec<Problem> = failing.chain(missing).collect();
         let message = "is never deleted, because its metadata cannot be read in full";
@@ -194,7 +194,7 @@ impl Health {
         Status {
             not_ready: failed.unwrap_or_default(),
             leader: state.leader.clone().map(|leader| leader.unwrap_or_else(|nobody| nobody)),
-            failing_kinds: Problems::new(failing.len(), failing.into_iter()),
+            failing_kinds: Problems::new(failing.len(), failing),
             malformed_objects: Problems::new(*malformed_count, malformed),
             ..Status::default()
         }
@@ -227,13 +227,11 @@ fn check_kinds(state: &State) -> Result<String, String> {
 }
 
 /// The response to a health check.
-#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     checks: Vec<Check>,
     failed_code: u16,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
 struct Check {
     name: &'static str,
     /// `Ok` with a remark, which is often empty, or `Err` with the reason of the failure.
@@ -251,8 +249,7 @@ impl Report {
     #[must_use]
     pub fn without_reasons(mut self) -> Report {
         for Check { result, .. } in &mut self.checks {
-            let withheld = result.as_ref().map(|_| String::new()).map_err(|_| "reason withheld".to_owned());
-            *result = withheld;
+            *result = if result.is_ok() { Ok(String::new()) } else { Err("reason withheld".to_owned()) };
         }
         self
     }
@@ -281,33 +278,35 @@ impl Report {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use expect_test::{Expect, expect};
+    use expect_test::expect;
 
     fn kind(name: &str) -> ApiResource {
         let (resource, group) = name.split_once('.').unwrap_or((name, ""));
         ApiResource { resource: resource.into(), group: group.into(), ..ApiResource::default() }
     }
 
-    /// Applies `change` to a new `Health`, and checks its responses `after_s` seconds after the start.
-    fn check(after_s: u64, change: impl Fn(&Health, Instant), expected: &Expect) {
-        let start = Instant::now();
-        let health = Health::new(start);
-        change(&health, start);
-        let now = start + Duration::from_secs(after_s);
+    /// A `Health` that is ready and watches these kinds. The flag says whether a kind has been listed.
+    fn ready(kinds: &[(&str, bool)]) -> Health {
+        let health = Health::new(Instant::now());
+        health.set_ready();
+        kinds.iter().for_each(|(name, is_listed)| health.set_kind_listed(&kind(name), *is_listed));
+        health
+    }
+
+    /// The responses of `/livez` and `/readyz`, with and without `?verbose`.
+    fn responses(health: &Health, now: Instant) -> String {
         let mut actual = String::new();
         for (endpoint, report) in [("livez", health.livez(now)), ("readyz", health.readyz(now))] {
             let [brief, verbose] =
                 [false, true].map(|verbose| report.body(endpoint, verbose).trim_end().replace('\n', " | "));
             actual += &format!("/{endpoint} {}: {brief}\n/{endpoint}?verbose: {verbose}\n", report.code());
         }
-        expected.assert_eq(&actual);
+        actual
     }
 
     #[test]
     fn o3_readyz_names_kinds_that_orphaned_owners_wait_for() {
-        let health = Health::new(Instant::now());
-        health.set_ready();
-        health.set_kind_listed(&kind("pods"), true);
+        let health = ready(&[("pods", true)]);
         health.set_missing_kinds(&["gadgets.example.com".to_owned()]);
         health.state().waiting_owners = (2, vec!["gadgets.example.com".to_owned()]);
         expect!["ok, 2 owners being orphaned wait for gadgets.example.com, degraded: 1 kind not listed: gadgets.example.com"]
@@ -316,61 +315,45 @@ mod tests {
 
     #[test]
     fn r2_live_but_not_ready_during_start() {
-        check(
-            59,
-            |health, _| health.set_not_ready("waiting for the first lists of 3 kinds"),
-            &expect![[r#"
-                /livez 200: ok
-                /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
-                /readyz 503: [+]ping ok | [+]event-loop ok | [-]collecting failed: waiting for the first lists of 3 kinds | readyz check failed
-                /readyz?verbose: [+]ping ok | [+]event-loop ok | [-]collecting failed: waiting for the first lists of 3 kinds | readyz check failed
-            "#]],
-        );
+        let start = Instant::now();
+        let health = Health::new(start);
+        health.set_not_ready("waiting for the first lists of 3 kinds");
+        expect![[r#"
+            /livez 200: ok
+            /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
+            /readyz 503: [+]ping ok | [+]event-loop ok | [-]collecting failed: waiting for the first lists of 3 kinds | readyz check failed
+            /readyz?verbose: [+]ping ok | [+]event-loop ok | [-]collecting failed: waiting for the first lists of 3 kinds | readyz check failed
+        "#]].assert_eq(&responses(&health, start + Duration::from_secs(59)));
     }
 
     #[test]
     fn s4_ready_after_collection_starts() {
-        check(
-            0,
-            |health, _| health.set_ready(),
-            &expect![[r#"
-                /livez 200: ok
-                /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
-                /readyz 200: ok
-                /readyz?verbose: [+]ping ok | [+]event-loop ok | [+]collecting ok | readyz check passed
-            "#]],
-        );
+        expect![[r#"
+            /livez 200: ok
+            /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
+            /readyz 200: ok
+            /readyz?verbose: [+]ping ok | [+]event-loop ok | [+]collecting ok | readyz check passed
+        "#]]
+        .assert_eq(&responses(&ready(&[]), Instant::now()));
     }
 
     #[test]
     fn s3_readyz_names_degraded_kinds() {
-        let change = |health: &Health, _| {
-            health.set_ready();
-            for (name, listed) in
-                [("widgets.example.com", false), ("pods", false), ("jobs.batch", false), ("pods", true)]
-            {
-                health.set_kind_listed(&kind(name), listed);
-            }
-            // Two kinds remain, and one of them is not listed. The daemon stays ready, because that is not more than
-            // half.
-            health.forget_kind("jobs.batch");
-        };
-        check(
-            0,
-            change,
-            &expect![[r#"
-                /livez 200: ok
-                /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
-                /readyz 200: ok, degraded: 1 kind not listed: widgets.example.com
-                /readyz?verbose: [+]ping ok | [+]event-loop ok | [+]collecting ok, degraded: 1 kind not listed: widgets.example.com | readyz check passed
-            "#]],
-        );
+        let health =
+            ready(&[("widgets.example.com", false), ("pods", false), ("jobs.batch", false), ("pods", true)]);
+        // Two kinds remain, and one of them is not listed. The daemon stays ready, because that is not more than half.
+        health.forget_kind("jobs.batch");
+        expect![[r#"
+            /livez 200: ok
+            /livez?verbose: [+]ping ok | [+]event-loop ok | livez check passed
+            /readyz 200: ok, degraded: 1 kind not listed: widgets.example.com
+            /readyz?verbose: [+]ping ok | [+]event-loop ok | [+]collecting ok, degraded: 1 kind not listed: widgets.example.com | readyz check passed
+        "#]].assert_eq(&responses(&health, Instant::now()));
     }
 
     #[test]
     fn s3_many_degraded_kinds_are_counted() {
-        let health = Health::new(Instant::now());
-        health.set_ready();
+        let health = ready(&[]);
         (10..40).for_each(|n| health.set_kind_listed(&kind(&format!("kind{n}.x")), false));
         (10..40).for_each(|n| health.set_kind_listed(&kind(&format!("listed{n}.x")), true));
         expect!["ok, degraded: 30 kinds not listed: kind10.x, kind11.x, kind12.x, kind13.x, kind14.x, kind15.x, kind16.x, kind17.x, kind18.x, kind19.x, kind20.x, kind21.x, kind22.x, kind23.x, kind24.x, kind25.x, kind26.x, kind27.x, kind28.x, kind29.x and 10 more"].assert_eq(&health.readyz(Instant::now()).body("readyz", false));
@@ -378,11 +361,7 @@ mod tests {
 
     #[test]
     fn f4_not_ready_when_most_kinds_are_not_listed() {
-        let health = Health::new(Instant::now());
-        health.set_ready();
-        for (name, listed) in [("pods", true), ("jobs.batch", false), ("widgets.example.com", false)] {
-            health.set_kind_listed(&kind(name), listed);
-        }
+        let health = ready(&[("pods", true), ("jobs.batch", false), ("widgets.example.com", false)]);
         let report = health.readyz(Instant::now());
         assert_eq!(report.code(), 503);
         let body = report.body("readyz", false);
@@ -394,8 +373,7 @@ mod tests {
 
     #[test]
     fn f4_not_ready_while_threads_or_descriptors_are_missing() {
-        let health = Health::new(Instant::now());
-        health.set_ready();
+        let health = ready(&[]);
         health.state().shortage = Some("1 of 300 kinds is not watched: no more threads".into());
         assert_eq!((health.readyz(Instant::now()).code(), health.livez(Instant::now()).code()), (503, 200));
         health.state().shortage = None;
@@ -404,20 +382,15 @@ mod tests {
 
     #[test]
     fn r2_livez_fails_after_60_s_without_progress() {
-        check(
-            70,
-            |health, start| {
-                health.set_ready();
-                health.beat(start + Duration::from_secs(10));
-                health.beat(start);
-            },
-            &expect![[r#"
-                /livez 500: [+]ping ok | [-]event-loop failed: no progress for 60 s | livez check failed
-                /livez?verbose: [+]ping ok | [-]event-loop failed: no progress for 60 s | livez check failed
-                /readyz 503: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
-                /readyz?verbose: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
-            "#]],
-        );
+        let (health, start) = (ready(&[]), Instant::now());
+        health.beat(start + Duration::from_secs(10));
+        health.beat(start);
+        expect![[r#"
+            /livez 500: [+]ping ok | [-]event-loop failed: no progress for 60 s | livez check failed
+            /livez?verbose: [+]ping ok | [-]event-loop failed: no progress for 60 s | livez check failed
+            /readyz 503: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
+            /readyz?verbose: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
+        "#]].assert_eq(&responses(&health, start + Duration::from_secs(70)));
     }
 
     #[test]

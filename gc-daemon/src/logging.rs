@@ -86,9 +86,8 @@ pub fn log_panics() {
 
 /// Whether standard error is a terminal, and the user has not disabled colors (<https://no-color.org>).
 fn has_colors() -> bool {
-    let is_set =
-        |name, value: fn(&std::ffi::OsStr) -> bool| std::env::var_os(name).is_some_and(|it| value(&it));
-    let is_plain = is_set("NO_COLOR", |it| !it.is_empty()) || is_set("TERM", |it| it == "dumb");
+    let variable = |name| std::env::var_os(name).unwrap_or_default();
+    let is_plain = !variable("NO_COLOR").is_empty() || variable("TERM") == "dumb";
     io::stderr().is_terminal() && !is_plain
 }
 
@@ -360,14 +359,8 @@ mod tests {
         let mut actual = String::new();
         for verbosity in [0, 2, 4, 5, 8, 10] {
             actual += &format!("-v {verbosity}:");
-            for target in [
-                "gc_daemon",
-                "gc_daemon::workers",
-                "gc_core::delete",
-                "gc_client::http",
-                "ureq",
-                "rustls::client",
-            ] {
+            let ours = ["gc_daemon", "gc_daemon::workers", "gc_core::delete", "gc_client::http"];
+            for target in ours.into_iter().chain(["ureq", "rustls::client"]) {
                 actual += &format!(" {target}={}", level(target, verbosity).as_str());
             }
             actual.push('\n');

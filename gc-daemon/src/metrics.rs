@@ -214,7 +214,7 @@ impl Metrics {
     /// Records the status code and the duration of a request. `code` is 0 if there was no response. As in client-go,
     /// `duration` includes the waits for a free connection and for the rate limit. `verb` becomes a label, so it must
     /// be one of a few constants.
-    pub fn request(&self, verb: &'static str, code: u16, duration: Duration) {
+    fn request(&self, verb: &'static str, code: u16, duration: Duration) {
         let code = match code {
             // Only valid status codes become label values, so that a faulty server cannot increase the label's
             // cardinality.
@@ -226,7 +226,7 @@ impl Metrics {
         self.request_duration.get_or_create(&[("verb", verb.into())]).observe(duration.as_secs_f64());
     }
 
-    /// Sends a request, and counts it like [`Metrics::request`].
+    /// Sends a request, and records its status code and its duration.
     pub fn measure<T>(
         &self,
         verb: &'static str,
@@ -331,12 +331,10 @@ impl Page<'_> {
         add("workqueue_depth", MetricType::Gauge, "Current depth of workqueue", |mut out, queue| {
             out.encode_gauge(&(queue.depth + queue.pending_again))
         })?;
-        add(
-            "workqueue_adds",
-            MetricType::Counter,
-            "Total number of adds handled by workqueue",
-            |out, queue| ConstCounter::new(queue.adds_total).encode(out),
-        )?;
+        let help = "Total number of adds handled by workqueue";
+        add("workqueue_adds", MetricType::Counter, help, |out, queue| {
+            ConstCounter::new(queue.adds_total).encode(out)
+        })?;
         let help = "Total number of retries handled by workqueue";
         add("workqueue_retries", MetricType::Counter, help, |out, queue| {
             ConstCounter::new(queue.retries_total).encode(out)
@@ -369,11 +367,8 @@ impl Page<'_> {
         self.gauge("gc_malformed_objects", help, graph.malformed_len())?;
         let help = "Objects that fail again and again, up to 100; /status names them";
         self.gauge("gc_failing_objects", help, sources.failures.count_in(graph))?;
-        self.gauge(
-            "gc_graph_bytes",
-            "Estimated memory of the ownership graph in bytes",
-            graph.memory_bytes(),
-        )?;
+        let help = "Estimated memory of the ownership graph in bytes";
+        self.gauge("gc_graph_bytes", help, graph.memory_bytes())?;
         self.gauge("gc_absent_owner_cache_entries", "Owners remembered as absent", state.absent_len())?;
         let help = "Owners being orphaned that keep their finalizer until all kinds have been listed";
         self.gauge("gc_orphaning_owners_waiting", help, state.watches().orphaning_len())?;
@@ -522,21 +517,6 @@ mod tests {
     fn r2_metrics_in_prometheus_text_format() {
         let page = sample_metrics().prometheus_text().unwrap();
         expect_file!["../tests/metrics.prometheus.txt"].assert_eq(&normalized(&page));
-    }
-
-    #[test]
-    fn r2_metrics_have_kube_controller_managers_names() {
-        for page in [sample_metrics().open_metrics().unwrap(), sample_metrics().prometheus_text().unwrap()] {
-            for name in [
-                "workqueue_depth{name=\"garbage_collector_attempt_to_delete\"} 3",
-                "workqueue_adds_total{name=\"garbage_collector_attempt_to_delete\"} 3",
-                "workqueue_retries_total{name=\"garbage_collector_attempt_to_orphan\"} 0",
-                "workqueue_unfinished_work_seconds{name=\"garbage_collector_attempt_to_orphan\"} 0.0",
-                "garbagecollector_controller_resources_sync_error_total 1",
-            ] {
-                assert!(page.lines().any(|line| line == name), "{name}\n{page}");
-            }
-        }
     }
 
     #[test]

@@ -25,13 +25,14 @@ use gc_graph::{Coordinate, Uid};
 use rustls::ServerConnection;
 use serde::Serialize;
 
+use crate::config_file;
+use crate::flags::{self, Flags};
 use crate::health::Report;
 use crate::logging;
 use crate::metrics::{self, Metrics, Sources};
 use crate::reload::FlagValues;
 use crate::status::Status;
 use crate::threads::{STACK_BYTES, lock};
-use crate::{config_file, flags};
 use access::{Access, Viewer};
 use certificate::Certificate;
 
@@ -121,7 +122,16 @@ pub struct Pages {
     pub flags: FlagValues,
     /// True on the secure port. There the log verbosity cannot be changed and the `Host` header is not checked. Health
     /// checks omit the reasons for failures, because unauthenticated clients can read them.
-    pub is_secure: bool,
+    is_secure: bool,
+}
+
+impl Pages {
+    pub fn new(sources: Sources, metrics: Arc<Metrics>, flags: &Flags) -> Pages {
+        let state = Arc::clone(&sources.state);
+        let graph_dot: GraphDot = Arc::new(move |uids| lock(&state).graph().dot(uids));
+        let (lease, flags) = (flags.lease(), Arc::new(flags.values.clone().into()));
+        Pages { sources, metrics, graph_dot, lease, flags, is_secure: false }
+    }
 }
 
 /// TLS and access control for the secure port.
@@ -181,7 +191,7 @@ impl Server {
         let local_addr = listener.local_addr()?;
         let shared = Arc::new(Shared {
             listener,
-            pages,
+            pages: Pages { is_secure: security.is_some(), ..pages },
             security,
             stopping: AtomicBool::new(false),
             connections: Mutex::default(),
@@ -325,10 +335,8 @@ impl Shared {
             // Port scanners and connection pools connect without sending a request.
             Ok(head) if head.is_empty() => return Ok(()),
             Err(e) if e.kind() == io::ErrorKind::TimedOut => {
-                return send(
-                    stream,
-                    &Answer::error(408, "no complete request came within 5 seconds").to_bytes(),
-                );
+                let timeout = Answer::error(408, "no complete request came within 5 seconds");
+                return send(stream, &timeout.to_bytes());
             }
             head => head?,
         };
@@ -485,10 +493,8 @@ pub fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     // Check the `Host` header to prevent DNS rebinding. The secure port needs no such check, because it requires a
     // token.
     if !pages.is_secure && !allows_any_host && !values("host").all(is_local) {
-        return Answer::error(
-            403,
-            "use localhost or an IP address in the URL; other names may belong to a hostile web site",
-        );
+        let why = "use localhost or an IP address in the URL; other names may belong to a hostile web site";
+        return Answer::error(403, why);
     }
     if (method, path) == ("PUT", VERBOSITY) && !pages.is_secure {
         return set_verbosity(&query, pages);
@@ -649,11 +655,8 @@ impl Answer {
              X-Content-Type-Options: nosniff\r\nContent-Security-Policy: {policy}\r\n\
              Cache-Control: no-cache, private\r\nConnection: close\r\n\r\n"
         );
-        let mut bytes = head.into_bytes();
-        if !head_only {
-            bytes.extend_from_slice(body.as_bytes());
-        }
-        bytes
+        let body = if *head_only { "" } else { body };
+        (head + body).into_bytes()
     }
 }
 
@@ -687,4 +690,4 @@ fn decode(text: &str) -> Option<String> {
 }
 
 #[cfg(test)]
-mod tests;
+pub mod tests;

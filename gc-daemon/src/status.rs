@@ -98,9 +98,8 @@ impl Status {
             Some(Problem { name: graph.get(&uid)?.coordinate().to_string(), ..problem })
         });
         let failing: Vec<Problem> = failing.collect();
-        let unserved = state.awaited_kinds(NAMED_MAX).into_iter().map(|(name, count)| {
-            let message = format!("{count} objects wait until this kind is served");
-            Problem { name, message, ..Problem::default() }
+        let unserved = state.awaited_kinds(NAMED_MAX).into_iter().map(|(kind, count)| {
+            Problem::of(&kind, format!("{count} objects wait until this kind is served"))
         });
         let waits_for = format!("waits for {}", state.watches().waited_for().join(", "));
         let owners = state.waiting_orphaning(NAMED_MAX).into_iter();
@@ -115,7 +114,7 @@ impl Status {
         Status {
             version: env!("CARGO_PKG_VERSION"),
             unserved_kinds: Problems::new(state.waiting_for_kind_len().1, unserved),
-            failing_objects: Problems::new(failing.len(), failing.into_iter()),
+            failing_objects: Problems::new(failing.len(), failing),
             waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
             held_cascades: Problems::new(state.held_cascades_len(), cascades),
             large_cascades,
@@ -135,8 +134,8 @@ fn large_cascades(sources: &Sources) -> Problems {
 }
 
 impl Problems {
-    pub fn new(count: usize, items: impl Iterator<Item = Problem>) -> Problems {
-        Problems { count, items: items.take(NAMED_MAX).collect() }
+    pub fn new(count: usize, items: impl IntoIterator<Item = Problem>) -> Problems {
+        Problems { count, items: items.into_iter().take(NAMED_MAX).collect() }
     }
 }
 

@@ -1,4 +1,11 @@
-//! Helpers that shorten lists and strings for messages.
+//! Helpers that validate names, and that shorten lists and strings for messages.
+
+/// Checks for a DNS subdomain (RFC 1123), which the names of most objects must be.
+pub fn is_dns_subdomain(text: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    let is_label = |it: &str| !it.is_empty() && it.trim_matches('-') == it && it.chars().all(is_allowed);
+    text.len() <= 253 && text.split('.').all(is_label)
+}
 
 /// Joins at most `max` of the `count` names with commas, and appends "and N more" for the rest.
 pub fn list_names<T: Into<String>>(names: impl IntoIterator<Item = T>, count: usize, max: usize) -> String {

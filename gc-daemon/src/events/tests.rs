@@ -47,9 +47,7 @@ fn refused(code: u16) -> Error {
 fn g4_event_message_matches_kube_controller_manager() {
     let (posts, posted) = bounded(10);
     let post = move |namespace: &str, event: &Value| {
-        posts
-            .send((namespace.to_owned(), event["message"].clone(), event["involvedObject"].clone()))
-            .unwrap();
+        posts.send(format!("{namespace}: {}\n    {}\n", event["message"], event["involvedObject"])).unwrap();
         Ok(())
     };
     let recorder = Recorder::start_with(Counter::default(), post).unwrap();
@@ -57,11 +55,7 @@ fn g4_event_message_matches_kube_controller_manager() {
     // The duplicate for `d1` must be dropped, so the second posted event is the one for `d2`.
     recorder.invalid_owner_reference(&invalid("ns", "d1"));
     recorder.invalid_owner_reference(&invalid("", "d2"));
-    let mut actual = String::new();
-    for _ in 0..2 {
-        let (namespace, message, object) = posted.recv_timeout(TIMEOUT).unwrap();
-        actual += &format!("{namespace}: {message}\n    {object}\n");
-    }
+    let actual = [(); 2].map(|()| posted.recv_timeout(TIMEOUT).unwrap()).concat();
     expect![[r#"
         ns: "ownerRef [apps/v1/Deployment, namespace: ns, name: owner, uid: u] does not exist in namespace \"ns\""
             {"apiVersion":"v1","kind":"ConfigMap","name":"dependent","namespace":"ns","uid":"d1"}

@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, ServerConfig};
 use serde_json::{Value, json};
 
-fn pages() -> Pages {
+pub fn pages() -> Pages {
     let sources = Sources::new(State::new(gc_core::Options::default()), 1);
     Pages {
         sources: sources.clone(),
@@ -33,14 +33,24 @@ fn start(pages: Pages) -> Server {
     Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, None).expect("loopback has a free port")
 }
 
+/// Starts a secure port whose API server is unreachable.
+fn start_secure() -> Server {
+    let access = Access::new(&Config::plain("http://127.0.0.1:1"), &Options::default()).unwrap();
+    let security = Security { certificate: Certificate::new(None).unwrap(), access };
+    Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages(), Some(security)).unwrap()
+}
+
+/// Opens a connection and sends `request`.
+fn connect(server: &Server, request: &[u8]) -> TcpStream {
+    let mut stream = TcpStream::connect(server.local_addr).expect("connect");
+    stream.set_read_timeout(Some(Duration::from_secs(20))).expect("set a timeout");
+    stream.write_all(request).expect("send");
+    stream
+}
+
 /// Sends a request and reads the whole response.
 fn ask(server: &Server, request: &[u8]) -> String {
-    let mut stream = TcpStream::connect(server.local_addr).expect("connect");
-    stream.set_read_timeout(Some(Duration::from_secs(20))).expect("set a time-out");
-    stream.write_all(request).expect("send");
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).expect("the answer ends");
-    String::from_utf8(answer).expect("UTF-8")
+    io::read_to_string(connect(server, request)).unwrap()
 }
 
 fn get(server: &Server, target: &str) -> String {
@@ -219,13 +229,9 @@ fn r14_parts_of_the_page_are_json() {
 #[test]
 fn r14_event_streams_send_changes_and_block_nobody() {
     use std::io::{BufRead, BufReader};
-    let sources = Sources::new(State::new(gc_core::Options::default()), 1);
-    let health = Arc::clone(&sources.health);
-    let server = start(Pages { sources, ..pages() });
+    let server = start(pages());
     let open = |_| {
-        let mut stream = TcpStream::connect(server.local_addr).unwrap();
-        stream.set_read_timeout(Some(STREAM_TIME_MAX / 2)).unwrap();
-        stream.write_all(b"GET /ui/events HTTP/1.1\r\n\r\n").unwrap();
+        let stream = connect(&server, b"GET /ui/events HTTP/1.1\r\n\r\n");
         let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
         let head: String = lines.by_ref().take_while(|line| !line.is_empty()).collect();
         assert!(head.contains("text/event-stream") && !head.contains("Content-Length"), "{head}");
@@ -234,7 +240,7 @@ fn r14_event_streams_send_changes_and_block_nobody() {
     };
     let mut streams: Vec<_> = (0..=CONNECTIONS_MAX).map(open).collect();
     assert!(get(&server, "/metrics").starts_with("HTTP/1.1 200"));
-    health.set_ready();
+    server.shared.pages.sources.health.set_ready();
     assert!(
         streams.pop().unwrap().any(|line| line.starts_with("data: ") && line.contains(r#""notReady":"""#))
     );
@@ -280,11 +286,8 @@ fn r14_names_of_other_sites_are_refused() {
 
 #[test]
 fn r14_r13_only_the_files_of_the_page_are_public() {
-    let access = Access::new(&Config::plain("http://127.0.0.1:1"), &Options::default()).unwrap();
-    let security = Security { certificate: Certificate::new(None).unwrap(), access };
-    let pages = Pages { is_secure: true, ..pages() };
-    let server = Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, Some(security)).unwrap();
-    let client = secure_client(server.local_addr, "x");
+    let server = start_secure();
+    let client = secure_client(server.local_addr);
     let paths =
         ["/ui", "/ui/page.js", "/ui/page.css", "/ui/waiting", "/ui/deletions", "/ui/search", "/ui/relatives"];
     let codes = paths.map(|path| client.send(&Request::get(path, "")).unwrap().code);
@@ -352,11 +355,9 @@ fn r7_more_than_a_hundred_uids_are_refused() {
 #[test]
 fn r7_a_request_that_is_cut_off_is_refused() {
     let server = start(pages());
-    let mut stream = TcpStream::connect(server.local_addr).unwrap();
-    stream.write_all(b"GET /livez HTTP/1.1\r\nHost").unwrap();
+    let stream = connect(&server, b"GET /livez HTTP/1.1\r\nHost");
     stream.shutdown(Shutdown::Write).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
+    let answer = io::read_to_string(stream).unwrap();
     assert_eq!(
         outline(&answer),
         "HTTP/1.1 400 Bad Request | the request ends before its headers are complete"
@@ -371,22 +372,20 @@ fn r7_request_sent_byte_by_byte_is_read() {
     for byte in b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n" {
         stream.write_all(&[*byte]).unwrap();
     }
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
+    let answer = io::read_to_string(stream).unwrap();
     assert_eq!(outline(&answer), "HTTP/1.1 200 OK | ok");
 }
 
 #[test]
 fn r7_silent_client_gets_request_timeout() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
     let (accepted, _) = listener.accept().unwrap();
     // Pretend that the connection was accepted five seconds ago.
     let start = Instant::now().checked_sub(HEAD_TIMEOUT).expect("the machine is up for five seconds");
     self::start(pages()).shared.serve_connection(0, &accepted, start).unwrap();
     drop(accepted);
-    let mut answer = String::new();
-    client.read_to_string(&mut answer).unwrap();
+    let answer = io::read_to_string(client).unwrap();
     assert_eq!(outline(&answer), "HTTP/1.1 408 Request Timeout | no complete request came within 5 seconds");
 }
 
@@ -396,8 +395,7 @@ fn r2_more_clients_than_threads_are_all_answered() {
     let try_get = || {
         let mut stream = TcpStream::connect(server.local_addr).ok()?;
         stream.write_all(b"GET /livez HTTP/1.1\r\n\r\n").ok()?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).ok()?;
+        let answer = io::read_to_string(stream).ok()?;
         (!answer.is_empty()).then(|| outline(&answer))
     };
     // Retry, because on a busy machine a connection may be evicted before its thread has run.
@@ -415,8 +413,7 @@ fn r7_clients_that_leave_do_not_stop_the_server() {
     let server = start(Pages { graph_dot, ..pages() });
     for request in ["", "GET", "GET /debug/controllers/garbagecollector/graph HTTP/1.1\r\n\r\n"] {
         for _ in 0..2 * PAGES_MAX {
-            let mut stream = TcpStream::connect(server.local_addr).unwrap();
-            stream.write_all(request.as_bytes()).unwrap();
+            connect(&server, request.as_bytes());
         }
     }
     assert_eq!(outline(&get(&server, "/livez")), "HTTP/1.1 200 OK | ok");
@@ -458,14 +455,14 @@ fn r7_an_address_that_is_taken_is_an_error() {
     assert_eq!(error, Some(io::ErrorKind::AddrInUse));
 }
 
-/// A client for the secure port that sends this token.
-fn secure_client(address: SocketAddr, token: &str) -> Client {
+/// A client for the secure port that sends a token.
+fn secure_client(address: SocketAddr) -> Client {
     let config = json!({
         "current-context": "x", "contexts": [{"name": "x", "context": {"cluster": "x", "user": "x"}}],
         "clusters": [{"name": "x", "cluster": {
             "server": format!("https://{address}"), "insecure-skip-tls-verify": true,
         }}],
-        "users": [{"name": "x", "user": {"token": token}}],
+        "users": [{"name": "x", "user": {"token": "x"}}],
     });
     let file = std::env::temp_dir().join(format!("gc-daemon-{}-{}", std::process::id(), address.port()));
     std::fs::write(&file, config.to_string()).unwrap();
@@ -476,14 +473,11 @@ fn secure_client(address: SocketAddr, token: &str) -> Client {
 
 #[test]
 fn r13_silent_clients_do_not_delay_health_checks() {
-    let access = Access::new(&Config::plain("http://127.0.0.1:1"), &Options::default()).unwrap();
-    let security = Security { certificate: Certificate::new(None).unwrap(), access };
-    let pages = Pages { is_secure: true, ..pages() };
-    let server = Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages, Some(security)).unwrap();
+    let server = start_secure();
     let silent: Vec<_> =
         (0..2 * SECURE_CONNECTIONS_MAX).map(|_| TcpStream::connect(server.local_addr).unwrap()).collect();
     let begin = Instant::now();
-    let answer = secure_client(server.local_addr, "x").send(&Request::get("/readyz", "")).unwrap();
+    let answer = secure_client(server.local_addr).send(&Request::get("/readyz", "")).unwrap();
     // The response must arrive before the silent clients time out.
     assert!(begin.elapsed() < HEAD_TIMEOUT, "{:?}", begin.elapsed());
     drop(silent);
