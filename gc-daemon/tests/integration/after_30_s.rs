@@ -4,21 +4,19 @@
 use std::time::{Duration, Instant};
 
 use expect_test::expect;
-use gc_tests::sim::Timestamp;
+use gc_tests::http::Front;
 use serde_json::json;
 
-use crate::limits::front;
-use crate::process::{DEADLINE, Daemon, eventually};
+use crate::process::{Daemon, eventually, limited};
 use crate::ttl::{ALONE, VOLCANO, define_volcano, exists, job, phase};
-use crate::world::{World, define_things};
+use crate::world::{World, load_with_things, server_with_garbage};
 
 #[test]
 fn s3_s4_one_broken_resource_delays_start_by_30_s() {
     let start = Instant::now();
     let mut world = World::starting("cm/a @ns", &[], |server| {
-        define_things(server);
         let world = "thing/owner @ns\ncm/child @ns owners=[thing/owner]\ncm/orphan @ns owners=[cm/nobody#u]";
-        server.load(Timestamp::now(), world).unwrap();
+        load_with_things(server, world);
         server.switches.broken_resources.insert("things.example.com".into());
     });
     world.until("it waits", |world| world.daemon.page("/readyz").1.contains("waiting for the first lists"));
@@ -29,26 +27,20 @@ fn s3_s4_one_broken_resource_delays_start_by_30_s() {
         world.daemon.page("/readyz"),
         (200, "ok, degraded: 1 kind not listed: things.example.com".into())
     );
-    world.becomes(&expect![[r#"
-        cm/a @ns
-        cm/child @ns owners=[thing/owner]
-        crd/things.example.com
-        thing/owner @ns
-    "#]]);
-    let writes = world.written();
-    expect![[r#"
-        [
-            "configmaps/ns/orphan",
-        ]
-    "#]]
-    .assert_debug_eq(&writes);
+    world.becomes(&[
+        "cm/a @ns",
+        "cm/child @ns owners=[thing/owner]",
+        "crd/things.example.com",
+        "thing/owner @ns",
+    ]);
+    assert_eq!(world.written(), ["configmaps/ns/orphan"]);
 }
 
 #[test]
 fn f4_health_checks_work_without_free_descriptors() {
-    let front = front();
-    let daemon = Daemon::start_within("-n 118", &front.url(), &["-v", "4"]);
-    eventually("it says so", DEADLINE, || (daemon.log_count("kinds are not watched: ") == 1).then_some(()));
+    let front = Front::start(server_with_garbage()).unwrap();
+    let daemon = Daemon::start_as(limited("-n 118"), &front.url(), &["-v", "4"]);
+    daemon.wait_for_log_count("kinds are not watched: ", 1);
     // Some kinds cannot be watched with so few file descriptors. After 30 s, collection starts without them (S4).
     eventually("it collects", Duration::from_secs(60), || {
         assert_eq!(daemon.page("/livez").0, 200);
@@ -67,7 +59,7 @@ fn f4_health_checks_work_without_free_descriptors() {
 #[test]
 fn t4_new_kind_is_found_without_garbage_collector() {
     let world = World::with("ns/ns", ALONE, |_| {});
-    world.until("it is told", |world| world.daemon.log_count("jobs.batch.volcano.sh is not served yet") == 1);
+    world.daemon.wait_for_log_count("jobs.batch.volcano.sh is not served yet", 1);
     world.server(define_volcano);
     world.server(|server| job(server, VOLCANO, "due", &json!(0), &phase("Completed", 5)));
     let path = format!("{VOLCANO}/due");

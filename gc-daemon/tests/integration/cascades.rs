@@ -3,7 +3,7 @@
 use gc_tests::sim::Request;
 use serde_json::json;
 
-use crate::world::{World, write};
+use crate::world::World;
 
 const OBJECTS: &str = "cm/owner @ns\ncm/1 @ns owners=[cm/owner]\ncm/2 @ns owners=[cm/owner]\ncm/3 @ns owners=[cm/owner]\n\
                        cm/small @ns\ncm/4 @ns owners=[cm/small]";
@@ -16,23 +16,18 @@ fn r5_lease_annotation_releases_a_large_cascade() {
     world.delete("cm/owner @ns", "Background");
     world.delete("cm/small @ns", "Background");
     let annotation = "gc-daemon/release-cascade";
-    world.until("the log has the command", |world| world.daemon.log_count(annotation) == 1);
+    world.daemon.wait_for_log_count(annotation, 1);
     world.until("the other cascade is deleted", |world| !world.show().contains("cm/4"));
     assert_eq!(world.daemon.metric("gc_held_cascades"), Some(1.0));
     assert_eq!(["cm/1", "cm/2", "cm/3"].map(|name| world.show().contains(name)), [true; 3]);
 
     let command = world.daemon.first_line_with(annotation);
     assert!(world.daemon.page("/status").1.contains(&command));
-    assert!(
-        world
-            .daemon
-            .page("/status?format=json")
-            .1
-            .contains("\"command\": \"kubectl -n kube-system annotate ")
-    );
+    let json = world.daemon.page("/status?format=json").1;
+    assert!(json.contains("\"command\": \"kubectl -n kube-system annotate "));
     let release = command.split_once('=').unwrap().1;
     let patch = json!({ "metadata": { "annotations": { annotation: release } } });
-    world.server(|server| write(server, &Request::merge_patch(LEASE, &patch)));
+    world.write(&Request::merge_patch(LEASE, &patch));
     world.until("it is deleted", |world| !world.show().contains("owners=[cm/owner"));
     assert_eq!(world.daemon.metric("gc_held_cascades"), Some(0.0));
 }
@@ -42,11 +37,8 @@ fn r4_r5_dry_run_reports_cascades_it_would_hold() {
     let world = World::with(OBJECTS, &["--cascade-limit=2", "--dry-run"], |_| {});
     world.delete("cm/owner @ns", "Background");
     world.delete("cm/small @ns", "Background");
-    world.until("the log names the cascade", |world| {
-        world.daemon.log_count("3 dependents of ConfigMap.v1 ns/owner") == 1
-    });
-    world
-        .until("the other one would go", |world| world.daemon.log_count("would delete configmaps ns/4") == 1);
+    world.daemon.wait_for_log_count("3 dependents of ConfigMap.v1 ns/owner", 1);
+    world.daemon.wait_for_log_count("would delete configmaps ns/4", 1);
     assert_eq!(world.daemon.log_count("would delete"), 1);
 }
 

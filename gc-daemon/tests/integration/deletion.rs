@@ -1,9 +1,8 @@
 //! Background, Foreground and Orphan deletion, and owner references to objects that do not exist.
 
-use expect_test::expect;
-use gc_tests::sim::{Method, Timestamp};
+use gc_tests::sim::Method;
 
-use crate::world::{World, define_things, path};
+use crate::world::{World, path};
 
 /// A thousand dependents of one owner. Every fourth is a custom resource.
 fn thousand_dependents() -> String {
@@ -33,9 +32,7 @@ fn d10_background_deletion_follows_a_chain() {
         ",
     );
     world.delete("deploy/web @shop", "Background");
-    world.becomes(&expect![[r#"
-        cm/other @shop
-    "#]]);
+    world.becomes(&["cm/other @shop"]);
 }
 
 #[test]
@@ -48,31 +45,24 @@ fn d3_foreground_deletion_waits_for_blocking_dependents() {
         ",
     );
     world.delete("deploy/web @shop", "Foreground");
-    world.becomes(&expect![[r#"
-        po/web-1-a @shop owners=[rs/web-1*!] finalizers=[example.com/hold] deleting
-        deploy/web @shop finalizers=[foreground] deleting
-        rs/web-1 @shop owners=[deploy/web*!] finalizers=[foreground] deleting
-    "#]]);
+    world.becomes(&[
+        "po/web-1-a @shop owners=[rs/web-1*!] finalizers=[example.com/hold] deleting",
+        "deploy/web @shop finalizers=[foreground] deleting",
+        "rs/web-1 @shop owners=[deploy/web*!] finalizers=[foreground] deleting",
+    ]);
     world.settle();
     world.release("po/web-1-a @shop");
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
 }
 
 #[test]
 fn g4_owner_in_another_namespace_is_reported_once() {
     let world = World::new("cm/owner @home");
     world.load("cm/child @away owners=[cm/owner]");
-    world.becomes(&expect![[r#"
-        cm/owner @home
-    "#]]);
+    world.becomes(&["cm/owner @home"]);
     world.until("the event is there", |world| !world.events().is_empty());
     world.fence("cm");
-    expect![[r#"
-        [
-            "Warning OwnerRefInvalidNamespace on ConfigMap child",
-        ]
-    "#]]
-    .assert_debug_eq(&world.events());
+    assert_eq!(world.events(), ["Warning OwnerRefInvalidNamespace on ConfigMap child"]);
 }
 
 #[test]
@@ -87,27 +77,15 @@ fn d6_cluster_scoped_dependent_of_namespaced_owner_stays() {
     world.until("the event is there", |world| !world.events().is_empty());
     world.fence("cm");
     world.delete("cm/owner @ns", "Background");
-    world.becomes(&expect![[r#"
-        clusterrole/reader owners=[cm/owner~]
-    "#]]);
+    world.becomes(&["clusterrole/reader owners=[cm/owner~]"]);
     world.load("clusterrole/late owners=[cm/owner#u-1]");
     // Create a ClusterRole with a missing owner. Once it is deleted, the daemon has processed all earlier ClusterRoles.
     // `World::fence` does the same, but only for namespaced kinds.
     world.load("clusterrole/fence owners=[clusterrole/nobody#u-2]");
-    world.until("the fence has gone", |world| {
-        world.server(|server| server.object("clusterroles.rbac.authorization.k8s.io", "", "fence").is_none())
-    });
+    world.until("the fence has gone", |world| world.get(&path("clusterrole/fence")).code == 404);
     world.settle();
-    world.becomes(&expect![[r#"
-        clusterrole/late owners=[cm/owner~]
-        clusterrole/reader owners=[cm/owner~]
-    "#]]);
-    expect![[r#"
-        [
-            "Warning OwnerRefInvalidNamespace on ClusterRole reader",
-        ]
-    "#]]
-    .assert_debug_eq(&world.events());
+    world.becomes(&["clusterrole/late owners=[cm/owner~]", "clusterrole/reader owners=[cm/owner~]"]);
+    assert_eq!(world.events(), ["Warning OwnerRefInvalidNamespace on ClusterRole reader"]);
     let reads = world.count(Method::Get, &path("clusterrole/reader"))
         + world.count(Method::Get, &path("clusterrole/late"));
     assert!(reads <= 6, "{reads} reads of objects that can never be decided");
@@ -119,21 +97,16 @@ fn d6_cluster_scoped_dependent_of_namespaced_owner_stays() {
 
 #[test]
 fn o2_orphaning_continues_after_a_kill() {
-    let mut world = World::with("cm/owner @ns", &[], |server| {
-        define_things(server);
-        server.load(Timestamp::now(), &thousand_dependents()).unwrap();
-    });
+    let mut world = World::with_things(&format!("cm/owner @ns\n{}", thousand_dependents()), &[]);
     world.delete("cm/owner @ns", "Orphan");
     world.until("a third is released", |world| count_dependents(world).0 < 667);
     world.daemon.kill();
     let (left, all) = count_dependents(&world);
     assert!(0 < left && all == 1_000, "{left} of {all} at the kill");
     world.restart();
-    world.until("the owner has gone", |world| {
-        world.server(|server| server.object("configmaps", "ns", "owner").is_none())
-    });
+    world.until("the owner has gone", |world| world.get(&path("cm/owner @ns")).code == 404);
     world.settle();
     assert_eq!(count_dependents(&world), (0, 1_000));
-    let deletes = world.requests().iter().filter(|entry| entry.method == Method::Delete).count();
+    let deletes = world.count_where(|entry| entry.method == Method::Delete);
     assert_eq!(deletes, 0, "nothing is ever deleted by an orphaning");
 }

@@ -16,13 +16,12 @@ fn r4_dry_run_logs_decisions_and_writes_nothing() {
         "would delete configmaps ns/lost",
         "would patch configmaps ns/kept",
     ] {
-        world.until(line, |world| world.daemon.log_count(line) == 1);
+        world.daemon.wait_for_log_count(line, 1);
     }
     // Another garbage collector deletes a dependent. The dry run must keep working.
     world.delete("cm/child @ns", "Background");
     world.load("cm/next @ns owners=[cm/nobody#v]");
-    world.until("it goes on", |world| world.daemon.log_count("would delete configmaps ns/next") == 1);
+    world.daemon.wait_for_log_count("would delete configmaps ns/next", 1);
     assert!(Some(4.0) <= world.daemon.metric("gc_dry_run_writes_total"));
-    let writes = world.requests().into_iter().filter(|request| request.method != Method::Get);
-    assert_eq!(writes.count(), 0);
+    assert_eq!(world.count_where(|request| request.method != Method::Get), 0);
 }

@@ -1,11 +1,10 @@
 //! Tests for how the daemon proves that an owner is absent, and for objects that change while it decides whether to
 //! delete them.
 
-use expect_test::expect;
-use gc_tests::sim::{Effect, FaultRule, Method, Timestamp};
+use gc_tests::sim::{Effect, FaultRule, Method};
 use serde_json::json;
 
-use crate::world::{World, blocking_reference, define_things, delete, for_daemon, patch, path};
+use crate::world::{World, blocking_reference, delete, for_daemon, load_with_things, patch, path};
 
 /// The owner's kind is not watched, so the daemon reads the owner. The server answers with a plain 404, as it does for
 /// a path that it does not serve. This must not count as proof that the owner is absent.
@@ -13,22 +12,16 @@ use crate::world::{World, blocking_reference, define_things, delete, for_daemon,
 fn d16_kubernetes_104342_unserved_path_proves_nothing() {
     let child = "cm/child @ns owners=[thing/owner]\ncm/dangling @ns owners=[thing/nobody#u]";
     let world = World::with("", &["--gc-ignored-resources", "things.example.com"], |server| {
-        define_things(server);
-        server.load(Timestamp::now(), &format!("thing/owner @ns\n{child}")).unwrap();
+        load_with_things(server, &format!("thing/owner @ns\n{child}"));
         server.faults.push(for_daemon(FaultRule::new("*/things/*", Effect::PlainNotFound)));
     });
     let (owner, nobody) = (path("thing/owner @ns"), path("thing/nobody @ns"));
     world.until("both were asked for, again and again", |world| {
         world.count(Method::Get, &owner) >= 6 && world.count(Method::Get, &nobody) >= 6
     });
-    let deletes = world.requests().iter().filter(|entry| entry.method == Method::Delete).count();
-    assert_eq!(deletes, 0);
+    assert_eq!(world.count_where(|entry| entry.method == Method::Delete), 0);
     world.no_more_faults();
-    world.becomes(&expect![[r#"
-        cm/child @ns owners=[thing/owner]
-        crd/things.example.com
-        thing/owner @ns
-    "#]]);
+    world.becomes(&["cm/child @ns owners=[thing/owner]", "crd/things.example.com", "thing/owner @ns"]);
     world.fence("cm");
     // Both the dependent and the virtual owner are retried with back-off, so they cause few reads of the owner.
     let owner_reads = world.count(Method::Get, &owner);
@@ -43,7 +36,7 @@ fn d11_frequently_updated_object_is_deleted() {
     let busy = FaultRule::new(&path("secret/busy @ns"), Effect::ChangeBefore);
     world.fault(busy.for_method(Method::Delete).times(12));
     world.delete("cm/owner @ns", "Background");
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
     let deletes = world.count(Method::Delete, &path("secret/busy @ns"));
     assert!((13..=14).contains(&deletes), "{deletes}");
 }
@@ -51,10 +44,7 @@ fn d11_frequently_updated_object_is_deleted() {
 #[test]
 fn d15_kubernetes_114603_stale_watch_does_not_delete_reparented_object() {
     for object in ["cm/child @ns", "thing/child @ns"] {
-        let world = World::with("rs/goes @ns\nrs/stays @ns", &[], |server| {
-            define_things(server);
-            server.load(Timestamp::now(), &format!("{object} owners=[rs/goes]")).unwrap();
-        });
+        let world = World::with_things(&format!("rs/goes @ns\nrs/stays @ns\n{object} owners=[rs/goes]"), &[]);
         let stays = world.server(|server| blocking_reference(server, "rs/stays @ns"));
         let reference = json!({"metadata": {"ownerReferences": [stays]}});
         // Reparent the dependent and delete its old owner at once. The dependent must survive, whichever of the two
@@ -78,6 +68,6 @@ fn d11_delete_with_lost_response_succeeds() {
     );
     world.fault(FaultRule::new(&path("po/leaf @ns"), Effect::CutBefore).for_method(Method::Delete).times(1));
     world.delete("cm/owner @ns", "Background");
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
     world.settle();
 }

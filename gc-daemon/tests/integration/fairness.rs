@@ -1,11 +1,14 @@
 //! Neither a tenant nor unresponsive kinds may delay the collection of other objects (F1, F2).
 
+use std::fmt::Display;
 use std::time::{Duration, Instant};
 
-use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
+use gc_tests::sim::{Effect, FaultRule, Method, Timestamp};
 use serde_json::{Value, json};
 
-use crate::world::{World, blocking_reference, define, delete, for_daemon, path, path_of, uid, write};
+use crate::world::{
+    World, blocking_reference, create_dependent, define, delete, for_daemon, path, path_of, status, uid,
+};
 
 /// A delay that outlasts the test.
 const NEVER: Effect = Effect::Delay(Duration::from_secs(60));
@@ -32,23 +35,18 @@ fn are_collected(world: &World, resource: &str, is_selected: impl Fn(&Value) -> 
 fn f1_many_hanging_kinds_delay_others_only_briefly() {
     const KINDS: usize = 30;
     let objects = "cm/first @hung\ncm/owner @others\ncm/dependent @others owners=[cm/owner]";
-    let world =
-        World::with(objects, &[], |server| (0..KINDS).for_each(|n| define(server, &format!("Kind{n}"))));
+    let world = World::with(objects, &[], |server| {
+        (0..KINDS).for_each(|n| define(server, "Namespaced", "example.com/v1", &format!("Kind{n}")));
+    });
     world.fault(FaultRule::new("/apis/example.com/v1/namespaces/hung/*", NEVER));
     for n in 0..3 * KINDS {
         let kind = format!("Kind{}", n % KINDS);
         let owner =
             json!({ "apiVersion": "example.com/v1", "kind": kind, "name": "nobody", "uid": format!("{n}") });
-        let name = format!("dependent-{n}");
-        let dependent = json!({
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": name, "ownerReferences": [owner] },
-        });
-        world
-            .server(|server| write(server, &Request::post("/api/v1/namespaces/hung/configmaps", &dependent)));
+        world.server(|server| create_dependent(server, "hung", &format!("dependent-{n}"), [owner]));
     }
     world.until("requests hang", |world| {
-        let unfinished = "workqueue_unfinished_work_seconds{name=\"garbage_collector_attempt_to_delete\"}";
-        world.daemon.metric(unfinished).unwrap_or_default() > 10.0
+        world.queue_metric("attempt_to_delete", "unfinished_work_seconds") > 10.0
     });
     world.delete("cm/owner @others", "Background");
     others_are_collected(&world);
@@ -59,20 +57,14 @@ fn f1_many_hanging_kinds_delay_others_only_briefly() {
 #[test]
 fn f2_contested_name_does_not_delay_others() {
     let world = World::new("ns/tenant\nns/others");
-    world.fault(for_daemon(FaultRule::new("/api/v1/nodes/gone", Effect::Delay(Duration::from_millis(50)))));
+    world.fault(delay("/api/v1/nodes/gone", 50));
     let create = |namespace: &str, uids: std::ops::Range<usize>| {
-        let owner = |uid: usize| json!({ "apiVersion": "v1", "kind": "Node", "name": "gone", "uid": uid.to_string() });
-        let owners: Vec<_> = uids.map(owner).collect();
-        let dependent = json!({
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "dependent", "ownerReferences": owners },
-        });
-        let path = format!("/api/v1/namespaces/{namespace}/configmaps");
-        world.server(|server| write(server, &Request::post(&path, &dependent)));
+        let owners = uids.map(|uid| reference("Node", "gone", uid));
+        world.server(|server| create_dependent(server, namespace, "dependent", owners));
     };
     create("tenant", 1..5_000);
-    world.until("the name is read", |world| {
-        10 < world.requests().iter().filter(|it| path_of(it).ends_with("/nodes/gone")).count()
-    });
+    world
+        .until("the name is read", |world| 10 < world.count_where(|it| path_of(it).ends_with("/nodes/gone")));
     create("others", 0..1);
     others_are_collected(&world);
 }
@@ -88,11 +80,7 @@ fn f2_slow_searches_do_not_delay_other_orphans() {
     all.iter().for_each(|owner| world.delete(owner, "Orphan"));
     // The daemon must get as far as reading every owner. If owners occupied workers while their searches hang, the last
     // owners would never get a worker.
-    world.until("each owner is read", |world| {
-        let requests = world.requests();
-        all.iter()
-            .all(|owner| requests.iter().any(|it| it.method == Method::Get && path_of(it) == path(owner)))
-    });
+    world.until("each owner is read", |world| all.iter().all(|it| 0 < world.count(Method::Get, &path(it))));
     world.delete("cm/owner @others", "Orphan");
     others_are_collected(&world);
 }
@@ -106,10 +94,7 @@ fn f2_owners_with_many_dependents_take_turns() {
         (0..3_600).map(|i| format!("\nsecret/dependent-{i} @tenant owners=[cm/owner-{}]", i % 6));
     let objects = owners.join("\n") + "\ncm/owner @others" + &dependents.collect::<String>();
     let world = World::with(&objects, &["--concurrent-gc-syncs=2"], |_| {});
-    world.fault(FaultRule::new(
-        "/api/v1/namespaces/tenant/secrets/*",
-        Effect::Delay(Duration::from_millis(200)),
-    ));
+    world.fault(delay("/api/v1/namespaces/tenant/secrets/*", 200));
     owners.iter().for_each(|owner| world.delete(owner, "Orphan"));
     world.until("dependents are released", |world| {
         world.requests().iter().any(|it| it.method == Method::Patch)
@@ -125,10 +110,8 @@ fn f2_owners_with_many_dependents_take_turns() {
 fn f2_named_uid_does_not_delay_its_object() {
     let objects = "cm/first @tenant\nsecret/garbage @others owners=[cm/nobody#gone]";
     let world = World::with(objects, &[], |server| {
-        let reference = |uid: String| json!({ "apiVersion": "v1", "kind": "Pod", "name": uid, "uid": uid });
         let uids = (0..1_500).map(|n| n.to_string()).chain([uid(server, "secret/garbage @others")]);
-        create_in_tenant(server, "bait", uids.map(reference));
-        let delay = |path, ms| for_daemon(FaultRule::new(path, Effect::Delay(Duration::from_millis(ms))));
+        create_dependent(server, "tenant", "bait", uids.map(|uid| reference("Pod", &uid, &uid)));
         server.faults = vec![delay("/api/v1/secrets?*", 1_000), delay("/api/v1/namespaces/tenant/*", 400)];
     });
     are_collected(&world, "secrets", |_| true);
@@ -161,9 +144,7 @@ fn f2_named_owners_take_no_retries_from_others() {
     let objects = "cm/first @tenant\nclusterrole/owner\nclusterrole/garbage owners=[clusterrole/owner]";
     let world = World::with(objects, &[], |server| {
         for (bait, kind, name) in [("a", "Pod", "/"), ("b", "Node", "unreadable")] {
-            let reference =
-                |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": name, "uid": n.to_string() });
-            create_in_tenant(server, bait, (0..OWNERS).map(reference));
+            create_dependent(server, "tenant", bait, (0..OWNERS).map(|n| reference(kind, name, n)));
         }
         server.faults.push(for_daemon(FaultRule::new("/api/v1/nodes/unreadable", Effect::PlainNotFound)));
     });
@@ -180,49 +161,44 @@ fn f2_named_owners_take_no_retries_from_others() {
 /// for long attempts, because an object with twenty owners in another namespace needs that slot.
 #[test]
 fn f2_large_object_leaves_slots_for_long_attempts() {
-    twenty_owners_are_read_beside(1_200, Duration::ZERO);
+    twenty_owners_are_read_beside(1_200, 0);
 }
 
 /// The tenant's object has 999 owners, too few to count as large, so it occupies the only slot for long attempts. The
 /// object with twenty owners must still be collected, using a time-limited slot in `brief_attempts`.
 #[test]
 fn f2_long_attempt_does_not_block_brief_ones() {
-    twenty_owners_are_read_beside(999, Duration::ZERO);
+    twenty_owners_are_read_beside(999, 0);
 }
 
 /// Reading the twenty owners takes longer than the one-second limit of a slot in `brief_attempts`. The attempt must
 /// keep the slot anyway, because no other namespace is waiting for it.
 #[test]
 fn f2_brief_attempt_continues_while_nobody_waits() {
-    twenty_owners_are_read_beside(999, Duration::from_millis(350));
+    twenty_owners_are_read_beside(999, 350);
 }
 
 /// Asserts that an object with twenty owners is collected in time, while the daemon is busy with a tenant's object that
-/// has `slow_owners` owners. Reading one of the twenty owners takes `delay`.
-fn twenty_owners_are_read_beside(slow_owners: usize, delay: Duration) {
+/// has `slow_owners` owners. Reading one of the twenty owners takes `delay_ms`.
+fn twenty_owners_are_read_beside(slow_owners: usize, delay_ms: u64) {
     let owners = (0..20).map(|n| format!("secret/owner-{n} @others finalizers=[example.com/hold]\n"));
     let objects = owners.collect::<String>() + "cm/first @tenant";
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
         // Both objects refer to the same owner UIDs. `a-unserved` is listed first, so the graph first expects owners of
         // an unserved kind, which cannot be read. The attempt for `large` has to read the Pods itself.
         for (name, kind) in [("a-unserved", "Nothing"), ("large", "Pod")] {
-            let reference = |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": n.to_string(), "uid": n.to_string() });
-            create_in_tenant(server, name, (0..slow_owners).map(reference));
+            create_dependent(server, "tenant", name, (0..slow_owners).map(|n| reference(kind, n, n)));
         }
-        let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(200)));
-        server.faults.push(for_daemon(slow));
+        server.faults.push(delay("*/tenant/pods/*", 200));
     });
     let start = "/api/v1/namespaces/tenant/pods/0";
     world.until("the long attempt has begun", |world| 0 < world.count(Method::Get, start));
     world.server(|server| {
         let owners: Vec<String> = (0..20).map(|n| format!("secret/owner-{n} @others")).collect();
         let references: Vec<Value> = owners.iter().map(|it| blocking_reference(server, it)).collect();
-        let metadata = json!({ "name": "garbage", "ownerReferences": references });
-        let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
         owners.iter().for_each(|owner| delete(server, owner, "Foreground"));
-        write(server, &Request::post("/api/v1/namespaces/others/configmaps", &object));
-        let slow = FaultRule::new("*/others/secrets/*", Effect::Delay(delay));
-        server.faults.push(for_daemon(slow).for_method(Method::Get));
+        create_dependent(server, "others", "garbage", references);
+        server.faults.push(delay("*/others/secrets/*", delay_ms).for_method(Method::Get));
     });
     others_are_collected(&world);
 }
@@ -234,11 +210,9 @@ fn f2_long_attempt_ends_when_its_object_is_gone() {
     let world = World::with("cm/first @tenant", &[], |server| {
         // All references have the same UID, so the graph has only one owner to check. Nearly all reads therefore come
         // from the attempt for `large`.
-        let reference =
-            |n: usize| json!({ "apiVersion": "v1", "kind": "Pod", "name": format!("p{n}"), "uid": "u" });
-        create_in_tenant(server, "large", (0..1_200).map(reference));
-        let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(200)));
-        server.faults.push(for_daemon(slow));
+        let owners = (0..1_200).map(|n| reference("Pod", format!("p{n}"), "u"));
+        create_dependent(server, "tenant", "large", owners);
+        server.faults.push(delay("*/tenant/pods/*", 200));
     });
     let reads =
         |world: &World, pod: &str| world.count(Method::Get, &format!("/api/v1/namespaces/tenant/pods/{pod}"));
@@ -259,9 +233,7 @@ fn f2_owners_with_one_name_share_their_reads() {
         // Both objects refer to the same owner UIDs. `a-unserved` is listed first, so the graph first expects owners of
         // an unserved kind, which cannot be read. The attempt for `garbage` has to read the Pod itself.
         for (name, kind) in [("a-unserved", "Nothing"), ("garbage", "Pod")] {
-            let reference =
-                |n: usize| json!({ "apiVersion": "v1", "kind": kind, "name": "same", "uid": n.to_string() });
-            create_in_tenant(server, name, (0..200).map(reference));
+            create_dependent(server, "tenant", name, (0..200).map(|n| reference(kind, "same", n)));
         }
     });
     are_collected(&world, "configmaps", |it| it["metadata"]["name"] == "garbage");
@@ -278,13 +250,11 @@ fn f2_slow_attempts_leave_workers_for_others() {
     let dependents = (0..300).map(|n| format!("\ncm/dependent-{n} @others owners=[cm/owner]"));
     let objects = "cm/first @tenant\ncm/owner @others".to_owned() + &dependents.collect::<String>();
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
-        let reference = |n: usize| json!({ "apiVersion": "v1", "kind": "Pod", "name": n.to_string(), "uid": n.to_string() });
-        create_in_tenant(server, "bait", (0..900).map(reference));
-        let slow = FaultRule::new("*/tenant/pods/*", Effect::Delay(Duration::from_millis(400)));
-        server.faults.push(for_daemon(slow));
+        create_dependent(server, "tenant", "bait", (0..900).map(|n| reference("Pod", n, n)));
+        server.faults.push(delay("*/tenant/pods/*", 400));
     });
     world.until("the tenant's owners are read", |world| {
-        10 < world.requests().iter().filter(|it| path_of(it).contains("/tenant/pods/")).count()
+        10 < world.count_where(|it| path_of(it).contains("/tenant/pods/"))
     });
     world.delete("cm/owner @others", "Background");
     others_are_collected(&world);
@@ -317,21 +287,21 @@ fn f2_conflicts_do_not_hold_orphan_workers() {
     let dependent = |n: usize| format!("{}/dependent-{n} @ns", ["secret", "po"][n % 2]);
     let objects = (0..5).map(|n| format!("cm/owner-{n} @ns\n{} owners=[cm/owner-{n}]\n", dependent(n)));
     let world = World::with(&objects.collect::<String>(), &["--concurrent-gc-syncs=2"], |_| {});
-    let conflict =
-        Effect::Status { code: 409, reason: "Conflict".into(), message: String::new(), retry_after_s: None };
+    let conflict = status(409, "Conflict", "");
     world.fault(FaultRule::new("*/dependent-*", conflict).for_method(Method::Patch));
-    world.fault(
-        FaultRule::new("*/dependent-*", Effect::Delay(Duration::from_millis(300))).for_method(Method::Get),
-    );
+    world.fault(delay("*/dependent-*", 300).for_method(Method::Get));
     (0..5).for_each(|n| world.delete(&format!("cm/owner-{n} @ns"), "Orphan"));
     let patches = |world: &World, n: usize| world.count(Method::Patch, &path(&dependent(n)));
     world.until("each owner has had a worker", |world| (0..5).all(|n| 0 < patches(world, n)));
     assert!((0..5).all(|n| patches(&world, n) < 10));
 }
 
-/// Creates a ConfigMap in the namespace `tenant`.
-fn create_in_tenant(server: &mut ApiServer, name: &str, references: impl Iterator<Item = Value>) {
-    let metadata = json!({ "name": name, "ownerReferences": references.collect::<Value>() });
-    let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
-    write(server, &Request::post("/api/v1/namespaces/tenant/configmaps", &object));
+/// An owner reference to an object of the core group.
+fn reference(kind: &str, name: impl Display, uid: impl Display) -> Value {
+    json!({ "apiVersion": "v1", "kind": kind, "name": name.to_string(), "uid": uid.to_string() })
+}
+
+/// Delays the daemon's requests for `path`.
+fn delay(path: &str, ms: u64) -> FaultRule {
+    for_daemon(FaultRule::new(path, Effect::Delay(Duration::from_millis(ms))))
 }

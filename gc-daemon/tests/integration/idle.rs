@@ -3,7 +3,7 @@
 use gc_tests::sim::Method;
 use serde_json::json;
 
-use crate::world::{World, define_things, path_of};
+use crate::world::{World, path_of};
 
 /// Ownership chains in which every owner exists. The daemon never has to read any of these objects individually.
 fn healthy(count: usize) -> String {
@@ -18,25 +18,18 @@ fn healthy(count: usize) -> String {
 
 #[test]
 fn d17_healthy_objects_cost_only_their_lists() {
-    let world = World::with("cm/owner @ns", &[], |server| {
-        define_things(server);
-        server.load(gc_tests::sim::Timestamp::now(), &healthy(1_000)).unwrap();
-        // Two objects that are stuck forever: a cluster-scoped object with a namespaced owner, and an object with a
-        // finalizer that nobody removes. If the daemon kept retrying them, the number of requests would show it.
-        let waiting = "clusterrole/c owners=[cm/owner]\ncm/held @ns owners=[cm/nobody#u] finalizers=[example.com/hold]\n";
-        server.load(gc_tests::sim::Timestamp::now(), waiting).unwrap();
-    });
+    // Two objects that are stuck forever: a cluster-scoped object with a namespaced owner, and an object with a
+    // finalizer that nobody removes. If the daemon kept retrying them, the number of requests would show it.
+    let stuck =
+        "clusterrole/c owners=[cm/owner]\ncm/held @ns owners=[cm/nobody#u] finalizers=[example.com/hold]";
+    let world = World::with_things(&format!("cm/owner @ns\n{}{stuck}", healthy(1_000)), &[]);
     world.until("the held one is being deleted", |world| {
         // `show` would lock the server for too long with this many objects.
         let held = world.server(|server| server.object("configmaps", "ns", "held")).unwrap();
         held["metadata"]["deletionTimestamp"].is_string()
     });
     world.fence("cm");
-    let reads = world
-        .requests()
-        .iter()
-        .filter(|e| e.method == Method::Get && !is_list_watch_or_discovery(&e.target))
-        .count();
+    let reads = world.count_where(|e| e.method == Method::Get && !is_list_watch_or_discovery(&e.target));
     assert!(reads < 12, "{reads} objects were read, of which a few had to be");
 
     world.server(|server| server.forget_requests());

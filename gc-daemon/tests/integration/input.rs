@@ -1,37 +1,30 @@
 //! The daemon must report dangerous mistakes in flags and configuration files.
 
 use expect_test::expect;
-use gc_tests::sim::{ApiServer, Effect, FaultRule};
+use gc_tests::sim::{ApiServer, FaultRule};
 
-use crate::process::{command, kubeconfig, write_kubeconfig};
-use crate::world::World;
+use crate::process::{DEADLINE, TempFile, command, kubeconfig};
+use crate::world::{World, status};
 
 #[test]
 fn t7_a_ttl_for_namespaces_deletes_nothing() {
-    let file = write_kubeconfig(
+    let file = TempFile::new(
         "profiles:\n- version: v1\n  resource: namespaces\n  finished: {phase: status.phase, success: [Active], time: \
          metadata.creationTimestamp}\n  ttl: {seconds: 0}\n",
     );
-    let flags = ["--controllers=ttl-after-finished-controller", "--ttl-config", file.to_str().unwrap()];
+    let flags = ["--controllers=ttl-after-finished-controller", "--ttl-config", &file.path];
     let mut world = World::starting("ns/prod\ncm/a @prod", &flags, |_| {});
-    assert_eq!(world.daemon.wait(crate::process::DEADLINE).code(), Some(1));
+    assert_eq!(world.daemon.wait(DEADLINE).code(), Some(1));
     let printed = world.daemon.first_line_with("profiles[0]");
     expect!["profiles[0].resource: namespaces are not finished jobs: of Kubernetes' own resources only jobs.batch and pods run to an end; to delete them anyway, add --ttl-allowed-resources namespaces"].assert_eq(&printed);
-    assert_eq!(
-        world.server(|server| server
-            .writes()
-            .filter(|write| write.user_agent.starts_with("gc-daemon"))
-            .count()),
-        0
-    );
-    std::fs::remove_file(&file).unwrap();
+    assert_eq!(world.written(), [""; 0]);
 }
 
 #[test]
 fn s1_unserved_ignored_resource_is_reported() {
     let names = "configmap,deployments,pods,widgets.example.com";
     let world = World::with("cm/a @ns", &["--gc-ignored-resources", names], |_| {});
-    world.until("it is reported", |world| world.daemon.log_count("--gc-ignored-resources") == 3);
+    world.daemon.wait_for_log_count("--gc-ignored-resources", 3);
     let lines = ["configmap:", "deployments:", "widgets.example.com:"];
     let printed = lines.map(|name| world.daemon.first_line_with(&format!("--gc-ignored-resources {name}")));
     expect![[r#"
@@ -45,10 +38,10 @@ fn r9_deletions_are_logged_without_any_flag() {
     let children: String = (0..1_500).map(|i| format!("secret/many-{i} @ns owners=[cm/many]\n")).collect();
     let mut world =
         World::new(&format!("cm/owner @ns\nsecret/child @ns owners=[cm/owner]\ncm/many @ns\n{children}"));
-    let owner = world.server(|server| crate::world::uid(server, "cm/owner @ns"));
-    let child = world.server(|server| crate::world::uid(server, "secret/child @ns"));
+    let owner = world.uid("cm/owner @ns");
+    let child = world.uid("secret/child @ns");
     world.delete("cm/owner @ns", "Background");
-    world.until("it is logged", |world| world.daemon.log_count("deleted secrets ns/child ") == 1);
+    world.daemon.wait_for_log_count("deleted secrets ns/child ", 1);
     let printed =
         world.daemon.first_line_with("deleted secrets ns/child ").replace(&owner, "O").replace(&child, "C");
     expect!["deleted secrets ns/child (Background, uid C, "]
@@ -57,10 +50,10 @@ fn r9_deletions_are_logged_without_any_flag() {
     // Wait with a cheap check first. `becomes` formats all objects on every poll, and with this many objects it would
     // lock the server long enough to delay the daemon.
     world.until("they are deleted", |world| world.server(|server| server.objects("secrets").is_empty()));
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
     world.settle();
     world.daemon.signal("TERM");
-    assert!(world.daemon.wait(crate::process::DEADLINE).success());
+    assert!(world.daemon.wait(DEADLINE).success());
     let lines = world.daemon.log_count("deleted secrets ns/");
     assert!((200..400).contains(&lines), "{lines} lines");
     // Do not check the count in the summary: a busy machine spreads the deletions over several summaries.
@@ -71,7 +64,7 @@ fn r9_deletions_are_logged_without_any_flag() {
 
 #[test]
 fn r7_invalid_ttl_config_error_has_a_fix() {
-    let config = write_kubeconfig(&kubeconfig("http://127.0.0.1:1"));
+    let config = TempFile::new(&kubeconfig("http://127.0.0.1:1"));
     let dir = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("ttl-files");
     std::fs::create_dir_all(&dir).unwrap();
     let profile = "profiles:\n- {group: batch, version: v1, resource: jobs, min: 5}\n";
@@ -91,19 +84,12 @@ fn r7_invalid_ttl_config_error_has_a_fix() {
         std::fs::write(dir.join(name), bytes).unwrap();
     }
     for name in files.map(|it| it.0).into_iter().chain([".", "missing", "~/ttl.yaml"]) {
-        let mut command = command();
-        command
-            .arg("--kubeconfig")
-            .arg(&config)
-            .arg("--controllers=*")
-            .arg("--ttl-config")
-            .arg(dir.join(name));
-        let output = command.output().unwrap();
+        let args = ["--kubeconfig", &config.path, "--controllers=*", "--ttl-config"];
+        let output = command().args(args).arg(dir.join(name)).output().unwrap();
         assert_eq!(output.status.code(), Some(1), "{name}");
         printed += &String::from_utf8(output.stderr).unwrap();
     }
     std::fs::remove_dir_all(&dir).unwrap();
-    std::fs::remove_file(&config).unwrap();
     expect![[r#"
         gc-daemon: --ttl-config empty: it is empty; add profiles, see docs/ttl.md
         gc-daemon: --ttl-config binary: it is not a text file; write profiles in YAML, see docs/ttl.md
@@ -123,17 +109,11 @@ fn r7_invalid_ttl_config_error_has_a_fix() {
 #[test]
 fn r7_ttl_list_explains_an_invalid_token() {
     let front = gc_tests::http::Front::start(ApiServer::new(7)).unwrap();
-    let refusal = Effect::Status {
-        code: 401,
-        reason: "Unauthorized".into(),
-        message: "Unauthorized".into(),
-        retry_after_s: None,
-    };
+    let refusal = status(401, "Unauthorized", "Unauthorized");
     front.with(|server| server.faults.push(FaultRule::new("", refusal)));
     let config =
-        write_kubeconfig(&kubeconfig(&front.url()).replace("\"user\":{}", "\"user\":{\"token\":\"old\"}"));
-    let output = command().arg("--kubeconfig").arg(&config).arg("--ttl-list").output().unwrap();
-    std::fs::remove_file(&config).unwrap();
+        TempFile::new(&kubeconfig(&front.url()).replace("\"user\":{}", "\"user\":{\"token\":\"old\"}"));
+    let output = command().arg("--kubeconfig").arg(&config.path).arg("--ttl-list").output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     expect![[r#"
         gc-daemon: jobs.batch: the server answered 401 Unauthorized: Unauthorized; the server does not accept these credentials: renew them in the kubeconfig

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use expect_test::expect;
-use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
+use gc_tests::sim::{FaultRule, Method, Request, Timestamp};
 
 use crate::process::{DEADLINE, Daemon, eventually};
-use crate::world::{World, for_daemon};
+use crate::world::{World, for_daemon, status};
 
 /// Short durations, so that the Lease expires quickly.
 const ELECTION: [&str; 4] = [
@@ -18,15 +17,8 @@ const ELECTION: [&str; 4] = [
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
 
 fn holder(world: &World) -> String {
-    let request = Request::get(&format!("{LEASE}/gc-daemon"));
-    let lease = world.server(|server| server.handle(Timestamp::now(), &request).value());
+    let lease = world.get(&format!("{LEASE}/gc-daemon")).value();
     lease["spec"]["holderIdentity"].as_str().unwrap_or_default().to_owned()
-}
-
-/// Waits until the daemon has logged that it deleted this ConfigMap in the namespace `ns`.
-fn has_deleted(daemon: &Daemon, name: &str) {
-    let line = format!("deleted configmaps ns/{name}");
-    eventually(&line, DEADLINE, || (daemon.log_count(&line) == 1).then_some(()));
 }
 
 #[test]
@@ -53,7 +45,7 @@ fn r3_standby_takes_over_when_the_leader_stops() {
     eventually("the standby leads", DEADLINE, || (holder(&world) != first).then_some(()));
     world.load("cm/b @ns owners=[cm/nobody#u2]");
     world.until("the new leader has deleted it", |world| !world.show().contains("cm/b"));
-    has_deleted(&standby, "b");
+    standby.wait_for_log_count("deleted configmaps ns/b", 1);
 }
 
 #[test]
@@ -77,12 +69,7 @@ fn r3_lease_is_released_after_an_annotation() {
 /// If reading the Lease is forbidden, no instance can become the leader, and `/readyz` must fail.
 #[test]
 fn r3_not_ready_without_a_leader() {
-    let forbidden = Effect::Status {
-        code: 403,
-        reason: "Forbidden".into(),
-        message: "leases.coordination.k8s.io is forbidden".into(),
-        retry_after_s: None,
-    };
+    let forbidden = status(403, "Forbidden", "leases.coordination.k8s.io is forbidden");
     let mut world = World::starting("cm/a @ns owners=[cm/nobody#u]", &ELECTION, |server| {
         server.faults.push(for_daemon(FaultRule::new(&format!("{LEASE}*"), forbidden)));
     });
@@ -92,9 +79,7 @@ fn r3_not_ready_without_a_leader() {
     });
     world.no_more_faults();
     world.daemon.wait_until_ready();
-    world.becomes(&expect![[r#"
-        lease/gc-daemon @kube-system
-    "#]]);
+    world.becomes(&["lease/gc-daemon @kube-system"]);
 }
 
 #[test]
@@ -107,7 +92,7 @@ fn r3_new_leader_finishes_pending_deletions() {
     // The standby observes the owner's deletion before it becomes the leader. It must still delete the dependent after
     // taking over.
     world.until("the dependent is gone", |world| !world.show().contains("cm/child"));
-    has_deleted(&standby, "child");
+    standby.wait_for_log_count("deleted configmaps ns/child", 1);
     world.daemon.signal("CONT");
 }
 

@@ -4,24 +4,16 @@ use std::io::Read;
 use std::process::Stdio;
 
 use gc_tests::http::Front;
-use gc_tests::sim::{ApiServer, Timestamp};
 
-use crate::process::{DEADLINE, Daemon, eventually, kubeconfig, limited, write_kubeconfig};
-
-pub fn front() -> Front {
-    let mut server = ApiServer::new(7);
-    server.load(Timestamp::now(), "cm/a @ns\ncm/child @ns owners=[cm/nobody#u]").unwrap();
-    Front::start(server).unwrap()
-}
+use crate::process::{DEADLINE, Daemon, TempFile, eventually, kubeconfig, limited};
+use crate::world::{server_with_garbage, wait_until_collected};
 
 #[test]
 fn f4_the_soft_limit_on_files_is_raised() {
-    let front = front();
-    let mut daemon = Daemon::start_within("-Sn 64", &front.url(), &[]);
+    let front = Front::start(server_with_garbage()).unwrap();
+    let mut daemon = Daemon::start_as(limited("-Sn 64"), &front.url(), &[]);
     daemon.wait_until_ready();
-    eventually("it collects", DEADLINE, || {
-        (front.with(|server| server.show()) == "cm/a @ns\n").then_some(())
-    });
+    wait_until_collected(&front);
     assert_eq!(daemon.page("/readyz"), (200, "ok".into()));
 }
 
@@ -29,14 +21,14 @@ fn f4_the_soft_limit_on_files_is_raised() {
 /// daemon repeatedly with a growing limit on its address space, until starting that thread is the first step to fail.
 #[test]
 fn r8_daemon_exits_if_a_thread_cannot_start() {
-    let front = front();
-    let config = write_kubeconfig(&kubeconfig(&front.url()));
+    let front = Front::start(server_with_garbage()).unwrap();
+    let config = TempFile::new(&kubeconfig(&front.url()));
     let mut ends: Vec<String> = Vec::new();
     let mut kilobytes = 10 << 10;
     while kilobytes < 200 << 10 {
         let mut command = limited(&format!("-v {kilobytes}"));
         // Use a single malloc arena. Otherwise each thread reserves 64 MB of address space.
-        command.env("MALLOC_ARENA_MAX", "1").arg("--kubeconfig").arg(&config);
+        command.env("MALLOC_ARENA_MAX", "1").arg("--kubeconfig").arg(&config.path);
         command.args(["--metrics-bind-address", "127.0.0.1:0", "--concurrent-gc-syncs", "1"]);
         let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
         // If the daemon starts successfully, it never exits, and this wait times out.
@@ -48,7 +40,7 @@ fn r8_daemon_exits_if_a_thread_cannot_start() {
         if last.contains("cannot start thread discovery") {
             assert_eq!(end.code(), Some(1));
             assert!(last.starts_with("gc-daemon: "), "{last}");
-            return std::fs::remove_file(&config).unwrap();
+            return;
         }
         // Once the errors are about threads, raise the limit by less than one stack size per run. A larger step could
         // skip the limit at which the discovery thread is the first to fail.

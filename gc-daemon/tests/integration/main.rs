@@ -5,15 +5,7 @@
 //! earlier events of the same kind.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // A test fails by panicking.
 
-#[path = "../flag_table.rs"]
-mod flag_table;
-#[path = "../help.rs"]
-mod help;
 mod process;
-#[cfg(target_os = "linux")]
-#[path = "../signals.rs"]
-mod signals;
-mod watching;
 mod world;
 
 mod after_30_s;
@@ -22,6 +14,8 @@ mod deletion;
 mod dry_run;
 mod evidence;
 mod fairness;
+mod flag_table;
+mod help;
 mod idle;
 mod input;
 mod journal;
@@ -33,5 +27,8 @@ mod recording;
 mod reload;
 mod running;
 mod secure_port;
+#[cfg(target_os = "linux")]
+mod signals;
 mod survival;
 mod ttl;
+mod watching;

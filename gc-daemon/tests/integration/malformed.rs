@@ -1,21 +1,17 @@
 //! Objects that the daemon cannot read completely (S9).
 
 use expect_test::expect;
-use gc_tests::sim::{INVALID_TEXT, Request};
+use gc_tests::sim::INVALID_TEXT;
 use serde_json::json;
 
-use crate::world::{World, blocking_reference, write};
-
-const CONFIG_MAPS: &str = "/api/v1/namespaces/ns/configmaps";
+use crate::world::{World, blocking_reference, create_dependent};
 
 /// Creates a dependent whose owner reference has a name that is not valid UTF-8.
 fn create_malformed(world: &World, name: &str, owner: &str) {
     world.server(|server| {
         let mut reference = blocking_reference(server, owner);
         reference["name"] = format!("owner{INVALID_TEXT}").into();
-        let metadata = json!({"name": name, "ownerReferences": [reference]});
-        let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata});
-        write(server, &Request::post(CONFIG_MAPS, &object));
+        create_dependent(server, "ns", name, [reference]);
     });
 }
 
@@ -35,7 +31,7 @@ fn s9_malformed_object_is_reported_and_collection_continues() {
 
     let reference = world.server(|server| blocking_reference(server, "cm/owner @ns"));
     world.patch("cm/bad @ns", &json!({"metadata": {"ownerReferences": [reference]}}));
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
     world.until("nothing is malformed", |world| world.daemon.page("/readyz").1 == "ok");
 }
 
@@ -45,6 +41,6 @@ fn s9_warnings_about_malformed_objects_are_limited() {
     let world = World::new("cm/owner @ns");
     ["a", "b", "c"].iter().for_each(|name| create_malformed(&world, name, "cm/owner @ns"));
     world.until("all have an event", |world| world.events().len() == 3);
-    world.until("the log has a warning", |world| 0 < world.daemon.log_count("WARN"));
+    world.daemon.wait_for_log("WARN");
     assert_eq!(world.daemon.log_count("is malformed"), 1);
 }

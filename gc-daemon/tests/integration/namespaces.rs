@@ -1,10 +1,9 @@
 //! Deleted namespaces, with and without the garbage collector in the same process.
 
-use expect_test::expect;
-use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
+use gc_tests::sim::{Effect, FaultRule, Method, Request};
 
 use crate::process::Daemon;
-use crate::world::{World, define_things, write};
+use crate::world::{World, define_things, get, status, write};
 
 const BOTH: &[&str] = &[
     "--controllers=garbage-collector-controller,namespace-controller",
@@ -22,16 +21,19 @@ fn world(text: &str, flags: &[&str]) -> World {
 }
 
 fn delete_namespace(world: &World, name: &str) {
-    world.server(|server| write(server, &Request::delete(&format!("/api/v1/namespaces/{name}"))));
+    world.write(&Request::delete(&format!("/api/v1/namespaces/{name}")));
 }
 
 fn status_of(world: &World, name: &str) -> (u16, String) {
-    let request = Request::get(&format!("/api/v1/namespaces/{name}"));
-    let response = world.server(|server| server.handle(Timestamp::now(), &request));
+    let response = world.get(&format!("/api/v1/namespaces/{name}"));
     (response.code, response.value()["status"].to_string())
 }
 
-fn is_gone(world: &World, name: &str) {
+fn wait_for_condition(world: &World, name: &str, message: &str) {
+    world.until(message, |world| status_of(world, name).1.contains(message));
+}
+
+fn wait_until_gone(world: &World, name: &str) {
     world.until("the namespace is gone", |world| status_of(world, name).0 == 404);
 }
 
@@ -41,13 +43,9 @@ fn n1_n5_deleted_namespace_disappears_with_its_contents() {
         let world = world("cm/a @old finalizers=[foregroundDeletion]\npo/b @old\ncm/c @new", flags);
         world.load("thing/d @old");
         delete_namespace(&world, "old");
-        is_gone(&world, "old");
-        world.becomes(&expect![[r#"
-            cm/c @new
-            crd/things.example.com
-        "#]]);
-        let deletes = world.requests().into_iter().filter(|entry| entry.method == Method::Delete);
-        assert!(deletes.count() >= 3);
+        wait_until_gone(&world, "old");
+        world.becomes(&["cm/c @new", "crd/things.example.com"]);
+        assert!(world.count_where(|entry| entry.method == Method::Delete) >= 3);
     }
 }
 
@@ -55,12 +53,10 @@ fn n1_n5_deleted_namespace_disappears_with_its_contents() {
 fn n2_n4_a_held_pod_keeps_the_namespace() {
     let world = world("cm/a @old\npo/b @old finalizers=[x/y]", BOTH);
     delete_namespace(&world, "old");
-    world.until("the condition says so", |world| {
-        status_of(world, "old").1.contains("Some resources are remaining: pods. has 1 resource instances")
-    });
+    wait_for_condition(&world, "old", "Some resources are remaining: pods. has 1 resource instances");
     assert!(world.show().contains("cm/a"));
     world.release("po/b @old");
-    is_gone(&world, "old");
+    wait_until_gone(&world, "old");
 }
 
 /// An aggregated API can advertise a resource but answer lists with 405. This must not block the deletion of a
@@ -68,15 +64,10 @@ fn n2_n4_a_held_pod_keeps_the_namespace() {
 #[test]
 fn n5_a_resource_without_lists_keeps_no_namespace() {
     let world = world("cm/a @old", ALONE);
-    let refusal = Effect::Status {
-        code: 405,
-        reason: "MethodNotAllowed".into(),
-        message: "the server does not allow this method".into(),
-        retry_after_s: None,
-    };
+    let refusal = status(405, "MethodNotAllowed", "the server does not allow this method");
     world.fault(FaultRule::new("/apis/example.com/v1/namespaces/old/things", refusal));
     delete_namespace(&world, "old");
-    is_gone(&world, "old");
+    wait_until_gone(&world, "old");
 }
 
 #[test]
@@ -84,13 +75,9 @@ fn n5_s8_a_list_that_fails_keeps_the_namespace() {
     let world = world("cm/a @old", ALONE);
     world.fault(FaultRule::new("/apis/example.com/v1/namespaces/old/things", Effect::PlainNotFound));
     delete_namespace(&world, "old");
-    world.until("the condition says so", |world| {
-        status_of(world, "old")
-            .1
-            .contains("Failed to delete all resource types, 1 remaining: things.example.com")
-    });
+    wait_for_condition(&world, "old", "Failed to delete all resource types, 1 remaining: things.example.com");
     world.no_more_faults();
-    is_gone(&world, "old");
+    wait_until_gone(&world, "old");
 }
 
 /// The API server has just started, so discovery lacks custom resources, and a proxy answers the CRD list with 404. The
@@ -106,10 +93,8 @@ fn n5_s8_a_404_does_not_prove_that_definitions_are_unserved() {
     world.until("the controller tries again", |world| 2 <= world.count(Method::Get, definitions));
     world.server(|server| server.switches.is_starting = false);
     world.no_more_faults();
-    is_gone(&world, "old");
-    world.becomes(&expect![[r#"
-        crd/things.example.com
-    "#]]);
+    wait_until_gone(&world, "old");
+    world.becomes(&["crd/things.example.com"]);
 }
 
 #[test]
@@ -125,11 +110,11 @@ fn f3_standby_forgets_namespaces_missing_from_a_relist() {
     world.until("the standby has queued both", |_| queued() == Some(2.0));
     world.server(|server| {
         server.close_all_watches();
-        let mut old = server.handle(Timestamp::now(), &Request::get("/api/v1/namespaces/old")).value();
+        let mut old = get(server, "/api/v1/namespaces/old").value();
         old["spec"]["finalizers"] = serde_json::json!([]);
         write(server, &Request::put("/api/v1/namespaces/old/finalize", &old));
         server.compact(server.resource_version());
     });
-    is_gone(&world, "old");
+    wait_until_gone(&world, "old");
     world.until("the standby has forgotten one", |_| queued() == Some(1.0));
 }

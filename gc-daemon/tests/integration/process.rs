@@ -2,7 +2,6 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
-use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
@@ -15,6 +14,8 @@ use serde_json::json;
 /// The timeout for conditions that usually become true within milliseconds. It allows for a machine that is busy with a
 /// build.
 pub const DEADLINE: Duration = Duration::from_secs(60);
+/// The time limit for a shutdown (R6).
+pub const STOPS_WITHIN: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The maximum number of log lines that a failing test prints.
 const LINES_SHOWN: usize = 60;
@@ -36,7 +37,7 @@ pub struct Daemon {
     child: Child,
     log: Arc<Mutex<Vec<String>>>,
     reader: Option<JoinHandle<()>>,
-    kubeconfig: PathBuf,
+    _kubeconfig: TempFile,
 }
 
 impl Daemon {
@@ -45,14 +46,10 @@ impl Daemon {
         Daemon::start_as(command(), url, flags)
     }
 
-    /// Starts a daemon with a limit that the shell's `ulimit` sets, such as `-n 100`.
-    pub fn start_within(limit: &str, url: &str, flags: &[&str]) -> Daemon {
-        Daemon::start_as(limited(limit), url, flags)
-    }
-
-    fn start_as(mut command: Command, url: &str, flags: &[&str]) -> Daemon {
-        let kubeconfig = write_kubeconfig(&kubeconfig(url));
-        command.arg("--kubeconfig").arg(&kubeconfig).args(["--metrics-bind-address", "127.0.0.1:0"]);
+    /// Like [`Daemon::start`], with another `command`, such as [`limited`].
+    pub fn start_as(mut command: Command, url: &str, flags: &[&str]) -> Daemon {
+        let kubeconfig = TempFile::new(&kubeconfig(url));
+        command.arg("--kubeconfig").arg(&kubeconfig.path).args(["--metrics-bind-address", "127.0.0.1:0"]);
         // Disable leader election, or a restarted daemon would wait for the old Lease to expire. Tests that need a
         // Lease override this flag.
         command.arg("--leader-elect=false");
@@ -65,7 +62,7 @@ impl Daemon {
             }
         };
         let reader = std::thread::Builder::new().name("log".into()).spawn(read).unwrap();
-        Daemon { child, log, reader: Some(reader), kubeconfig }
+        Daemon { child, log, reader: Some(reader), _kubeconfig: kubeconfig }
     }
 
     /// Waits until `/readyz` succeeds.
@@ -102,10 +99,20 @@ impl Daemon {
         self.log.lock().unwrap().iter().filter(|line| line.contains(text)).count()
     }
 
+    /// Waits until a log line contains `text`.
+    pub fn wait_for_log(&self, text: &str) {
+        eventually(text, DEADLINE, || (0 < self.log_count(text)).then_some(()));
+    }
+
+    /// Waits until exactly `count` log lines contain `text`.
+    pub fn wait_for_log_count(&self, text: &str, count: usize) {
+        eventually(text, DEADLINE, || (self.log_count(text) == count).then_some(()));
+    }
+
     /// Finds the first log line that contains `text`, and returns the part from `text` to the end of the line.
     pub fn first_line_with(&self, text: &str) -> String {
         let log = self.log.lock().unwrap();
-        let line = log.iter().find(|line| line.contains(text)).expect("it was said");
+        let line = log.iter().find(|line| line.contains(text)).expect(text);
         line[line.find(text).unwrap()..].to_owned()
     }
 
@@ -127,6 +134,13 @@ impl Daemon {
         status
     }
 
+    /// Sends SIGTERM, and checks that the process exits with 0 in time.
+    #[track_caller]
+    pub fn terminate(&mut self) {
+        self.signal("TERM");
+        assert_eq!(self.wait(STOPS_WITHIN).code(), Some(0));
+    }
+
     /// Sends SIGKILL and waits until the process has ended.
     pub fn kill(&mut self) {
         self.child.kill().unwrap();
@@ -145,7 +159,6 @@ impl Drop for Daemon {
         let _ = self.child.kill();
         let _ = self.child.wait();
         let _ = self.reader.take().map(JoinHandle::join);
-        let _ = std::fs::remove_file(&self.kubeconfig);
         let log = self.log.lock().unwrap();
         if std::thread::panicking() {
             let shown = &log[log.len().saturating_sub(LINES_SHOWN)..];
@@ -181,13 +194,25 @@ pub fn kubeconfig(url: &str) -> String {
     .to_string()
 }
 
-/// Writes `text` to a new temporary file, and returns its path.
-pub fn write_kubeconfig(text: &str) -> PathBuf {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let name = format!("kubeconfig-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-    let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
-    std::fs::write(&path, text).unwrap();
-    path
+/// A temporary file, which is removed on drop.
+pub struct TempFile {
+    pub path: String,
+}
+
+impl TempFile {
+    pub fn new(text: &str) -> TempFile {
+        static COUNT: AtomicU32 = AtomicU32::new(0);
+        let number = COUNT.fetch_add(1, Ordering::Relaxed);
+        let path = format!("{}/file-{}-{number}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
+        std::fs::write(&path, text).unwrap();
+        TempFile { path }
+    }
+}
+
+impl Drop for TempFile {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_file(&self.path);
+    }
 }
 
 /// Sends an HTTP request, and returns the status code and the body. Returns `None` if there is no valid response.

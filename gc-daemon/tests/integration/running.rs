@@ -4,24 +4,20 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::process::{Output, Stdio};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use expect_test::{Expect, expect};
+use expect_test::expect;
 use gc_daemon::flags::Flags;
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
 
-use crate::process::{DEADLINE, Daemon, command, eventually, kubeconfig, write_kubeconfig};
-use crate::world::{World, define_things, for_daemon, uid};
-
-/// The time limit for a shutdown (R6).
-const STOPS_WITHIN: Duration = Duration::from_secs(5);
+use crate::process::{DEADLINE, Daemon, STOPS_WITHIN, TempFile, command, eventually, kubeconfig};
+use crate::world::{World, define_things, for_daemon, server_with_garbage, status, wait_until_collected};
 
 #[test]
 fn r2b_status_quotes_why_a_kind_is_not_listed() {
-    let message = "the conversion webhook does not respond".to_owned();
-    let broken = Effect::Status { code: 500, reason: "InternalError".into(), message, retry_after_s: None };
+    let broken = status(500, "InternalError", "the conversion webhook does not respond");
     let world = World::starting("", &[], |server| {
         define_things(server);
         server.faults.push(for_daemon(FaultRule::new("/apis/example.com/v1/things", broken)));
@@ -39,7 +35,7 @@ fn r2b_status_quotes_why_a_kind_is_not_listed() {
 fn r2_metrics_have_kube_controller_managers_names() {
     let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
     world.delete("cm/owner @ns", "Background");
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
     world.settle();
     let (code, page) = world.daemon.page("/metrics");
     assert_eq!(code, 200);
@@ -110,7 +106,7 @@ fn r2_debug_graph_shows_only_related_objects() {
     let world = World::new(
         "cm/owner @ns\nsecret/child @ns owners=[cm/owner!]\ncm/apart @ns\nsecret/other @ns owners=[cm/apart]",
     );
-    let owner = world.server(|server| uid(server, "cm/owner @ns"));
+    let owner = world.uid("cm/owner @ns");
     for name in ["garbage-collector-controller", "garbagecollector"] {
         let (code, part) = world.daemon.page(&format!("/debug/controllers/{name}/graph?uid={owner}"));
         assert_eq!(code, 200);
@@ -127,8 +123,7 @@ fn r2_debug_graph_shows_only_related_objects() {
 #[test]
 fn r6_sigterm_ends_an_idle_daemon_with_0() {
     let mut world = World::new("cm/a @ns");
-    world.daemon.signal("TERM");
-    assert_eq!(world.daemon.wait(STOPS_WITHIN).code(), Some(0));
+    world.daemon.terminate();
     assert_eq!(world.daemon.log_count("did not end in time"), 0);
 }
 
@@ -139,12 +134,11 @@ fn r6_sigterm_during_a_cascade_finishes_running_requests() {
     world.allow(Method::Delete, 50);
     world.delete("cm/owner @ns", "Background");
     world.until("it is in the middle", World::is_refused);
-    world.daemon.signal("TERM");
-    assert_eq!(world.daemon.wait(STOPS_WITHIN).code(), Some(0));
+    world.daemon.terminate();
     assert_eq!(world.server(|server| server.objects("secrets").len()), 150);
     world.no_more_faults();
     world.restart();
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
 }
 
 #[test]
@@ -155,12 +149,11 @@ fn r6_sigterm_while_the_server_does_not_answer() {
     world.until("it waits for an answer", |world| {
         world.count(Method::Delete, "/api/v1/namespaces/ns/secrets/child") > 0
     });
-    world.daemon.signal("TERM");
-    assert_eq!(world.daemon.wait(STOPS_WITHIN).code(), Some(0));
+    world.daemon.terminate();
 }
 
-/// Runs the daemon until it exits, and compares its exit code and error message with `expected`.
-fn ends_with(args: &[&str], expected: &Expect) {
+/// Runs the daemon until it exits. Returns its exit code and its error message.
+fn run_to_end(args: &[&str]) -> String {
     let mut child = command().args(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let start = Instant::now();
     while child.try_wait().unwrap().is_none() {
@@ -170,55 +163,34 @@ fn ends_with(args: &[&str], expected: &Expect) {
         std::thread::sleep(Duration::from_millis(5));
     }
     let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
-    let printed = String::from_utf8_lossy(&stderr).replace(env!("CARGO_TARGET_TMPDIR"), "TMP");
-    let printed = printed.lines().filter(|line| line.starts_with("gc-daemon:") || line.contains("panicked"));
-    expected.assert_eq(&format!("{:?} {}\n", status.code(), printed.collect::<Vec<_>>().join(" / ")));
     assert!(stdout.is_empty());
-}
-
-/// Like [`ends_with`], with a kubeconfig that contains this text.
-fn ends_with_kubeconfig(text: &str, expected: &Expect) {
-    let path = write_kubeconfig(text);
-    let named = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("bad-{}", text.len()));
-    std::fs::rename(&path, &named).unwrap();
-    ends_with(&["--kubeconfig", named.to_str().unwrap(), "--metrics-bind-address", "0"], expected);
-    std::fs::remove_file(&named).unwrap();
+    let printed = String::from_utf8_lossy(&stderr);
+    let printed = printed.lines().filter(|line| line.starts_with("gc-daemon:") || line.contains("panicked"));
+    format!("{:?} {}\n", status.code(), printed.collect::<Vec<_>>().join(" / "))
 }
 
 #[test]
 fn r7_invalid_configuration_gets_a_one_line_fix() {
-    ends_with(
-        &["--kubeconfig", "/nowhere/at/all", "--metrics-bind-address", "0"],
-        &expect![[r#"
-            Some(1) gc-daemon: /nowhere/at/all: no such file; check the path in --kubeconfig or $KUBECONFIG
-        "#]],
-    );
-    ends_with(
-        &["--metrics-bind-address", "0"],
-        &expect![[r#"
+    let invalid = TempFile::new("{");
+    let printed = [
+        run_to_end(&["--kubeconfig", "/nowhere/at/all", "--metrics-bind-address", "0"]),
+        run_to_end(&["--metrics-bind-address", "0"]),
+        run_to_end(&["--concurrent-gc-syncs", "many"]),
+        run_to_end(&["--kubeconfig", &invalid.path, "--metrics-bind-address", "0"]),
+    ];
+    expect![[r#"
+        Some(1) gc-daemon: /nowhere/at/all: no such file; check the path in --kubeconfig or $KUBECONFIG
         Some(1) gc-daemon: found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and this is not a pod with a service account; set --kubeconfig FILE
-    "#]],
-    );
-    ends_with(
-        &["--concurrent-gc-syncs", "many"],
-        &expect![[r#"
         Some(2) gc-daemon: --concurrent-gc-syncs many: must be a whole number from 1 to 1000
-    "#]],
-    );
-    ends_with_kubeconfig(
-        "{",
-        &expect![[r#"
-            Some(1) gc-daemon: TMP/bad-1: line 1, column 1: unclosed bracket '{'; fix the YAML there
-        "#]],
-    );
+        Some(1) gc-daemon: FILE: line 1, column 1: unclosed bracket '{'; fix the YAML there
+    "#]].assert_eq(&printed.concat().replace(&invalid.path, "FILE"));
 }
 
 /// Parses the flags from a configuration file with the contents `file`, and from `args`.
 fn with_config(file: &str, args: &[&str]) -> Result<Flags, String> {
-    let path = write_kubeconfig(file);
-    let flags = Flags::from_args(["gc-daemon", "--config", path.to_str().unwrap()].iter().chain(args));
-    std::fs::remove_file(&path).unwrap();
-    flags.map_err(|exit| exit.text.replace(path.to_str().unwrap(), "FILE"))
+    let file = TempFile::new(file);
+    let flags = Flags::from_args(["gc-daemon", "--config", &file.path].iter().chain(args));
+    flags.map_err(|exit| exit.text.replace(&file.path, "FILE"))
 }
 
 #[test]
@@ -231,11 +203,8 @@ fn r1_command_line_takes_precedence_over_the_configuration_file() {
     assert_eq!((flags.leader_elect, flags.dry_run, flags.exit_with_stdin), (false, true, false));
     assert_eq!(flags.kube_api_qps, 2.5);
     for value in ["concurrent-gc-syncs=50", "dry-run=true", "exit-with-stdin=false", "v=2", "context="] {
-        assert!(
-            flags.values.iter().any(|it| format!("{}={}", it.0, it.1) == value),
-            "{value} is missing in {:?}",
-            flags.values
-        );
+        let (name, value) = value.split_once('=').unwrap();
+        assert_eq!(flags.values[name], value, "{name}");
     }
 }
 
@@ -267,65 +236,44 @@ fn r2_verbosity_changes_without_a_restart() {
     let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
     assert_eq!(world.daemon.send("PUT", "/debug/flags/v?to=5").0, 200);
     world.delete("cm/owner @ns", "Background");
-    eventually("it logs each decision", DEADLINE, || (0 < world.daemon.log_count(" TRACE ")).then_some(()));
+    world.daemon.wait_for_log(" TRACE ");
 }
 
 #[test]
 fn r7_an_address_in_use_is_one_line() {
     let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let address = taken.local_addr().unwrap().to_string();
-    let path = write_kubeconfig(&kubeconfig("http://127.0.0.1:1"));
+    let file = TempFile::new(&kubeconfig("http://127.0.0.1:1"));
     let run =
-        command().arg("--kubeconfig").arg(&path).args(["--metrics-bind-address", &address]).output().unwrap();
-    std::fs::remove_file(&path).unwrap();
+        command().args(["--kubeconfig", &file.path, "--metrics-bind-address", &address]).output().unwrap();
     let printed = String::from_utf8(run.stderr).unwrap().replace(&address, "ADDRESS");
     let printed = printed.split(" (os error").next().unwrap();
     expect!["Some(1) gc-daemon: --metrics-bind-address ADDRESS: Address already in use"]
         .assert_eq(&format!("{:?} {printed}", run.status.code()));
 }
 
-/// A server that is not an API server. It sends a fixed response on every connection, and closes it.
-struct FakeServer {
-    url: String,
-    connections: Arc<AtomicUsize>,
-    stop: Arc<AtomicBool>,
-    thread: Option<std::thread::JoinHandle<()>>,
-}
-
-impl FakeServer {
-    fn start(answer: &'static [u8]) -> FakeServer {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-        let address = listener.local_addr().unwrap();
-        let (connections, stop) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
-        let (count, stopped) = (connections.clone(), stop.clone());
-        let serve = move || {
-            for stream in listener.incoming() {
-                if stopped.load(Ordering::SeqCst) {
-                    return;
-                }
-                let Ok(mut stream) = stream else { continue };
-                count.fetch_add(1, Ordering::SeqCst);
-                // The client may have closed the connection already.
-                let _ = stream.read(&mut [0; 4_096]);
-                let _ = stream.write_all(answer);
-            }
-        };
-        let thread = Some(std::thread::Builder::new().name("impostor".into()).spawn(serve).unwrap());
-        FakeServer { url: format!("http://{address}"), connections, stop, thread }
-    }
-}
-
-impl Drop for FakeServer {
-    fn drop(&mut self) {
-        self.stop.store(true, Ordering::SeqCst);
-        let _ = TcpStream::connect(self.url.split("//").nth(1).unwrap());
-        let _ = self.thread.take().map(std::thread::JoinHandle::join);
-    }
+/// Starts a server that is not an API server. It sends `answer` on every connection, and closes the connection.
+/// Returns its URL and its connection count. The server runs until the test process exits.
+fn fake_server(answer: &'static [u8]) -> (String, Arc<AtomicUsize>) {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let connections = Arc::new(AtomicUsize::new(0));
+    let count = connections.clone();
+    let serve = move || {
+        for mut stream in listener.incoming().flatten() {
+            count.fetch_add(1, Ordering::SeqCst);
+            // The client may have closed the connection already.
+            let _ = stream.read(&mut [0; 4_096]);
+            let _ = stream.write_all(answer);
+        }
+    };
+    std::thread::Builder::new().name("fake-server".into()).spawn(serve).unwrap();
+    (url, connections)
 }
 
 /// Starts a daemon for a `url` at which discovery fails. Checks that the daemon retries with back-off, logs the
 /// `expected` reason, and stops on SIGTERM.
-fn keeps_trying(url: &str, connections: &AtomicUsize, expected: &Expect) {
+fn keeps_trying(url: &str, connections: &AtomicUsize, expected: &str) {
     let start = Instant::now();
     let mut daemon = Daemon::start(url, &[]);
     eventually("it has tried three times", DEADLINE, || {
@@ -340,19 +288,15 @@ fn keeps_trying(url: &str, connections: &AtomicUsize, expected: &Expect) {
     assert_eq!(daemon.page("/readyz").0, 503);
     let printed = daemon.first_line_with("discovery failed");
     let address = url.split("//").nth(1).unwrap();
-    expected.assert_eq(&printed.replace(address, "ADDRESS"));
-    daemon.signal("TERM");
-    assert_eq!(daemon.wait(STOPS_WITHIN).code(), Some(0));
+    let expected = format!("discovery failed and will be retried: {expected}");
+    assert_eq!(printed.replace(address, "ADDRESS"), expected);
+    daemon.terminate();
 }
 
 #[test]
 fn r7_unreachable_server_is_retried() {
     let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap();
-    keeps_trying(
-        &format!("http://{free}"),
-        &AtomicUsize::new(0),
-        &expect!["discovery failed and will be retried: GET /api at ADDRESS: connection refused"],
-    );
+    keeps_trying(&format!("http://{free}"), &AtomicUsize::new(0), "GET /api at ADDRESS: connection refused");
 }
 
 #[test]
@@ -361,9 +305,7 @@ fn r7_tls_to_a_plain_port_is_retried() {
     keeps_trying(
         &front.url().replace("http:", "https:"),
         &AtomicUsize::new(0),
-        &expect![
-            "discovery failed and will be retried: GET /api at ADDRESS: the server closed the connection before the answer was complete; if this continues, check the scheme (https://) and the port of the server's URL in the kubeconfig"
-        ],
+        "GET /api at ADDRESS: the server closed the connection before the answer was complete; if this continues, check the scheme (https://) and the port of the server's URL in the kubeconfig",
     );
     front.with(|server| assert_eq!(server.requests().count(), 0));
 }
@@ -373,79 +315,59 @@ fn r7_responses_of_other_servers_are_explained() {
     for (answer, expected) in [
         (
             b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n".as_slice(),
-            expect![
-                "discovery failed and will be retried: the server answered 400: Client sent an HTTP request to an HTTPS server.; write https:// instead of http:// in the server's URL in the kubeconfig"
-            ],
+            "the server answered 400: Client sent an HTTP request to an HTTPS server.; write https:// instead of http:// in the server's URL in the kubeconfig",
         ),
         (
             b"HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 19\r\n\r\n<html>Log in</html>",
-            expect![
-                "discovery failed and will be retried: GET /api: cannot read the answer: it is text/html, so this is not a Kubernetes API server; check the server's URL in the kubeconfig"
-            ],
+            "GET /api: cannot read the answer: it is text/html, so this is not a Kubernetes API server; check the server's URL in the kubeconfig",
         ),
         (
             b"\x00\xff\x16\x03garbage\r\n\r\n{{{{",
-            expect![
-                "discovery failed and will be retried: GET /api at ADDRESS: the server does not speak HTTP/1.1 (http parse fail: invalid HTTP version); check the scheme and the port of its URL"
-            ],
+            "GET /api at ADDRESS: the server does not speak HTTP/1.1 (http parse fail: invalid HTTP version); check the scheme and the port of its URL",
         ),
         (
             b"",
-            expect![
-                "discovery failed and will be retried: GET /api at ADDRESS: the server closed the connection before the answer was complete; if this continues, check the scheme (https://) and the port of the server's URL in the kubeconfig"
-            ],
+            "GET /api at ADDRESS: the server closed the connection before the answer was complete; if this continues, check the scheme (https://) and the port of the server's URL in the kubeconfig",
         ),
     ] {
-        let server = FakeServer::start(answer);
-        keeps_trying(&server.url, &server.connections, &expected);
+        let (url, connections) = fake_server(answer);
+        keeps_trying(&url, &connections, expected);
     }
 }
 
 #[test]
 fn s4_not_ready_before_the_first_lists() {
-    let failing = || Effect::Status {
-        code: 500,
-        reason: "InternalError".into(),
-        message: "etcd is down".into(),
-        retry_after_s: None,
-    };
+    let failing = status(500, "InternalError", "etcd is down");
     let mut world = World::starting("cm/a @ns\ncm/child @ns owners=[cm/nobody#u]", &[], |server| {
         // These rules match lists and watches of objects, but not discovery.
         for path in ["/api/v1/*", "/apis/*/*/*"] {
-            server.faults.push(for_daemon(FaultRule::new(path, failing()).for_method(Method::Get)));
+            server.faults.push(for_daemon(FaultRule::new(path, failing.clone()).for_method(Method::Get)));
         }
     });
-    let lists = |world: &World| world.requests().iter().filter(|entry| entry.code == 500).count();
-    world.until("lists have failed", |world| lists(world) > 20);
+    world.until("lists have failed", |world| world.count_where(|entry| entry.code == 500) > 20);
     assert_eq!(world.daemon.page("/readyz").0, 503);
     assert_eq!(world.daemon.page("/livez").0, 200);
     assert_eq!(world.written(), [""; 0], "nothing is begun");
     world.no_more_faults();
     world.daemon.wait_until_ready();
-    world.becomes(&expect![[r#"
-        cm/a @ns
-    "#]]);
+    world.becomes(&["cm/a @ns"]);
 }
 
 #[test]
 fn r7_server_that_starts_later_is_found() {
     let port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap().port();
     let mut daemon = Daemon::start(&format!("http://127.0.0.1:{port}"), &[]);
-    eventually("it has tried", DEADLINE, || (daemon.log_count("discovery failed") > 0).then_some(()));
-    let mut server = ApiServer::new(7);
-    server.load(gc_tests::sim::Timestamp::now(), "cm/a @ns\ncm/child @ns owners=[cm/nobody#u]").unwrap();
-    let front = Front::start_on(server, port).unwrap();
+    daemon.wait_for_log("discovery failed");
+    let front = Front::start_on(server_with_garbage(), port).unwrap();
     daemon.wait_until_ready();
-    eventually("it collects", DEADLINE, || {
-        (front.with(|server| server.show()) == "cm/a @ns\n").then_some(())
-    });
+    wait_until_collected(&front);
 }
 
 #[test]
 fn r6_closed_stdin_ends_the_daemon() {
-    let kubeconfig = write_kubeconfig(&kubeconfig("http://127.0.0.1:9"));
+    let kubeconfig = TempFile::new(&kubeconfig("http://127.0.0.1:9"));
     let mut command = command();
-    command.arg("--kubeconfig").arg(&kubeconfig).args(["--metrics-bind-address", "127.0.0.1:0"]);
+    command.arg("--kubeconfig").arg(&kubeconfig.path).args(["--metrics-bind-address", "127.0.0.1:0"]);
     command.arg("--exit-with-stdin").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut daemon = command.spawn().unwrap();
 
@@ -458,30 +380,23 @@ fn r6_closed_stdin_ends_the_daemon() {
     drop(daemon.stdin.take());
     let status = eventually("it ends", STOPS_WITHIN, || daemon.try_wait().unwrap());
     assert_eq!(status.code(), Some(0));
-    std::fs::remove_file(&kubeconfig).unwrap();
 }
 
 /// When the daemon is embedded as a library, stopping it must close all its connections.
 #[test]
 fn r6_embedded_daemon_ends_with_its_channel() {
-    let mut server = ApiServer::new(7);
-    server.load(gc_tests::sim::Timestamp::now(), "cm/a @ns\ncm/child @ns owners=[cm/nobody#u]").unwrap();
-    let front = Front::start(server).unwrap();
-    let path = write_kubeconfig(&kubeconfig(&front.url()));
-    let kubeconfig = path.to_str().unwrap();
-    let args = ["gc-daemon", "--kubeconfig", kubeconfig, "--metrics-bind-address=0", "--leader-elect=false"];
+    let front = Front::start(server_with_garbage()).unwrap();
+    let file = TempFile::new(&kubeconfig(&front.url()));
+    let args = ["gc-daemon", "--kubeconfig", &file.path, "--metrics-bind-address=0", "--leader-elect=false"];
     let flags = Flags::from_args(args).unwrap();
     let (stop, stopped) = crossbeam_channel::bounded::<()>(0);
     let run = move || gc_daemon::daemon::daemon(&flags, &stopped);
     let thread = std::thread::Builder::new().name("daemon".into()).spawn(run).unwrap();
-    eventually("it collects", DEADLINE, || {
-        (front.with(|server| server.show()) == "cm/a @ns\n").then_some(())
-    });
+    wait_until_collected(&front);
     drop(stop);
     let start = Instant::now();
     assert_eq!(thread.join().unwrap(), Ok(()));
     assert!(start.elapsed() < STOPS_WITHIN);
-    std::fs::remove_file(&path).unwrap();
     eventually("every watch is closed", DEADLINE, || {
         front.with(|server| server.load(gc_tests::sim::Timestamp::now(), "cm/b @ns").ok());
         (front.with(|server| server.open_watches()) == 0).then_some(())

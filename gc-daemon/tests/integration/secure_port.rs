@@ -6,7 +6,7 @@ use gc_client::{Client, Config, Options, Request};
 use gc_tests::sim::{Effect, FaultRule, Method};
 use serde_json::{Value, json};
 
-use crate::process::{kubeconfig, write_kubeconfig};
+use crate::process::{TempFile, kubeconfig};
 use crate::world::World;
 
 #[test]
@@ -25,7 +25,8 @@ fn r13_dry_run_serves_metrics_to_permitted_users() {
         let mut config: Value = serde_json::from_str(&kubeconfig(&format!("https://{free}"))).unwrap();
         config["clusters"][0]["cluster"]["insecure-skip-tls-verify"] = true.into();
         config["users"][0]["user"] = if token.is_empty() { json!({}) } else { json!({ "token": token }) };
-        let config = Config::load(Some(&write_kubeconfig(&config.to_string())), None).unwrap();
+        let file = TempFile::new(&config.to_string());
+        let config = Config::load(Some(file.path.as_ref()), None).unwrap();
         let answer = Client::new(&config, &Options::default()).unwrap().send(&Request::get(path, ""));
         let answer = answer.unwrap();
         (answer.code, String::from_utf8(answer.body).unwrap())
@@ -37,11 +38,8 @@ fn r13_dry_run_serves_metrics_to_permitted_users() {
 
     let writes = world.requests().into_iter().filter(|request| request.method != Method::Get);
     let paths: Vec<String> = writes.map(|request| request.target).collect();
-    expect_test::expect![[r#"
-        [
-            "/apis/authentication.k8s.io/v1/tokenreviews",
-            "/apis/authorization.k8s.io/v1/subjectaccessreviews",
-        ]
-    "#]]
-    .assert_debug_eq(&paths);
+    assert_eq!(
+        paths,
+        ["/apis/authentication.k8s.io/v1/tokenreviews", "/apis/authorization.k8s.io/v1/subjectaccessreviews"]
+    );
 }

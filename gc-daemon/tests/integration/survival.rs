@@ -1,27 +1,22 @@
 //! Restarts of the daemon, and API servers that are restored from a backup.
 
-use std::time::Duration;
-
-use expect_test::expect;
 use gc_tests::sim::{Effect, FaultRule, Method, Timestamp};
 
-use crate::world::{World, define_things, delete, uid};
+use crate::process::Daemon;
+use crate::world::{World, define_things, delete, too_many_requests};
 
-/// The dependents of `deploy/web`: 100 ReplicaSets with three Pods each. Every tenth ReplicaSet is a Thing instead.
+/// `deploy/web` and its 100 ReplicaSets with three Pods each. Every tenth ReplicaSet is a Thing instead.
 fn three_levels() -> String {
     let set = |i: usize| {
         let kind = if i.is_multiple_of(10) { "thing" } else { "rs" };
         let pods: String = (0..3).map(|n| format!("po/p-{i}-{n} @ns owners=[{kind}/s-{i}*!]\n")).collect();
         format!("{kind}/s-{i} @ns owners=[deploy/web*!]\n{pods}")
     };
-    (0..100).map(set).collect()
+    "deploy/web @ns\n".to_owned() + &(0..100).map(set).collect::<String>()
 }
 
 fn check_cascade_with_kills(policy: &str) {
-    let mut world = World::with("deploy/web @ns\ncm/other @ns", &["--concurrent-gc-syncs", "4"], |server| {
-        define_things(server);
-        server.load(Timestamp::now(), &three_levels()).unwrap();
-    });
+    let mut world = World::with_things(&(three_levels() + "cm/other @ns"), &["--concurrent-gc-syncs", "4"]);
     // The cascade has 400 objects. Kill and restart the daemon after every 80 DELETE requests, four times in total.
     world.allow(Method::Delete, 80);
     world.delete("deploy/web @ns", policy);
@@ -35,10 +30,7 @@ fn check_cascade_with_kills(policy: &str) {
         }
         world.restart();
     }
-    world.becomes(&expect![[r#"
-        cm/other @ns
-        crd/things.example.com
-    "#]]);
+    world.becomes(&["cm/other @ns", "crd/things.example.com"]);
 }
 
 #[test]
@@ -63,11 +55,7 @@ fn s6_deletions_during_downtime_are_processed() {
         .load("cm/waiting @ns\nsecret/held @ns owners=[cm/waiting!]\ncm/new @ns\npo/new @ns owners=[cm/new]");
     world.delete("cm/waiting @ns", "Foreground");
     world.restart();
-    world.becomes(&expect![[r#"
-        cm/new @ns
-        po/leaf @ns
-        po/new @ns owners=[cm/new]
-    "#]]);
+    world.becomes(&["cm/new @ns", "po/leaf @ns", "po/new @ns owners=[cm/new]"]);
 }
 
 #[test]
@@ -77,11 +65,9 @@ fn s7_restored_server_voids_every_proof() {
             "cm/owner @ns\ncm/late @ns\nsecret/one @ns owners=[cm/owner]\npo/leaf @ns owners=[secret/one]",
         );
         let backup = world.server(|server| server.snapshot());
-        let owner = world.server(|server| uid(server, "cm/owner @ns"));
+        let owner = world.uid("cm/owner @ns");
         world.delete("cm/owner @ns", "Background");
-        world.becomes(&expect![[r#"
-            cm/late @ns
-        "#]]);
+        world.becomes(&["cm/late @ns"]);
         // gc-daemon notices the restore only if it has seen a resourceVersion that is newer than the backup.
         world.fence("secret");
         // The restore brings back the owner that the daemon has proved absent. Give that owner a new dependent.
@@ -92,32 +78,27 @@ fn s7_restored_server_voids_every_proof() {
         if is_restarted {
             world.front.cut_connections();
         }
-        world.until("it has noticed", |world| world.daemon.log_count("the server's data was restored") > 0);
+        world.daemon.wait_for_log("the server's data was restored");
         world.until("it collects again", |world| world.daemon.page("/readyz").0 == 200);
         for kind in ["cm", "secret", "po"] {
             world.fence(kind);
         }
-        world.becomes(&expect![[r#"
-            cm/late @ns
-            cm/owner @ns
-            po/leaf @ns owners=[secret/one]
-            secret/one @ns owners=[cm/owner]
-            secret/two @ns owners=[cm/owner]
-        "#]]);
-        assert_eq!(world.server(|server| uid(server, "cm/owner @ns")), owner);
+        world.becomes(&[
+            "cm/late @ns",
+            "cm/owner @ns",
+            "po/leaf @ns owners=[secret/one]",
+            "secret/one @ns owners=[cm/owner]",
+            "secret/two @ns owners=[cm/owner]",
+        ]);
+        assert_eq!(world.uid("cm/owner @ns"), owner);
         world.delete("cm/owner @ns", "Background");
-        world.becomes(&expect![[r#"
-            cm/late @ns
-        "#]]);
+        world.becomes(&["cm/late @ns"]);
     }
 }
 
 #[test]
 fn s7_restore_during_a_cascade_deletes_no_restored_object() {
-    let world = World::with("deploy/web @ns", &["--concurrent-gc-syncs", "2"], |server| {
-        define_things(server);
-        server.load(Timestamp::now(), &three_levels()).unwrap();
-    });
+    let world = World::with_things(&three_levels(), &["--concurrent-gc-syncs", "2"]);
     let (backup, before) = world.server(|server| (server.snapshot(), server.show()));
     world.delete("deploy/web @ns", "Background");
     world.until("some have gone", |world| world.show().lines().count() < 380);
@@ -125,14 +106,14 @@ fn s7_restore_during_a_cascade_deletes_no_restored_object() {
     // data.
     world.fault(FaultRule::new("", Effect::CutBefore));
     world.front.cut_connections();
-    world.until("it has noticed", |world| world.daemon.log_count("no API server responds") > 0);
+    world.daemon.wait_for_log("no API server responds");
     assert_eq!(world.daemon.page("/readyz").0, 503);
     // Let the running attempts end before restoring, as they would during a real restore. This is quick, because every
     // request now fails immediately.
     world.until("no attempt runs", World::is_idle);
     world.server(|server| server.restore(&backup));
     world.no_more_faults();
-    world.until("it has noticed", |world| world.daemon.log_count("the server's data was restored") > 0);
+    world.daemon.wait_for_log("the server's data was restored");
     world.until("it collects again", |world| world.daemon.page("/readyz").0 == 200);
     for kind in ["deploy", "rs", "po"] {
         world.fence(kind);
@@ -146,39 +127,27 @@ fn s5_collection_resumes_after_a_server_outage() {
         World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]\npo/leaf @ns owners=[secret/child]");
     world.fault(FaultRule::new("", Effect::CutBefore));
     world.front.cut_connections();
-    world.until("it has noticed", |world| world.daemon.log_count("no API server responds") > 0);
+    world.daemon.wait_for_log("no API server responds");
     world.delete("cm/owner @ns", "Background");
     world.no_more_faults();
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
     assert_eq!(world.daemon.page("/readyz"), (200, "ok".into()));
-    world.until("the log says so", |world| world.daemon.log_count("collecting: the watches continue") == 1);
+    world.daemon.wait_for_log_count("collecting: the watches continue", 1);
 }
 
 #[test]
 fn s6_two_daemons_at_once_do_no_harm() {
-    let world = World::with(
-        "deploy/web @ns\ncm/orphaned @ns\nsecret/stays @ns owners=[cm/orphaned!]",
-        &[],
-        |server| {
-            define_things(server);
-            server.load(Timestamp::now(), &three_levels()).unwrap();
-        },
-    );
-    let mut second = crate::process::Daemon::start(&world.front.url(), &[]);
+    let objects = three_levels() + "cm/orphaned @ns\nsecret/stays @ns owners=[cm/orphaned!]";
+    let world = World::with_things(&objects, &[]);
+    let mut second = Daemon::start(&world.front.url(), &[]);
     second.wait_until_ready();
     world.server(|server| {
         delete(server, "deploy/web @ns", "Foreground");
         delete(server, "cm/orphaned @ns", "Orphan");
     });
-    world.becomes(&expect![[r#"
-        secret/stays @ns
-        crd/things.example.com
-    "#]]);
-    let refused =
-        world.requests().into_iter().filter(|e| e.method == Method::Delete && e.code >= 500).count();
-    assert_eq!(refused, 0);
-    second.signal("TERM");
-    assert!(second.wait(Duration::from_secs(5)).success());
+    world.becomes(&["secret/stays @ns", "crd/things.example.com"]);
+    assert_eq!(world.count_where(|it| it.method == Method::Delete && it.code >= 500), 0);
+    second.terminate();
 }
 
 /// While the API server refuses to list a kind, an owner must keep its finalizer `orphan`, because it may have unseen
@@ -191,17 +160,11 @@ fn o3_s6_an_orphaned_owner_waits_for_a_refused_kind() {
     let things = "/apis/example.com/v1/things";
     world.until("the things are watched", |world| world.count(Method::Get, things) >= 2);
     world.fence("thing");
-    let busy = Effect::Status {
-        code: 429,
-        reason: "TooManyRequests".into(),
-        message: "storage is (re)initializing".into(),
-        retry_after_s: Some(1),
-    };
+    let busy = too_many_requests("storage is (re)initializing");
     world.fault(FaultRule::new(things, busy.clone()));
     world.fault(FaultRule::new("/apis/example.com/v1/namespaces/ns/things", busy));
     world.server(|server| server.close_all_watches());
-    world
-        .until("it is refused", |world| world.daemon.log_count("the watch of things.example.com failed") > 0);
+    world.daemon.wait_for_log("the watch of things.example.com failed");
     world.server(|server| {
         server.load(Timestamp::now(), "thing/unseen @ns owners=[cm/owner]").unwrap();
         delete(server, "cm/owner @ns", "Orphan");
@@ -214,17 +177,13 @@ fn o3_s6_an_orphaned_owner_waits_for_a_refused_kind() {
     let status = world.daemon.page("/status").1;
     assert!(status.contains("orphaned owners that wait: 1\n  ConfigMap.v1 ns/owner"), "{status}");
     world.daemon.kill();
-    world.becomes(&expect![[r#"
-        cm/owner @ns finalizers=[orphan] deleting
-        secret/seen @ns
-        crd/things.example.com
-        thing/unseen @ns owners=[cm/owner]
-    "#]]);
+    world.becomes(&[
+        "cm/owner @ns finalizers=[orphan] deleting",
+        "secret/seen @ns",
+        "crd/things.example.com",
+        "thing/unseen @ns owners=[cm/owner]",
+    ]);
     world.no_more_faults();
     world.restart();
-    world.becomes(&expect![[r#"
-        secret/seen @ns
-        crd/things.example.com
-        thing/unseen @ns
-    "#]]);
+    world.becomes(&["secret/seen @ns", "crd/things.example.com", "thing/unseen @ns"]);
 }

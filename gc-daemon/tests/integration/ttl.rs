@@ -7,8 +7,8 @@ use expect_test::expect;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::{Value, json};
 
-use crate::process::{command, kubeconfig, write_kubeconfig};
-use crate::world::{World, for_daemon, path_of, write};
+use crate::process::{TempFile, command, kubeconfig};
+use crate::world::{World, define, for_daemon, path_of, write};
 
 pub const JOBS: &str = "/apis/batch/v1/namespaces/ns/jobs";
 pub const VOLCANO: &str = "/apis/batch.volcano.sh/v1alpha1/namespaces/ns/jobs";
@@ -31,28 +31,18 @@ fn ago(seconds: i64) -> String {
     time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-/// Creates a minimal CustomResourceDefinition with a status subresource.
-fn define(server: &mut ApiServer, group: &str, version: &str, plural: &str, kind: &str) {
-    define_scoped(server, "Namespaced", group, version, plural, kind);
-}
-
-fn define_scoped(server: &mut ApiServer, scope: &str, group: &str, version: &str, plural: &str, kind: &str) {
-    let definition = json!({
-        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
-        "metadata": {"name": format!("{plural}.{group}")},
-        "spec": {
-            "group": group, "scope": scope,
-            "names": {"plural": plural, "kind": kind, "listKind": format!("{kind}List")},
-            "versions": [{"name": version, "served": true, "storage": true, "subresources": {"status": {}},
-                "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}],
-        },
-    });
-    write(server, &Request::post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", &definition));
-    server.settle(Timestamp::now());
-}
-
 pub fn define_volcano(server: &mut ApiServer) {
-    define(server, "batch.volcano.sh", "v1alpha1", "jobs", "Job");
+    define(server, "Namespaced", "batch.volcano.sh/v1alpha1", "Job");
+}
+
+/// Starts a daemon with [`REPORT_PROFILE`], and a server that serves Reports with this `scope`.
+fn with_reports(scope: &str, prepare: impl FnOnce(&mut ApiServer)) -> World {
+    let file = TempFile::new(REPORT_PROFILE);
+    let flags = ["--controllers=ttl-after-finished-controller", "--ttl-config", &file.path, "-v", "4"];
+    World::with("ns/ns", &flags, |server| {
+        define(server, scope, "jobs.example.org/v1", "Report");
+        prepare(server);
+    })
 }
 
 /// Creates a job and then writes its status, as the job's controller would.
@@ -80,7 +70,7 @@ pub fn phase(phase: &str, seconds: i64) -> Value {
 /// Whether the object exists and is not terminating. Terminating objects count as deleted, because a foreground
 /// deletion never completes without the garbage collector.
 pub fn exists(world: &World, path: &str) -> bool {
-    let answer = world.server(|server| server.handle(Timestamp::now(), &Request::get(path)));
+    let answer = world.get(path);
     answer.code == 200 && answer.value()["metadata"]["deletionTimestamp"].is_null()
 }
 
@@ -151,7 +141,7 @@ fn t3_invalid_jobs_get_events_and_stay() {
     // The job without a finish time is deleted as soon as it gets one.
     let status = json!({"status": phase("Completed", 1)});
     let path = format!("{VOLCANO}/timeless/status");
-    world.server(|server| write(server, &Request::merge_patch(&path, &status)));
+    world.write(&Request::merge_patch(&path, &status));
     wait_until_deleted(&world, VOLCANO, "timeless");
 }
 
@@ -169,35 +159,26 @@ fn t4_profile_starts_and_stops_with_its_kind() {
             write(server, &Request::delete(definition));
             server.settle(Timestamp::now());
         });
-        world.until("it is told", |world| {
-            world.daemon.log_count("jobs.batch.volcano.sh is no longer served as it was") == round
-        });
+        world.daemon.wait_for_log_count("jobs.batch.volcano.sh is no longer served as it was", round);
     }
 }
 
 #[test]
 fn r6_sigterm_ends_running_ttl_deletions_in_time() {
     let mut world = World::with("ns/ns", ALL, |server| {
-        server.faults.push(for_daemon(FaultRule {
-            method: Some(Method::Delete),
-            ..FaultRule::new("*/jobs/*", Effect::Delay(Duration::from_millis(300)))
-        }));
+        let slow = FaultRule::new("*/jobs/*", Effect::Delay(Duration::from_millis(300)));
+        server.faults.push(for_daemon(slow.for_method(Method::Delete)));
         for i in 0..100 {
             job(server, JOBS, &format!("job-{i}"), &json!(0), &complete(5));
         }
     });
     world.until("some went", |world| world.count(Method::Delete, &format!("{JOBS}/job-0")) == 1);
-    world.daemon.signal("TERM");
-    assert!(world.daemon.wait(Duration::from_secs(5)).success());
+    world.daemon.terminate();
 }
 
 #[test]
 fn t1_a_custom_profile_from_a_file() {
-    let file = write_kubeconfig(REPORT_PROFILE);
-    let flags =
-        ["--controllers=ttl-after-finished-controller", "--ttl-config", file.to_str().unwrap(), "-v", "4"];
-    let world = World::with("ns/ns", &flags, |server| {
-        define(server, "jobs.example.org", "v1", "reports", "Report");
+    let world = with_reports("Namespaced", |server| {
         job(server, REPORTS, "due", &json!(1), &complete(100));
         let keep = json!({"apiVersion": "jobs.example.org/v1", "kind": "Report",
             "metadata": {"name": "kept", "annotations": {"example.com/keep": "true"}},
@@ -210,28 +191,22 @@ fn t1_a_custom_profile_from_a_file() {
     wait_until_deleted(&world, REPORTS, "due");
     wait_until_deleted(&world, JOBS, "due");
     assert!(exists(&world, &format!("{REPORTS}/kept")));
-    let _ = std::fs::remove_file(file);
 }
 
 #[test]
 fn f1_expired_jobs_do_not_wait_for_another_kind() {
-    let file = write_kubeconfig(REPORT_PROFILE);
-    let flags = ["--controllers=ttl-after-finished-controller", "--ttl-config", file.to_str().unwrap()];
-    let world = World::with("ns/ns", &flags, |server| {
-        define(server, "jobs.example.org", "v1", "reports", "Report");
+    let world = with_reports("Namespaced", |server| {
         (0..20).for_each(|n| job(server, REPORTS, &format!("due-{n}"), &json!(0), &complete(100)));
         let hangs = FaultRule::new(&format!("{REPORTS}/*"), Effect::Delay(Duration::from_secs(60)));
         server.faults.push(for_daemon(hangs.for_method(Method::Get)));
     });
     world.until("all workers read a report", |world| {
-        let reads = world.requests().iter().filter(|it| path_of(it).contains("/reports/due-")).count();
-        5 <= reads
+        5 <= world.count_where(|it| path_of(it).contains("/reports/due-"))
     });
     let start = Instant::now();
     world.server(|server| job(server, JOBS, "due", &json!(0), &complete(5)));
     wait_until_deleted(&world, JOBS, "due");
     assert!(start.elapsed() < Duration::from_secs(5), "{:?}", start.elapsed());
-    let _ = std::fs::remove_file(file);
 }
 
 #[test]
@@ -242,11 +217,7 @@ fn f2_hanging_reads_free_their_workers() {
         server.faults.push(for_daemon(hangs.for_method(Method::Get)));
     });
     world.until("all workers read a slow job", |world| {
-        5 <= world
-            .requests()
-            .iter()
-            .filter(|it| it.method == Method::Get && path_of(it).contains("/jobs/slow-"))
-            .count()
+        5 <= world.count_where(|it| it.method == Method::Get && path_of(it).contains("/jobs/slow-"))
     });
     let start = Instant::now();
     world.server(|server| job(server, JOBS, "due", &json!(0), &complete(5)));
@@ -256,18 +227,14 @@ fn f2_hanging_reads_free_their_workers() {
 
 #[test]
 fn t7_cluster_scoped_objects_are_never_deleted() {
-    let file = write_kubeconfig(REPORT_PROFILE);
-    let flags = ["--controllers=ttl-after-finished-controller", "--ttl-config", file.to_str().unwrap()];
     let reports = "/apis/jobs.example.org/v1/reports";
-    let world = World::with("ns/ns", &flags, |server| {
-        define_scoped(server, "Cluster", "jobs.example.org", "v1", "reports", "Report");
+    let world = with_reports("Cluster", |server| {
         job(server, reports, "due", &json!(1), &complete(100));
     });
     let warning = "reports.jobs.example.org are not deleted: they are cluster-scoped";
-    world.until("the kind is refused", |world| world.daemon.log_count(warning) == 1);
+    world.daemon.wait_for_log_count(warning, 1);
     fence(&world, JOBS, &complete(1));
     assert!(exists(&world, &format!("{reports}/due")));
-    let _ = std::fs::remove_file(file);
 }
 
 #[test]
@@ -276,8 +243,8 @@ fn t1_ttl_list_shows_jobs_and_changes_nothing() {
         job(server, JOBS, "later", &json!(3_600), &complete(0));
         job(server, JOBS, "running", &json!(5), &json!({"active": 1}));
     });
-    let file = write_kubeconfig(&kubeconfig(&world.front.url()));
-    let output = command().arg("--kubeconfig").arg(&file).arg("--ttl-list").output().unwrap();
+    let file = TempFile::new(&kubeconfig(&world.front.url()));
+    let output = command().arg("--kubeconfig").arg(&file.path).arg("--ttl-list").output().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
     let words: Vec<Vec<&str>> = printed.lines().map(|line| line.split('\t').collect()).collect();
@@ -285,5 +252,4 @@ fn t1_ttl_list_shows_jobs_and_changes_nothing() {
     assert_eq!(words[1][..4], ["jobs.batch", "ns", "later", "Complete"]);
     assert_eq!((words[1][5], words[1][6].contains("(in 59m")), ("3600s", true), "{printed}");
     assert_eq!(words[2], ["jobs.batch", "ns", "running", "-", "-", "5s", "not finished"]);
-    let _ = std::fs::remove_file(file);
 }

@@ -4,11 +4,14 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use expect_test::expect;
-use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Timestamp};
+use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
 use serde_json::json;
 
 use crate::process::eventually;
-use crate::world::{World, blocking_reference, define_things, delete, patch, path_of};
+use crate::world::{
+    World, blocking_reference, define_things, delete, load_with_things, patch, path_of, status,
+    too_many_requests,
+};
 
 const CONFIG_MAPS: &str = "/api/v1/configmaps";
 
@@ -22,11 +25,7 @@ fn watched(world: &World) -> BTreeSet<String> {
 /// How often a resource was listed. Requests with `limit=1`, which only read the resourceVersion, do not count.
 fn lists(world: &World, resource: &str) -> usize {
     let is_list = |target: &str| !target.contains("watch=") && !target.ends_with("?limit=1");
-    world.requests().iter().filter(|e| path_of(e) == resource && is_list(&e.target)).count()
-}
-
-fn status(code: u16, retry_after_s: Option<u32>) -> Effect {
-    Effect::Status { code, reason: String::new(), message: "on purpose".into(), retry_after_s }
+    world.count_where(|e| path_of(e) == resource && is_list(&e.target))
 }
 
 fn serve_things(server: &mut ApiServer, served: bool) {
@@ -82,11 +81,11 @@ fn s1_ignored_resources_are_not_watched_but_can_own() {
         &flags,
         |_| {},
     );
-    world.becomes(&expect![[r#"
-        cm/child @ns owners=[secret/owner]
-        secret/child @ns owners=[cm/nobody~]
-        secret/owner @ns
-    "#]]);
+    world.becomes(&[
+        "cm/child @ns owners=[secret/owner]",
+        "secret/child @ns owners=[cm/nobody~]",
+        "secret/owner @ns",
+    ]);
     world.fence("cm");
     assert_eq!(lists(&world, "/api/v1/secrets"), 0);
 }
@@ -103,18 +102,14 @@ fn s2_definition_can_be_deleted_and_created_again() {
         ",
     );
     world.delete("cm/owner @ns", "Background");
-    world.becomes(&expect![[r#"
-        cm/child @ns owners=[thing/stays]
-        crd/things.example.com
-        thing/stays @ns
-    "#]]);
+    world.becomes(&["cm/child @ns owners=[thing/stays]", "crd/things.example.com", "thing/stays @ns"]);
     // The daemon may collect listed objects before their watch is open. Wait until Things are watched, so that the
     // daemon gets an event when the next step deletes them.
     world.fence("thing");
     // The server deletes the custom resources before their CRD. The watch reports these deletions, so the daemon must
     // delete the dependents.
     world.delete("crd/things.example.com", "Background");
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
 
     // Delete and recreate the CRD and the owner so fast that discovery never sees the CRD missing. The daemon must
     // delete the old owner's dependent, and keep the new owner's.
@@ -125,37 +120,26 @@ fn s2_definition_can_be_deleted_and_created_again() {
     });
     world.server(|server| {
         delete(server, "crd/things.example.com", "Background");
-        define_things(server);
-        server.load(Timestamp::now(), "thing/owner @ns\ncm/new @ns owners=[thing/owner]").unwrap();
+        load_with_things(server, "thing/owner @ns\ncm/new @ns owners=[thing/owner]");
     });
-    world.becomes(&expect![[r#"
-        cm/new @ns owners=[thing/owner]
-        crd/things.example.com
-        thing/owner @ns
-    "#]]);
+    world.becomes(&["cm/new @ns owners=[thing/owner]", "crd/things.example.com", "thing/owner @ns"]);
     world.fence("thing");
 
     // Recreate the CRD again, but only after the daemon has noticed its deletion and stopped the watch.
     world.delete("crd/things.example.com", "Background");
-    world.until("the watch is given up", |world| world.daemon.log_count("is no longer served") > 0);
+    world.daemon.wait_for_log("is no longer served");
     world.server(define_things);
     world.load("thing/owner @ns owners=[cm/nobody#u]\ncm/new @ns owners=[thing/owner]");
-    world.becomes(&expect![[r#"
-        crd/things.example.com
-    "#]]);
+    world.becomes(&["crd/things.example.com"]);
 }
 
 #[test]
 fn s2_unserved_kind_proves_nothing() {
-    let world = World::with("cm/seen @ns", &[], |server| {
-        define_things(server);
-        let world = "thing/owner @ns\ncm/child @ns owners=[thing/owner!]";
-        server.load(Timestamp::now(), world).unwrap();
-    });
+    let world = World::with_things("cm/seen @ns\nthing/owner @ns\ncm/child @ns owners=[thing/owner!]", &[]);
     let owner = world.server(|server| blocking_reference(server, "thing/owner @ns"));
     world.server(|server| serve_things(server, false));
     // If a CRD has no served version, the daemon stops watching its resource. The objects may still exist.
-    world.until("its watch has ended", |world| world.daemon.log_count("is no longer served") > 0);
+    world.daemon.wait_for_log("is no longer served");
     // This dependent gets its owner reference while the owner's kind is not served.
     world.patch("cm/seen @ns", &json!({"metadata": {"ownerReferences": [owner]}}));
     world.fence("cm");
@@ -170,51 +154,41 @@ fn s2_unserved_kind_proves_nothing() {
     world.fence("thing");
     assert!(alive("child") && alive("seen"));
     world.delete("thing/owner @ns", "Background");
-    world.becomes(&expect![[r#"
-        crd/things.example.com
-    "#]]);
+    world.becomes(&["crd/things.example.com"]);
 }
 
 #[test]
 fn s3_unlistable_resource_does_not_stop_collection() {
     let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
     world.server(|server| {
-        define_things(server);
         let things =
             "thing/owner @ns\ncm/child @ns owners=[thing/owner]\ncm/dangling @ns owners=[thing/nobody#u]";
-        server.load(Timestamp::now(), things).unwrap();
+        load_with_things(server, things);
         server.switches.broken_resources.insert("things.example.com".into());
     });
     let degraded = (200, "ok, degraded: 1 kind not listed: things.example.com".into());
     world.until("it is degraded", |world| world.daemon.page("/readyz") == degraded);
     world.delete("cm/owner @ns", "Background");
     // Every read of a Thing returns 500. That does not prove an owner absent, so the dependents of Things must remain.
-    world.becomes(&expect![[r#"
-        cm/child @ns owners=[thing/owner]
-        cm/dangling @ns owners=[thing/nobody~]
-        crd/things.example.com
-        thing/owner @ns
-    "#]]);
+    world.becomes(&[
+        "cm/child @ns owners=[thing/owner]",
+        "cm/dangling @ns owners=[thing/nobody~]",
+        "crd/things.example.com",
+        "thing/owner @ns",
+    ]);
     world.fence("cm");
     world.server(|server| server.switches.broken_resources.clear());
     world.until("the things are listed", |world| world.daemon.page("/readyz").1 == "ok");
-    world.becomes(&expect![[r#"
-        cm/child @ns owners=[thing/owner]
-        crd/things.example.com
-        thing/owner @ns
-    "#]]);
+    world.becomes(&["cm/child @ns owners=[thing/owner]", "crd/things.example.com", "thing/owner @ns"]);
     world.delete("thing/owner @ns", "Background");
-    world.becomes(&expect![[r#"
-        crd/things.example.com
-    "#]]);
+    world.becomes(&["crd/things.example.com"]);
 }
 
 fn check_unavailable_group(aggregated_discovery: bool) {
     let world = World::with("cm/other @ns\nsecret/child @ns owners=[cm/other]", &[], |server| {
         server.switches.aggregated_discovery = aggregated_discovery;
-        define_things(server);
         let world = "thing/owner @ns\ncm/child @ns owners=[thing/owner]\ncm/two @ns owners=[thing/owner, cm/nobody#u]";
-        server.load(Timestamp::now(), world).unwrap();
+        load_with_things(server, world);
     });
     world.server(|server| server.switches.groups_down.insert("example.com/v1".into()));
     world.front.cut_connections();
@@ -227,19 +201,17 @@ fn check_unavailable_group(aggregated_discovery: bool) {
         world.count(Method::Get, "/apis") >= discovery + 3 && start.elapsed() > Duration::from_secs(4)
     });
     world.delete("cm/other @ns", "Background");
-    world.becomes(&expect![[r#"
-        cm/child @ns owners=[thing/owner]
-        cm/two @ns owners=[thing/owner]
-        crd/things.example.com
-        thing/owner @ns
-    "#]]);
+    world.becomes(&[
+        "cm/child @ns owners=[thing/owner]",
+        "cm/two @ns owners=[thing/owner]",
+        "crd/things.example.com",
+        "thing/owner @ns",
+    ]);
     assert_eq!(world.daemon.log_count("is no longer served"), 0);
     world.server(|server| server.switches.groups_down.clear());
     world.fence("thing");
     world.delete("thing/owner @ns", "Background");
-    world.becomes(&expect![[r#"
-        crd/things.example.com
-    "#]]);
+    world.becomes(&["crd/things.example.com"]);
 }
 
 #[test]
@@ -265,18 +237,16 @@ fn s3_empty_or_failed_discovery_changes_nothing() {
         })
     });
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "b"}}}));
-    world.until("it has looked", |world| world.daemon.log_count("discovery returned no resources") > 0);
+    world.daemon.wait_for_log("discovery returned no resources");
     world.fence("thing");
-    world.fault(FaultRule::new("/api", status(500, None)));
+    world.fault(FaultRule::new("/api", status(500, "", "on purpose")));
     world.fault(FaultRule::new("/apis", Effect::CutBefore));
     world.server(|server| server.switches.empty_discovery = false);
     world.patch("crd/things.example.com", &json!({"metadata": {"labels": {"a": "c"}}}));
-    world.until("it has failed", |world| world.daemon.log_count("discovery failed") > 0);
+    world.daemon.wait_for_log("discovery failed");
     world.fence("thing");
     world.delete("cm/owner @ns", "Background");
-    world.becomes(&expect![[r#"
-        crd/things.example.com
-    "#]]);
+    world.becomes(&["crd/things.example.com"]);
     assert_eq!(world.daemon.log_count("is no longer served"), 0);
 }
 
@@ -286,23 +256,11 @@ fn s3_s5_server_without_aggregated_discovery_or_protobuf() {
         let world = World::with("cm/owner @ns\nsecret/child @ns owners=[cm/owner!]", &[], |server| {
             server.switches.aggregated_discovery = aggregated_discovery;
             server.switches.protobuf = protobuf;
-            define_things(server);
-            server.load(Timestamp::now(), "thing/child @ns owners=[cm/owner]").unwrap();
+            load_with_things(server, "thing/child @ns owners=[cm/owner]");
         });
         world.delete("cm/owner @ns", "Foreground");
-        world.becomes(&expect![[r#"
-            crd/things.example.com
-        "#]]);
+        world.becomes(&["crd/things.example.com"]);
     }
-}
-
-/// Deletes the owner while no watch is open, and removes the event from the server's history.
-fn delete_without_watch_event(world: &World) {
-    world.server(|server| {
-        server.close_all_watches();
-        delete(server, "cm/owner @ns", "Background");
-        server.compact(server.resource_version());
-    });
 }
 
 #[test]
@@ -313,10 +271,13 @@ fn s5_expired_watch_relists_and_finds_deletions() {
                 server.switches.expired_watch_as_status = as_status;
             });
         world.fence("cm");
-        delete_without_watch_event(&world);
-        world.becomes(&expect![[r#"
-            cm/other @ns
-        "#]]);
+        // Delete the owner while no watch is open, and remove the event from the server's history.
+        world.server(|server| {
+            server.close_all_watches();
+            delete(server, "cm/owner @ns", "Background");
+            server.compact(server.resource_version());
+        });
+        world.becomes(&["cm/other @ns"]);
         assert_eq!(lists(&world, CONFIG_MAPS), 2, "once at the start, once after the 410");
     }
 }
@@ -325,16 +286,12 @@ fn s5_expired_watch_relists_and_finds_deletions() {
 /// another object of this kind before that time has passed.
 #[test]
 fn f1_429_postpones_requests_for_the_kind() {
-    use std::fmt::Write;
-    let text = (0..20).fold("cm/owner @ns".to_owned(), |mut text, i| {
-        let _ = write!(text, "\nsecret/{i} @ns owners=[cm/owner]");
-        text
-    });
-    let world = World::with(&text, &["--concurrent-gc-syncs", "2"], |_| {});
+    let secrets: String = (0..20).map(|i| format!("secret/{i} @ns owners=[cm/owner]\n")).collect();
+    let world = World::with(&format!("cm/owner @ns\n{secrets}"), &["--concurrent-gc-syncs", "2"], |_| {});
     let secrets = "/api/v1/namespaces/ns/secrets/*";
-    world.fault(FaultRule::new(secrets, status(429, Some(1))).for_method(Method::Delete).times(4));
+    world.fault(FaultRule::new(secrets, too_many_requests("on purpose")).for_method(Method::Delete).times(4));
     world.delete("cm/owner @ns", "Background");
-    world.becomes(&expect![[""]]);
+    world.becomes(&[]);
     let deletes: Vec<_> =
         world.requests().into_iter().filter(|entry| entry.method == Method::Delete).collect();
     let codes: Vec<u16> = deletes.iter().map(|entry| entry.code).collect();
@@ -348,7 +305,8 @@ fn f1_429_postpones_requests_for_the_kind() {
 #[test]
 fn d14_warning_has_the_number_of_failures() {
     let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
-    world.fault(FaultRule::new("*/secrets/child", status(403, None)).for_method(Method::Delete).times(8));
+    let forbidden = FaultRule::new("*/secrets/child", status(403, "", "on purpose"));
+    world.fault(forbidden.for_method(Method::Delete).times(8));
     world.delete("cm/owner @ns", "Background");
-    world.until("it has warned", |world| world.daemon.log_count("has failed 8 times") == 1);
+    world.daemon.wait_for_log_count("has failed 8 times", 1);
 }

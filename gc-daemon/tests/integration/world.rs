@@ -3,9 +3,8 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use expect_test::Expect;
 use gc_tests::http::Front;
-use gc_tests::sim::{ApiServer, Effect, FaultRule, LogEntry, Method, Request, Timestamp};
+use gc_tests::sim::{ApiServer, Effect, FaultRule, LogEntry, Method, Request, Response, Timestamp};
 use serde_json::{Value, json};
 
 use crate::process::{DEADLINE, Daemon, eventually};
@@ -34,6 +33,11 @@ impl World {
         world
     }
 
+    /// Like [`World::with`], for objects that may be of the custom kind Thing.
+    pub fn with_things(text: &str, flags: &[&str]) -> World {
+        World::with("", flags, |server| load_with_things(server, text))
+    }
+
     /// Like [`World::with`], but does not wait until the daemon is ready.
     pub fn starting(text: &str, flags: &[&str], prepare: impl FnOnce(&mut ApiServer)) -> World {
         let mut server = ApiServer::new(7);
@@ -42,12 +46,8 @@ impl World {
         prepare(&mut server);
         let front = Front::start(server).unwrap();
         let daemon = Daemon::start(&front.url(), flags);
-        World {
-            daemon,
-            front,
-            flags: flags.iter().map(ToString::to_string).collect(),
-            fences: AtomicU32::new(0),
-        }
+        let flags = flags.iter().map(ToString::to_string).collect();
+        World { daemon, front, flags, fences: AtomicU32::new(0) }
     }
 
     /// Replaces the daemon by a new process, and waits until it is ready.
@@ -66,6 +66,19 @@ impl World {
         self.server(|server| server.load(Timestamp::now(), text)).unwrap();
     }
 
+    pub fn get(&self, path: &str) -> Response {
+        self.server(|server| get(server, path))
+    }
+
+    /// Sends a write request, which must succeed.
+    pub fn write(&self, request: &Request) {
+        self.server(|server| write(server, request));
+    }
+
+    pub fn uid(&self, object: &str) -> String {
+        self.server(|server| uid(server, object))
+    }
+
     /// Deletes an object, given as `KIND/NAME @NAMESPACE`, as a user would.
     pub fn delete(&self, object: &str, policy: &str) {
         self.server(|server| delete(server, object, policy));
@@ -82,15 +95,15 @@ impl World {
     }
 
     /// Waits until the server's objects, excluding Events, match `expected`.
-    pub fn becomes(&self, expected: &Expect) {
-        let wanted: String = expected.data().lines().map(str::trim).filter(|l| !l.is_empty()).collect();
+    #[track_caller]
+    pub fn becomes(&self, expected: &[&str]) {
         let start = std::time::Instant::now();
         let mut shown = self.show();
-        while shown.replace('\n', "") != wanted && start.elapsed() < DEADLINE {
+        while shown.lines().ne(expected.iter().copied()) && start.elapsed() < DEADLINE {
             std::thread::sleep(Duration::from_millis(10));
             shown = self.show();
         }
-        expected.assert_eq(&shown);
+        assert_eq!(shown.lines().collect::<Vec<_>>(), expected);
     }
 
     /// The server's objects as text, one per line, excluding Events.
@@ -121,9 +134,7 @@ impl World {
         let number = self.fences.fetch_add(1, Ordering::Relaxed);
         let object = format!("{kind}/fence-{number} @fence");
         self.load(&format!("{object} owners=[{kind}/nobody#nobody-{number}]"));
-        self.until("the fence has gone", |world| {
-            world.server(|server| server.handle(Timestamp::now(), &Request::get(&path(&object))).code) == 404
-        });
+        self.until("the fence has gone", |world| world.get(&path(&object)).code == 404);
         self.settle();
     }
 
@@ -154,8 +165,12 @@ impl World {
 
     /// The number of the daemon's requests with this method and path. The query is ignored.
     pub fn count(&self, method: Method, path: &str) -> usize {
-        let fits = |entry: &&LogEntry| entry.method == method && path_of(entry) == path;
-        self.requests().iter().filter(fits).count()
+        self.count_where(|entry| entry.method == method && path_of(entry) == path)
+    }
+
+    /// The number of the daemon's requests that match.
+    pub fn count_where(&self, matches: impl Fn(&LogEntry) -> bool) -> usize {
+        self.requests().into_iter().filter(matches).count()
     }
 
     /// The objects that the daemon has written, as `RESOURCE/NAMESPACE/NAME`, or `RESOURCE/NAME` if cluster-scoped.
@@ -174,12 +189,7 @@ impl World {
     /// Lets the daemon's next `count` requests with this method through, and answers later ones with 429. Replaces all
     /// fault rules and clears the request log.
     pub fn allow(&self, method: Method, count: u32) {
-        let busy = Effect::Status {
-            code: 429,
-            reason: "TooManyRequests".into(),
-            message: String::new(),
-            retry_after_s: Some(1),
-        };
+        let busy = too_many_requests("");
         let rules =
             [FaultRule::new("", Effect::Delay(Duration::ZERO)).times(count), FaultRule::new("", busy)];
         self.server(|server| {
@@ -202,6 +212,46 @@ impl World {
 /// Limits the rule to the daemon's requests.
 pub fn for_daemon(rule: FaultRule) -> FaultRule {
     FaultRule { user_agent: DAEMON.into(), ..rule }
+}
+
+/// An error response.
+pub fn status(code: u16, reason: &str, message: &str) -> Effect {
+    Effect::Status { code, reason: reason.into(), message: message.into(), retry_after_s: None }
+}
+
+/// A 429 response that asks for a retry after a second.
+pub fn too_many_requests(message: &str) -> Effect {
+    let (reason, message) = ("TooManyRequests".into(), message.into());
+    Effect::Status { code: 429, reason, message, retry_after_s: Some(1) }
+}
+
+/// A server with two objects, of which one is garbage.
+pub fn server_with_garbage() -> ApiServer {
+    let mut server = ApiServer::new(7);
+    server.load(Timestamp::now(), "cm/a @ns\ncm/child @ns owners=[cm/nobody#u]").unwrap();
+    server
+}
+
+/// Waits until the garbage of [`server_with_garbage`] is deleted.
+pub fn wait_until_collected(front: &Front) {
+    let is_collected = || front.with(|server| server.show()) == "cm/a @ns\n";
+    eventually("the garbage is deleted", DEADLINE, || is_collected().then_some(()));
+}
+
+pub fn get(server: &mut ApiServer, path: &str) -> Response {
+    server.handle(Timestamp::now(), &Request::get(path))
+}
+
+/// Creates a ConfigMap with these owner references.
+pub fn create_dependent(
+    server: &mut ApiServer,
+    namespace: &str,
+    name: &str,
+    owners: impl IntoIterator<Item = Value>,
+) {
+    let metadata = json!({ "name": name, "ownerReferences": Value::from_iter(owners) });
+    let object = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata });
+    write(server, &Request::post(&format!("/api/v1/namespaces/{namespace}/configmaps"), &object));
 }
 
 /// The path of a request without its query.
@@ -227,13 +277,13 @@ pub fn write(server: &mut ApiServer, request: &Request) {
 }
 
 pub fn uid(server: &mut ApiServer, object: &str) -> String {
-    let read = server.handle(Timestamp::now(), &Request::get(&path(object))).value();
+    let read = get(server, &path(object)).value();
     read["metadata"]["uid"].as_str().unwrap_or_else(|| panic!("{object}: {read}")).to_owned()
 }
 
 /// An owner reference to `owner`, with `blockOwnerDeletion` set.
 pub fn blocking_reference(server: &mut ApiServer, owner: &str) -> Value {
-    let read = server.handle(Timestamp::now(), &Request::get(&path(owner))).value();
+    let read = get(server, &path(owner)).value();
     let metadata = &read["metadata"];
     json!({
         "apiVersion": read["apiVersion"], "kind": read["kind"], "name": metadata["name"], "uid": metadata["uid"],
@@ -264,22 +314,28 @@ pub fn path(object: &str) -> String {
 
 /// Creates the CustomResourceDefinition of the kind Thing.
 pub fn define_things(server: &mut ApiServer) {
-    define(server, "Thing");
+    define(server, "Namespaced", "example.com/v1", "Thing");
 }
 
-/// Creates the CustomResourceDefinition of a namespaced kind in `example.com/v1`.
-pub fn define(server: &mut ApiServer, kind: &str) {
+/// Defines the kind Thing, and creates the objects in `text`.
+pub fn load_with_things(server: &mut ApiServer, text: &str) {
+    define_things(server);
+    server.load(Timestamp::now(), text).unwrap();
+}
+
+/// Creates a CustomResourceDefinition with a status subresource.
+pub fn define(server: &mut ApiServer, scope: &str, api_version: &str, kind: &str) {
+    let (group, version) = api_version.split_once('/').unwrap();
     let singular = kind.to_lowercase();
     let plural = format!("{singular}s");
     let definition = json!({
         "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
-        "metadata": {"name": format!("{plural}.example.com")},
+        "metadata": {"name": format!("{plural}.{group}")},
         "spec": {
-            "group": "example.com", "scope": "Namespaced",
+            "group": group, "scope": scope,
             "names": {"plural": plural, "singular": singular, "kind": kind, "listKind": format!("{kind}List")},
-            "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {
-                "type": "object", "x-kubernetes-preserve-unknown-fields": true,
-            }}}],
+            "versions": [{"name": version, "served": true, "storage": true, "subresources": {"status": {}},
+                "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}],
         },
     });
     write(server, &Request::post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", &definition));

@@ -4,7 +4,7 @@ use clap::{Arg, CommandFactory as _};
 use gc_daemon::flags::Flags;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating.md");
-const BEGIN: &str = "<!-- flags: gc-daemon/tests/flag_table.rs checks this table. -->\n";
+const BEGIN: &str = "<!-- flags: gc-daemon/tests/integration/flag_table.rs checks this table. -->\n";
 const END: &str = "<!-- end of flags -->\n";
 
 /// To update the table, run this test with `UPDATE_EXPECT=1`.

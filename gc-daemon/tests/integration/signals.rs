@@ -1,7 +1,11 @@
 //! Signals must work even if the daemon is blocked and cannot shut down normally.
 
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use crate::process::eventually;
+
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[test]
 fn r6_sigterm_works_while_kubeconfig_is_read() {
@@ -9,24 +13,12 @@ fn r6_sigterm_works_while_kubeconfig_is_read() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_gc-daemon"));
     command.args(["--kubeconfig", "/dev/stdin", "--metrics-bind-address", "0"]);
     let mut daemon = command.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-    eventually("it catches signals and waits for its kubeconfig", || has_thread(daemon.id(), "event-loop"));
+    eventually("it catches signals and waits for its kubeconfig", TIMEOUT, || {
+        has_thread(daemon.id(), "event-loop").then_some(())
+    });
 
     assert!(Command::new("kill").args(["-TERM", &daemon.id().to_string()]).status().unwrap().success());
-    let mut status = None;
-    eventually("SIGTERM is obeyed", || {
-        status = daemon.try_wait().unwrap();
-        status.is_some()
-    });
-    assert_eq!(status.unwrap().code(), Some(0));
-}
-
-/// Waits until `condition` is true. Panics with the description `what` after 20 s.
-fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !condition() {
-        assert!(start.elapsed() < Duration::from_secs(20), "not within 20 s: {what}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    assert_eq!(eventually("it ends", TIMEOUT, || daemon.try_wait().unwrap()).code(), Some(0));
 }
 
 fn has_thread(pid: u32, name: &str) -> bool {
