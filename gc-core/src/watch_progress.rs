@@ -162,10 +162,8 @@ impl WatchProgress {
 
     /// The watch of a resource such as `replicasets.apps`.
     pub(crate) fn source_of(&self, resource: &str) -> Option<SourceId> {
-        self.watches
-            .iter()
-            .find(|(_, watch)| watch.resource.to_string() == resource)
-            .map(|(source, _)| *source)
+        let (source, _) = self.watches.iter().find(|(_, watch)| watch.resource.to_string() == resource)?;
+        Some(*source)
     }
 
     /// Whether each expected kind has been listed.
@@ -213,8 +211,9 @@ impl WatchProgress {
 
     /// Records that the watch has opened. It still has to replay the events that it missed.
     pub(crate) fn open(&mut self, source: SourceId, now: Duration) {
-        if let Some(watch) = self.watches.get_mut(&source) {
-            watch.open(now);
+        if let Some(watch) = self.watches.get_mut(&source).filter(|watch| watch.open.is_none()) {
+            let continues = watch.ended_at.take().is_some_and(|at| now < at + REPLAYED_WITHIN);
+            watch.open = Some(Open { since: now, continues });
         }
     }
 
@@ -320,13 +319,11 @@ impl WatchProgress {
     pub(crate) fn check_foreground(&mut self, owner: &Uid, namespace: &str, now: Duration) -> Option<Wait> {
         let waiting = self.waiting(owner, now, false);
         let mut behind = Vec::new();
-        for watch in
-            self.watches.values_mut().filter(|it| it.caught_up_to.is_some() || it.by_namespace.is_some())
-        {
-            let is_enough = |list: &ListByNamespace| {
-                waiting.since <= list.began_at && !list.newly_failed.contains(namespace)
-            };
-            if watch.by_namespace.as_ref().is_some_and(is_enough) {
+        let is_enough =
+            |list: &ListByNamespace| waiting.since <= list.began_at && !list.newly_failed.contains(namespace);
+        for watch in self.watches.values_mut() {
+            let was_listed = watch.caught_up_to.is_some() || watch.by_namespace.is_some();
+            if !was_listed || watch.by_namespace.as_ref().is_some_and(is_enough) {
                 continue;
             }
             match watch.behind(waiting.since, now) {
@@ -386,14 +383,13 @@ impl WatchProgress {
     /// Up to `max` owners that were deleted with the Orphan policy and have waited at least `LONG_WAIT`. Each owner is
     /// returned once.
     pub(crate) fn take_long_waits(&mut self, max: usize) -> Vec<Uid> {
-        let is_long =
-            |waiting: &Waiting| waiting.is_orphaning && !waiting.is_reported && LONG_WAIT <= waiting.waited;
-        let long = self.owners.iter_mut().filter(|(_, waiting)| is_long(waiting)).take(max);
-        long.map(|(owner, waiting)| {
+        let is_new = |it: &Waiting| it.is_orphaning && !it.is_reported && LONG_WAIT <= it.waited;
+        let mut owners = Vec::new();
+        for (owner, waiting) in self.owners.iter_mut().filter(|(_, waiting)| is_new(waiting)).take(max) {
             waiting.is_reported = true;
-            owner.clone()
-        })
-        .collect()
+            owners.push(owner.clone());
+        }
+        owners
     }
 }
 
@@ -431,13 +427,6 @@ impl Watch {
     fn catch_up(&mut self, to: Duration) {
         self.caught_up_to = self.caught_up_to.max(Some(to));
         self.is_given_up = false;
-    }
-
-    fn open(&mut self, now: Duration) {
-        if self.open.is_none() {
-            let continues = self.ended_at.take().is_some_and(|at| now < at + REPLAYED_WITHIN);
-            self.open = Some(Open { since: now, continues });
-        }
     }
 
     fn close(&mut self, is_normal: bool, now: Duration) {
@@ -485,10 +474,8 @@ mod tests {
     /// A pod watch and a widget watch, both listed at t = 1 s and opened at t = 2 s.
     fn open() -> WatchProgress {
         let mut progress = WatchProgress::default();
-        for (source, kind) in [(PODS, "pods"), (WIDGETS, "widgets.example.com")] {
-            let (resource, group) = kind.split_once('.').unwrap_or((kind, ""));
-            let (resource, group) = (resource.into(), group.into());
-            progress.begin(source, ApiResource { resource, group, ..ApiResource::default() }, s(0));
+        for (source, group, resource) in [(PODS, "", "pods"), (WIDGETS, "example.com", "widgets")] {
+            progress.begin(source, ApiResource::new(group, "v1", resource, ""), s(0));
             progress.begin_list(source, s(1), s(1));
             progress.end_list(source);
             progress.open(source, s(2));
@@ -503,17 +490,7 @@ mod tests {
 
     /// The wait of an owner deleted with the Orphan policy, after widgets could not be listed.
     fn search_fails(progress: &mut WatchProgress, now: Duration, limit: Option<Duration>) -> Option<Wait> {
-        let widgets = ApiResource {
-            group: "example.com".into(),
-            version: "v1".into(),
-            resource: "widgets".into(),
-            kind: "Widget".into(),
-            namespaced: true,
-            preferred: true,
-            can_delete: true,
-            can_list: true,
-            can_watch: true,
-        };
+        let widgets = ApiResource::new("example.com", "v1", "widgets", "Widget");
         let failed = Some((Arc::new(widgets), "time-out".to_owned()));
         progress.check_orphaning(&Uid::new("o"), now, limit, failed)
     }

@@ -177,7 +177,6 @@ pub fn append(text: &mut Vec<u8>, piece: &[u8]) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::OwnerReference;
     use super::*;
     use proptest::collection::vec;
     use proptest::prelude::*;

@@ -110,17 +110,7 @@ mod tests {
     use super::*;
 
     fn resource(group: &str, namespaced: bool) -> ApiResource {
-        ApiResource {
-            group: group.into(),
-            version: "v1".into(),
-            resource: "things".into(),
-            kind: "Thing".into(),
-            namespaced,
-            preferred: true,
-            can_delete: true,
-            can_list: true,
-            can_watch: true,
-        }
+        ApiResource { namespaced, ..ApiResource::new(group, "v1", "things", "Thing") }
     }
 
     #[test]

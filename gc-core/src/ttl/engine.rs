@@ -165,7 +165,7 @@ impl Entry {
 
     /// Counts a failure, and returns the job's next stage and retry time. If the job's due time is later than the end
     /// of the back-off, the failure count is reset and the job waits for its due time.
-    fn back_off(&mut self, now_ms: i64, (first_ms, max_ms): (i64, i64)) -> (Stage, i64) {
+    fn back_off(&mut self, now_ms: i64, first_ms: i64, max_ms: i64) -> (Stage, i64) {
         let at_ms = now_ms.saturating_add(exponential_back_off_ms(first_ms, self.consecutive_errors, max_ms));
         self.consecutive_errors = self.consecutive_errors.saturating_add(1);
         match self.due_ms.map(NonZero::get) {
@@ -325,11 +325,11 @@ impl Engine {
     /// ([`Outcome::Failed`]); until then, the job is not returned again.
     pub fn take_due(&mut self, now_ms: i64, max: usize, due: &mut Vec<Job>) {
         self.set_now(now_ms);
+        if now_ms < self.paused_until_ms {
+            return;
+        }
         let room = self.limits.in_flight_max.saturating_sub(self.in_flight.len()).min(max);
         for _ in 0..room {
-            if now_ms < self.paused_until_ms {
-                return;
-            }
             let Some(uid) = self.schedule.take(now_ms) else { return };
             let Some(job) = self.jobs.get_mut(&uid) else { return };
             job.schedule(&uid, Stage::InFlight, now_ms, &mut self.schedule);
@@ -458,10 +458,10 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
                 // back-off.
                 job.due_ms = None;
             }
-            Some(job.back_off(now_ms, (REFUSED_FIRST_MS, REFUSED_MAX_MS)))
+            Some(job.back_off(now_ms, REFUSED_FIRST_MS, REFUSED_MAX_MS))
         }
         Outcome::NotWaiting(_) | Outcome::Failed(_) | Outcome::Busy { .. } => {
-            Some(job.back_off(now_ms, (RETRY_FIRST_MS, RETRY_MAX_MS)))
+            Some(job.back_off(now_ms, RETRY_FIRST_MS, RETRY_MAX_MS))
         }
     }
 }

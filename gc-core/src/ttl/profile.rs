@@ -1,7 +1,5 @@
 //! Describes how the objects of one kind finish, and when they are deleted.
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::api::{ApiResource, Propagation};
@@ -22,7 +20,7 @@ use crate::ttl::spec::{ProfileSpec, propagation};
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Profile {
-    name: Arc<str>,
+    name: String,
     resource: ApiResource,
     pub(crate) spec: ProfileSpec,
     paths: Vec<Vec<String>>,
@@ -59,7 +57,7 @@ impl Profile {
         let keyed = spec.all_paths();
         let index_of = |wanted: &str| keyed.iter().position(|(key, _)| *key == wanted);
         Profile {
-            name: resource.to_string().into(),
+            name: resource.to_string(),
             resource,
             spec: spec.clone(),
             time_field: index_of("finished.time"),

@@ -11,6 +11,8 @@ const SECONDS_MAX: i64 = i32::MAX as i64;
 const PATH_KEYS_MAX: usize = 16;
 /// The longest name that Kubernetes allows.
 const NAME_BYTES_MAX: usize = 253;
+/// The longest key of an annotation: a domain name, a slash, and a name of up to 63 bytes.
+const KEY_BYTES_MAX: usize = NAME_BYTES_MAX + 64;
 /// The maximum number of entries in `finished.success`, and in `finished.failure`. Each entry is checked for every
 /// object, and real kinds have at most ten.
 const ENDS_MAX: usize = 64;
@@ -231,7 +233,7 @@ impl ProfileSpec {
             return Err(invalid("propagation", text, "one of Foreground, Background, Orphan"));
         }
         if let Some(annotation) = &self.protect_annotation
-            && (annotation.is_empty() || NAME_BYTES_MAX + 64 < annotation.len())
+            && (annotation.is_empty() || KEY_BYTES_MAX < annotation.len())
         {
             return Err(invalid("protectAnnotation", annotation, "a name such as example.com/protect"));
         }
@@ -352,9 +354,8 @@ pub(crate) fn propagation(text: &str) -> Option<Propagation> {
 
 fn check_path(key: &str, text: &str) -> Result<(), String> {
     let keys = parse_path(text);
-    let is_odd = |key: &String| {
-        key.is_empty() || NAME_BYTES_MAX + 64 < key.len() || key.contains(['[', ']', '{', '}'])
-    };
+    let is_odd =
+        |key: &String| key.is_empty() || KEY_BYTES_MAX < key.len() || key.contains(['[', ']', '{', '}']);
     if keys.len() < 2 || PATH_KEYS_MAX < keys.len() || keys.iter().any(is_odd) {
         return Err(invalid(key, text, &format!("a path of 2 to {PATH_KEYS_MAX} keys such as status.phase")));
     }

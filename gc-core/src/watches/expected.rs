@@ -18,8 +18,7 @@ const WITHOUT_STORED_OBJECTS: [&str; 3] =
 
 /// Whether this group version may store objects, which could have owners. It is false only for the metrics APIs.
 pub(crate) fn may_have_stored_objects(group_version: &str) -> bool {
-    let group = group_of(group_version);
-    !WITHOUT_STORED_OBJECTS.contains(&group)
+    !WITHOUT_STORED_OBJECTS.contains(&group_of(group_version))
 }
 
 /// The types of objects that define other kinds.

@@ -7,7 +7,7 @@ use hashbrown::HashSet;
 use serde::{Deserialize, Serialize};
 
 use super::expected::Defines;
-use super::monitors::{Listed, Monitor, MonitorId, Monitors};
+use super::monitors::{Monitor, MonitorId, Monitors};
 use super::{DiscoveryTrigger, Notice, Output};
 use crate::State;
 use crate::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, WatchEvent};
@@ -151,7 +151,13 @@ impl GraphBuilder {
                 state.end_list_by_namespace(id.source, listed, &mut out.effects);
                 self.collect_if_all_listed(out);
             }
-            WatchEvent::VersionDecreased(version) => self.version_decreased(state, id, version, out),
+            // The reader reports a decrease before it relists. During the list, new writes (mostly by this program)
+            // could raise the resourceVersion again and hide the restore.
+            WatchEvent::VersionDecreased(version) => {
+                if monitor.version_decreased(version, state.now(), &mut out.notices) {
+                    self.start_again(state, id, version, out);
+                }
+            }
             WatchEvent::Resumed => {
                 let were_all_lost = self.monitors.are_all_lost();
                 if let Some(monitor) = self.monitors.get_mut(id) {
@@ -222,8 +228,8 @@ impl GraphBuilder {
     /// Asks the caller to read CRDs and APIServices in full, because the watches return only their metadata (S8).
     fn look_up_definitions(&self, out: &mut Output) {
         let expected = &self.monitors.expected;
-        if let Some(api_services) =
-            self.monitors.defining(Defines::GroupVersions).filter(|_| expected.needs_api_services())
+        if let Some(api_services) = self.monitors.defining(Defines::GroupVersions)
+            && expected.needs_api_services()
         {
             out.notices.push(Notice::ListApiServices(api_services.clone()));
         }
@@ -263,22 +269,12 @@ impl GraphBuilder {
         state.end_list(id.source, &mut out.effects);
         let were_all_lost = self.monitors.are_all_lost();
         let Some(monitor) = self.monitors.get_mut(id) else { return };
-        let listed = monitor.listed(version, state.now(), &mut out.notices);
-        if listed == Listed::VersionDecreased {
+        let is_first = !monitor.is_synced();
+        if monitor.listed(version, state.now(), &mut out.notices) {
             return self.start_again(state, id, version, out);
         }
-        out.notices.push(Notice::Listed(id, listed == Listed::First));
+        out.notices.push(Notice::Listed(id, is_first));
         self.resume_if_ready(state.now(), were_all_lost, out);
-    }
-
-    /// Handles a decrease of the server's resourceVersion, which indicates a restore from a backup. The reader reports
-    /// the decrease before it relists. During the list, new writes (mostly by this program) could raise the
-    /// resourceVersion again and hide the restore.
-    fn version_decreased(&mut self, state: &mut State, id: MonitorId, version: &str, out: &mut Output) {
-        let Some(monitor) = self.monitors.get_mut(id) else { return };
-        if monitor.version_decreased(version, state.now(), &mut out.notices) {
-            self.start_again(state, id, version, out);
-        }
     }
 
     /// Handles a server that returned older data than before, as after a restore (S7). For kube-apiserver, all proofs
@@ -336,14 +332,11 @@ impl GraphBuilder {
         if answer.resources.is_empty() {
             return out.notices.push(Notice::NothingServed);
         }
-        let updated = self.monitors.update(answer, now, &mut out.notices);
+        let kinds = self.monitors.update(answer, now, &mut out.notices);
         update_watches(state, first, out);
-        match updated.kinds {
+        match kinds {
             Some(kinds) => state.set_kinds(kinds, &mut out.effects),
             None => state.requeue_served(None, &mut out.effects),
-        }
-        if updated.needs_discovery {
-            out.notices.push(Notice::Discover(DiscoveryTrigger::Missing));
         }
         state.watches.set_missing_kinds(self.monitors.missing());
         self.look_up_definitions(out);

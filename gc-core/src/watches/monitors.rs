@@ -7,9 +7,9 @@ use gc_graph::{Observation, SourceId};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use super::Notice;
 use super::expected::{Defines, ExpectedKinds, may_have_stored_objects};
 use super::stored_versions::StoredVersions;
+use super::{DiscoveryTrigger, Notice};
 use crate::Kinds;
 use crate::api::{ApiResource, Discovery, Error, MetaRef};
 
@@ -50,7 +50,8 @@ pub struct Monitor {
     /// The watched resource.
     pub resource: ApiResource,
     /// The resource's apiVersion, as owner references contain it.
-    pub api_version: String,
+    api_version: String,
+    /// The ID of the current reader.
     pub(crate) id: MonitorId,
     is_synced: bool,
     /// Whether the resource was listed namespace by namespace (S11). Collection then does not wait for a complete list,
@@ -58,7 +59,8 @@ pub struct Monitor {
     #[serde(default)]
     pub(crate) is_listed_by_namespace: bool,
     last_error: Option<String>,
-    /// The highest resourceVersion seen in a list, an event or a bookmark since the last decrease.
+    /// The highest resourceVersion seen in a list, an event or a bookmark since the last decrease. The
+    /// resourceVersions of kube-apiserver are numbers that increase monotonically (KEP-5504).
     version: u64,
     /// How often the resourceVersion has decreased.
     restores: u32,
@@ -76,11 +78,6 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// The ID of this watch's current reader.
-    pub fn id(&self) -> MonitorId {
-        self.id
-    }
-
     /// Whether the first list is complete.
     pub fn is_synced(&self) -> bool {
         self.is_synced
@@ -114,7 +111,7 @@ impl Monitor {
     /// Records the resourceVersion of an event or a bookmark, so that a later list with a lower one reveals a restore.
     /// Comparing only lists would miss a backup that was taken after the previous list.
     pub(crate) fn record_version(&mut self, version: &str) {
-        if let Some(version) = parse_version(version) {
+        if let Ok(version) = version.parse::<u64>() {
             self.version = self.version.max(version);
         }
     }
@@ -138,20 +135,14 @@ impl Monitor {
         self.needs_new_reader = true;
     }
 
-    /// Records that a list is complete, with its resourceVersion.
-    pub(crate) fn listed(&mut self, version: &str, now: Duration, notices: &mut Vec<Notice>) -> Listed {
-        self.last_error = None;
-        self.lost = 0;
+    /// Records that a list is complete, with its resourceVersion. Returns whether the list reveals a restore (S7).
+    pub(crate) fn listed(&mut self, version: &str, now: Duration, notices: &mut Vec<Notice>) -> bool {
+        self.resumed();
+        self.is_synced = true;
         self.needs_new_reader = false;
-        let version = parse_version(version).unwrap_or(self.version);
+        let version = version.parse().unwrap_or(self.version);
         let is_older = version < std::mem::replace(&mut self.version, version);
-        let version_decreased = is_older && self.is_restore(now, notices);
-        let is_first = !std::mem::replace(&mut self.is_synced, true);
-        match (version_decreased, is_first) {
-            (true, _) => Listed::VersionDecreased,
-            (false, true) => Listed::First,
-            (false, false) => Listed::Again,
-        }
+        is_older && self.is_restore(now, notices)
     }
 
     /// Records that the server returned a lower resourceVersion than this watch has seen. Returns whether this counts
@@ -162,7 +153,7 @@ impl Monitor {
         now: Duration,
         notices: &mut Vec<Notice>,
     ) -> bool {
-        self.version = parse_version(version).unwrap_or_default();
+        self.version = version.parse().unwrap_or_default();
         self.is_restore(now, notices)
     }
 
@@ -195,17 +186,6 @@ impl Monitor {
     }
 }
 
-/// How a complete list relates to the earlier lists of the same watch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Listed {
-    /// The first list of this watch.
-    First,
-    /// A relist, for example after a 410.
-    Again,
-    /// A list with older data than before. The server was restored from a backup (S7).
-    VersionDecreased,
-}
-
 /// All watched resources.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Monitors {
@@ -231,16 +211,6 @@ pub struct Monitors {
     /// See [`Monitors::missing`].
     missing: Vec<String>,
     runs: u64,
-}
-
-/// The result of [`Monitors::update`].
-#[derive(Debug, Default)]
-pub(crate) struct Updated {
-    /// The new kinds, or `None` if they have not changed.
-    pub kinds: Option<Kinds>,
-    /// True if discovery must run again soon, because the response lacks a watched resource, an expected kind, or the
-    /// group of an APIService.
-    pub needs_discovery: bool,
 }
 
 impl Monitors {
@@ -291,17 +261,16 @@ impl Monitors {
         &self.missing
     }
 
-    /// Processes a discovery response that is not empty (S1 to S3): starts, restarts and ends watches.
+    /// Processes a discovery response that is not empty (S1 to S3): starts, restarts and ends watches. Returns the
+    /// new kinds, or `None` if they have not changed.
     pub(crate) fn update(
         &mut self,
         discovery: &Discovery,
         now: Duration,
         notices: &mut Vec<Notice>,
-    ) -> Updated {
+    ) -> Option<Kinds> {
         let discovery = &*self.stored_versions.prefer(discovery);
-        let mut updated = Updated::default();
         let absent_groups = self.expected.absent_groups(discovery);
-        updated.needs_discovery = !absent_groups.is_empty();
         let failed = discovery.failed.iter().map(|(group_version, _)| group_version);
         let mut failed: HashSet<&str> = failed.chain(&absent_groups).map(String::as_str).collect();
         self.failing_since.retain(|version, _| failed.contains(&**version));
@@ -318,13 +287,14 @@ impl Monitors {
             !is_given_up
         });
         let is_settled = |monitor: &Monitor| !monitor.needs_new_reader && monitor.missing_since.is_none();
-        if self.last != *discovery || !self.failing_since.is_empty() || !self.iter().all(is_settled) {
-            self.last.clone_from(discovery);
-            self.apply_discovery(discovery, &failed, now, &mut updated, notices);
-        }
+        let needs_update =
+            self.last != *discovery || !self.failing_since.is_empty() || !self.iter().all(is_settled);
+        let kinds = needs_update.then(|| self.apply_discovery(discovery, &failed, now, notices));
         self.find_missing();
-        updated.needs_discovery |= !self.missing.is_empty();
-        updated
+        if !absent_groups.is_empty() || !self.missing.is_empty() || self.iter().any(Monitor::is_missing) {
+            notices.push(Notice::Discover(DiscoveryTrigger::Missing));
+        }
+        kinds
     }
 
     /// Whether discovery of `api_version` has failed for longer than [`FAILING_MAX`], and none of its watches works.
@@ -341,13 +311,13 @@ impl Monitors {
         discovery: &Discovery,
         failed: &HashSet<&str>,
         now: Duration,
-        updated: &mut Updated,
         notices: &mut Vec<Notice>,
-    ) {
+    ) -> Kinds {
+        self.last.clone_from(discovery);
         self.store_kinds(discovery, failed);
         let wanted: Vec<ApiResource> =
             discovery.resources.iter().filter(|r| self.is_wanted(r)).cloned().collect();
-        self.end_missing(&wanted, failed, now, updated, notices);
+        self.end_missing(&wanted, failed, now, notices);
         for resource in wanted {
             // If discovery fails for the watched version, the response marks another version as preferred. Keep the
             // existing watch, because the failure may be temporary.
@@ -360,9 +330,8 @@ impl Monitors {
             }
             self.start(resource, false, notices);
         }
-        let unserved = self.iter().filter(|monitor| monitor.is_missing());
-        let unserved: Vec<_> = unserved.map(|monitor| monitor.resource.clone()).collect();
-        updated.kinds = Some(self.to_kinds().with_unserved(unserved));
+        let unserved = self.iter().filter(|it| it.is_missing()).map(|it| it.resource.clone());
+        Kinds::new(self.kinds.values().flatten().cloned()).with_unserved(unserved)
     }
 
     /// Whether switching the watch to the version of `resource` may also switch it to another server, such as an
@@ -449,11 +418,6 @@ impl Monitors {
         defining.peek().is_some() && defining.all(Monitor::is_synced)
     }
 
-    /// Builds the table that resolves kinds to resources.
-    fn to_kinds(&self) -> Kinds {
-        Kinds::new(self.kinds.values().flatten().cloned())
-    }
-
     fn monitor_of(&self, resource: &ApiResource) -> Option<&Monitor> {
         self.by_source.get(self.watched.get(&group_resource(resource))?)
     }
@@ -476,12 +440,12 @@ impl Monitors {
         }
     }
 
+    /// Ends the watches whose resources have been missing from `wanted` for long enough, and are not expected (S8).
     fn end_missing(
         &mut self,
         wanted: &[ApiResource],
         failed: &HashSet<&str>,
         now: Duration,
-        updated: &mut Updated,
         notices: &mut Vec<Notice>,
     ) {
         let names: HashSet<GroupResource> = wanted.iter().map(group_resource).collect();
@@ -502,8 +466,6 @@ impl Monitors {
             let since = *monitor.missing_since.get_or_insert(now);
             if !is_expected && missing_for <= now.saturating_sub(since) {
                 gone.push(name);
-            } else {
-                updated.needs_discovery = true;
             }
         }
         for name in gone {
@@ -577,11 +539,6 @@ fn group_resource(resource: &ApiResource) -> GroupResource {
     (resource.group.clone(), resource.resource.clone())
 }
 
-/// Parses a resourceVersion for comparison. In kube-apiserver, resourceVersions increase monotonically (KEP-5504).
-fn parse_version(version: &str) -> Option<u64> {
-    version.parse().ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -590,17 +547,14 @@ mod tests {
 
     /// One watched resource, and the discovery response that contains it.
     fn one_watch() -> (Monitors, Discovery) {
-        let mut monitors = Monitors::new(HashSet::new());
+        let mut monitors = Monitors::default();
         let widgets = ApiResource {
-            group: "example.com".into(),
-            version: "v1".into(),
-            resource: "widgets".into(),
-            kind: "Widget".into(),
             namespaced: true,
             preferred: true,
             can_delete: true,
             can_list: true,
             can_watch: true,
+            ..ApiResource::new("example.com", "v1", "widgets", "Widget")
         };
         let discovery = Discovery { resources: vec![widgets], ..Discovery::default() };
         monitors.update(&discovery, NOW, &mut Vec::new());
@@ -608,8 +562,7 @@ mod tests {
     }
 
     fn only(monitors: &mut Monitors) -> &mut Monitor {
-        let id = monitors.iter().next().map(Monitor::id).unwrap();
-        monitors.get_mut(id).unwrap()
+        monitors.by_source.values_mut().next().unwrap()
     }
 
     #[test]
@@ -617,8 +570,8 @@ mod tests {
         let (mut monitors, _) = one_watch();
         let (mut restores, mut notices) = (0, Vec::new());
         for _ in 0..10 {
-            only(&mut monitors).listed("20", Duration::ZERO, &mut notices);
-            if only(&mut monitors).listed("10", Duration::ZERO, &mut notices) == Listed::VersionDecreased {
+            only(&mut monitors).listed("20", NOW, &mut notices);
+            if only(&mut monitors).listed("10", NOW, &mut notices) {
                 restores += 1;
                 monitors.restart(|_| true, &mut Vec::new());
             }
@@ -632,14 +585,15 @@ mod tests {
     fn s7_list_older_than_an_event_is_a_restore() {
         let (mut monitors, _) = one_watch();
         let (monitor, mut notices) = (only(&mut monitors), Vec::new());
-        assert_eq!(monitor.listed("10", Duration::ZERO, &mut notices), Listed::First);
+        assert!(!monitor.is_synced());
+        assert!(!monitor.listed("10", NOW, &mut notices) && monitor.is_synced());
         monitor.record_version("20");
         monitor.record_version("19");
         monitor.record_version("not a number");
-        assert_eq!(monitor.listed("20", Duration::ZERO, &mut notices), Listed::Again);
+        assert!(!monitor.listed("20", NOW, &mut notices));
         monitor.record_version("30");
-        assert_eq!(monitor.listed("25", Duration::ZERO, &mut notices), Listed::VersionDecreased);
-        assert_eq!(monitor.listed("25", Duration::ZERO, &mut notices), Listed::Again);
+        assert!(monitor.listed("25", NOW, &mut notices));
+        assert!(!monitor.listed("25", NOW, &mut notices));
     }
 
     #[test]
@@ -649,7 +603,7 @@ mod tests {
         only(&mut monitors).failed(&refused);
         only(&mut monitors).failed(&refused);
         assert!(!monitors.are_all_lost(), "it has never been listed");
-        only(&mut monitors).listed("5", Duration::ZERO, &mut Vec::new());
+        only(&mut monitors).listed("5", NOW, &mut Vec::new());
         let fail = |monitors: &mut Monitors| {
             let (_, is_newly_lost) = only(monitors).failed(&refused);
             (is_newly_lost, monitors.are_all_lost())
@@ -664,17 +618,10 @@ mod tests {
     #[test]
     fn d18_kind_resolves_to_the_deletable_resource() {
         let (mut monitors, mut discovery) = one_watch();
-        let widgets = discovery.resources[0].clone();
-        let partial = ApiResource {
-            resource: "processedwidgets".into(),
-            can_delete: false,
-            can_list: false,
-            can_watch: false,
-            ..widgets
-        };
-        discovery.resources.insert(0, partial);
+        let partial = ApiResource::new("example.com", "v1", "processedwidgets", "Widget");
+        discovery.resources.insert(0, ApiResource { namespaced: true, preferred: true, ..partial });
         let updated = monitors.update(&discovery, NOW, &mut Vec::new());
-        for kinds in [updated.kinds.unwrap(), Kinds::new(discovery.resources)] {
+        for kinds in [updated.unwrap(), Kinds::new(discovery.resources)] {
             assert_eq!(kinds.resolve("example.com/v1", "Widget").unwrap().resource, "widgets");
         }
     }
@@ -691,8 +638,7 @@ mod tests {
         discovery.resources.pop();
         discovery.failed = vec![("example.com/v1beta1".into(), "503".into())];
         let mut is_served = |seconds| {
-            monitors.update(&discovery, Duration::from_secs(seconds), &mut Vec::new());
-            let kinds = monitors.to_kinds();
+            let kinds = monitors.update(&discovery, Duration::from_secs(seconds), &mut Vec::new()).unwrap();
             assert!(kinds.resolve("example.com/v1", "Widget").is_some());
             assert!(
                 monitors.knows("example.com/v1beta1"),

@@ -82,11 +82,8 @@ mod tests {
     #[test]
     fn s10_served_stored_version_replaces_the_preferred_one() {
         let widgets = |version: &str| ApiResource {
-            group: "example.com".into(),
-            version: version.into(),
-            resource: "widgets".into(),
             preferred: version == "v3",
-            ..ApiResource::default()
+            ..ApiResource::new("example.com", version, "widgets", "Widget")
         };
         let discovery =
             Discovery { resources: ["v3", "v2", "v1"].map(widgets).into(), ..Discovery::default() };
