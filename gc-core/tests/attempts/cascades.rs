@@ -762,9 +762,9 @@ fn r5e_cluster_scoped_owner_keeps_its_own_limit() {
 
 /// Builds the script line for one object, given its index and its owner's index. The object has no owner unless the
 /// owner's index is lower than its own.
-fn line(verb: &str, (object, owner): (usize, usize)) -> Vec<String> {
+fn line(verb: &str, (object, owner): (usize, usize)) -> String {
     let owners = if owner < object { format!("owners=[cm/{owner}#{owner}]") } else { "owners=[]".into() };
-    [verb, &format!("cm/{object}"), "@ns", &format!("uid={object}"), &owners].map(str::to_owned).into()
+    format!("{verb} cm/{object} @ns uid={object} {owners}")
 }
 
 /// Runs attempts until the queue is empty, and applies each deletion to the graph.
@@ -821,7 +821,7 @@ proptest! {
             }
         }
         let releases: Vec<String> = roots.iter().map(|it| format!("ns/{it}:{}", cascade(*it).count())).collect();
-        world.line(&["release".into(), releases.join(",")]);
+        world.line(&format!("release {}", releases.join(",")));
         collect(&mut world, &owners);
         for object in roots.iter().flat_map(|root| cascade(*root)) {
             prop_assert!(world.state.graph().get(&object.to_string().as_str().into()).is_none(), "{}", object);

@@ -446,7 +446,7 @@ fn d16_kubernetes_104342_single_404_does_not_prove_absence() {
     assert_eq!(world.state.absence_unconfirmed_total(), 1);
     // The owner existed the whole time.
     world.now += Duration::from_secs(2);
-    world.line(&["live".into(), "cm/o".into(), "@ns".into(), "uid=o".into()]);
+    world.line("live cm/o @ns uid=o");
     assert_eq!(world.attempt("c").to_string(), "has an existing owner");
 }
 
@@ -801,7 +801,7 @@ fn d12_thousands_of_references_are_removed_by_one_patch() {
             owners.join(" ")
         ));
         for i in 0..absent {
-            world.line(&["gone".into(), format!("cm/gone-{i}"), "@ns".into(), format!("uid=g{i}")]);
+            world.line(&format!("gone cm/gone-{i} @ns uid=g{i}"));
         }
         let end = world.attempt("c");
         assert_eq!(end, Outcome::Forget(Why::ReferencesRemoved(absent)));
@@ -836,7 +836,7 @@ fn g5b_d17_waiting_item_is_queued_after_version_change() {
     let mut world = World::new("graph old/item @ns uid=i owners=[cm/gone#g]");
     world.attempt("i");
     world.effects();
-    world.line(&["graph", "w/item", "@ns", "uid=i", "rv=1", "owners=[cm/gone#g]"].map(str::to_owned));
+    world.line("graph w/item @ns uid=i rv=1 owners=[cm/gone#g]");
     world.repeat_discovery();
     expect![[r#"AttemptToDelete(Uid("i"))"#]].assert_eq(&world.effects());
     world.repeat_discovery();
@@ -1160,7 +1160,7 @@ fn owner_with_unserved_and_served_kind() -> (World, Coordinate) {
 #[test]
 fn d7_g9_unserved_kind_is_awaited_if_alternative_disappears() {
     let (mut world, late) = owner_with_unserved_and_served_kind();
-    world.line(&["gone", "cm/b", "@ns", "uid=b"].map(String::from));
+    world.line("gone cm/b @ns uid=b");
     world.effects();
     world.state.apply(&Finding::Impossible(late.clone()), &mut world.effects);
     assert_eq!(world.effects(), r#"AttemptToDeleteRateLimited(Uid("o"))"#);
@@ -1195,7 +1195,7 @@ fn d7_g9_unserved_kind_is_awaited_if_alternatives_are_absent() {
 #[test]
 fn d7_g9_observed_owner_is_not_queued_again() {
     let (mut world, late) = owner_with_unserved_and_served_kind();
-    world.line(&["graph", "late/o", "@ns", "uid=o"].map(String::from));
+    world.line("graph late/o @ns uid=o");
     world.effects();
     world.state.apply(&Finding::Impossible(late.clone()), &mut world.effects);
     assert_eq!(world.effects(), "");

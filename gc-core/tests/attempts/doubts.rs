@@ -32,7 +32,7 @@ fn d16_unconfirmed_absence_is_forgotten_after_the_deletion() {
     };
     world.attempt("c");
     assert_eq!(unconfirmed(&world), Some(1));
-    world.line(&["gone", "cm/c", "@ns", "uid=c"].map(String::from));
+    world.line("gone cm/c @ns uid=c");
     assert_eq!(unconfirmed(&world), Some(0));
 }
 
@@ -96,9 +96,9 @@ fn d16_observed_object_resets_the_confirmations() {
         world.now += Duration::from_secs(60);
         match shown_by {
             "read" => _ = world.attempt("c"),
-            _ => world.line(&["graph", "cm/c", "@ns", "uid=c", "rv=4", "owners=[cm/o#o]"].map(str::to_owned)),
+            _ => world.line("graph cm/c @ns uid=c rv=4 owners=[cm/o#o]"),
         }
-        world.line(&["dead", "cm/c", "@ns"].map(str::to_owned));
+        world.line("dead cm/c @ns");
         let last = world.attempt("c").to_string();
         assert!(
             last.ends_with("a read did not find configmaps ns/c, but no watch has shown its deletion"),

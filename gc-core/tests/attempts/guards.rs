@@ -234,7 +234,7 @@ fn s7_reads_before_a_restore_confirm_nothing() {
          live cm/o @ns uid=o",
     );
     assert!(matches!(world.attempt("c"), Outcome::RetryAfter(..)));
-    world.line(&["restored".into()]);
+    world.line("restored");
     world.now += Duration::from_secs(2);
     assert!(matches!(world.attempt("c"), Outcome::RetryAfter(..)), "the first read of this server");
     world.now += Duration::from_secs(2);
@@ -285,7 +285,7 @@ fn s5_s2_only_a_complete_list_proves_absence() {
     };
     let mut listed = world();
     listed.state.begin_list(SourceId(0));
-    listed.line(&["graph", "cm/child", "@ns", "uid=c", "owners=[cm/owner#o]"].map(str::to_owned));
+    listed.line("graph cm/child @ns uid=c owners=[cm/owner#o]");
     listed.state.end_list(SourceId(0), &mut listed.effects);
     assert_eq!((listed.effects(), listed.state.absent_len()), (r#"AttemptToDelete(Uid("c"))"#.into(), 1));
 
@@ -555,7 +555,7 @@ fn d6_g9_absence_without_namespace_is_not_reused() {
         "both cm/child @ns uid=c owners=[late/owner#o]",
         "live late/owner @ns uid=o",
     ] {
-        world.line(&line.split_whitespace().map(String::from).collect::<Vec<_>>());
+        world.line(line);
     }
     let Outcome::Found(Finding::Absent(wrong, evidence)) = world.attempt("o") else { panic!("it is absent") };
     assert_eq!(wrong.to_string(), "ConfigMap.v1 ns/wrong (o)");
@@ -604,8 +604,8 @@ fn kubernetes_131307_orphaned_owner_of_unserved_kind_outweighs_absence() {
 /// proof after the cache has evicted it, and after a controller has created another dependent.
 #[test]
 fn d7_observed_deletion_proves_absence_of_unserved_owner() {
-    let options = Options { absent_owners_max: 1, ..Options::default() };
-    let mut world = World::with_options(
+    let options = Options { absent_owners_max: 1, decides_from_graph: false, ..Options::default() };
+    let mut world = World::build(
         "graph old/owner @ns uid=o
          graph old/other @ns uid=p
          both  cm/child @ns uid=c owners=[old/owner#o]

@@ -48,7 +48,7 @@ fn r5b_change_of_a_terminating_object_is_no_deletion() {
     let mut world = World::deciding_from_graph("graph cm/a @ns uid=a finalizers=[x] deleting");
     world.journal = Journal::new("test".into(), Timestamp::UNIX_EPOCH, 100_000);
     for (line, entries) in [("graph cm/a @ns uid=a rv=2 deleting", 0), ("gone cm/a @ns uid=a", 1)] {
-        world.line(&line.split(' ').map(Into::into).collect::<Vec<_>>());
+        world.line(line);
         assert_eq!(world.journal.find(&Query::default()).len(), entries, "{line}");
     }
 }
@@ -80,7 +80,7 @@ fn r5b_lost_race_keeps_the_root_cause() {
              both cm/bottom @ns uid=b owners=[cm/middle#m]
              gone cm/top @ns uid=t",
         );
-        let gone = |world: &mut World, name, uid| world.line(&["gone", name, "@ns", uid].map(str::to_owned));
+        let gone = |world: &mut World, name, uid| world.line(&format!("gone {name} @ns {uid}"));
         if is_watch_first {
             gone(&mut world, "cm/middle", "uid=m");
         }
@@ -202,13 +202,12 @@ fn r5b_full_journal_still_names_the_first_deletion() {
         World::deciding_from_graph("both cm/top @ns uid=t\nboth cm/middle @ns uid=m owners=[cm/top#t]");
     world.journal = Journal::new("test".into(), Timestamp::UNIX_EPOCH, BYTES_MAX);
     for line in ["gone cm/top @ns uid=t", "attempt m"] {
-        world.line(&line.split(' ').map(Into::into).collect::<Vec<_>>());
+        world.line(line);
     }
     let dependent = |n: u32| format!("cm/c{n} @ns uid=c{n} owners=[cm/middle#m]");
     for n in 0..2_000 {
         for verb in ["both", "gone"] {
-            let line = format!("{verb} {}", dependent(n));
-            world.line(&line.split(' ').map(Into::into).collect::<Vec<_>>());
+            world.line(&format!("{verb} {}", dependent(n)));
         }
     }
     let mut copy = None;

@@ -563,7 +563,7 @@ fn o1_no_mix_of_references_gets_an_orphan_deleted() {
             ));
             world.orphan("o");
             for line in ["graph w/unseen @ns uid=v", "relist"] {
-                world.line(&line.split(' ').map(String::from).collect::<Vec<_>>());
+                world.line(line);
             }
             let end = world.attempt("d");
             assert!(!matches!(end, Outcome::Forget(Why::Deleted(_))), "{first} {second} {padding:.20}");

@@ -105,9 +105,8 @@ fn d18_object_is_read_through_its_listed_resource() {
     let kinds = ["processedtemplates", "templates"].map(resource);
     world.state.set_kinds(Kinds::new(kinds), &mut world.effects);
     world.state.begin_watch(SourceId(0), resource("templates"));
-    let line = |text: &str| text.split(' ').map(String::from).collect::<Vec<_>>();
-    world.line(&line("both template/child @ns uid=c owners=[template/owner#o]"));
-    world.line(&line("both template/owner @ns uid=o finalizers=[foregroundDeletion] deleting"));
+    world.line("both template/child @ns uid=c owners=[template/owner#o]");
+    world.line("both template/owner @ns uid=o finalizers=[foregroundDeletion] deleting");
     world.attempt("c");
     expect![[r#"
         read templates.template.openshift.io ns/child -> c v1

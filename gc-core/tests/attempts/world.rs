@@ -58,22 +58,26 @@ use gc_core::journal::{Journal, Query, Reason, Record};
 use gc_core::{
     ApiResource, CascadeCause, CascadeLimit, DeleteAttempt, DependentSearch, Finding, FoundDependents,
     HeldCascade, Kinds, ObjectMeta, Options, OrphanAttempt, OrphanStep, Outcome, OwnerReference, PatchType,
-    RESTORED, Reply, Request, State, Step, Target,
+    RESTORED, ReleaseAttempt, Reply, Request, State, Step, Target,
 };
 use gc_graph::{Coordinate, Effect, SourceId, Uid};
 use jiff::Timestamp;
 use serde_json::Value;
 
 /// An object, as described by one line.
-#[derive(Clone, Debug)]
-pub struct Object {
-    pub kind: &'static KindInfo,
-    pub live: ObjectMeta,
+struct Object {
+    kind: &'static KindInfo,
+    live: ObjectMeta,
+}
+
+impl Object {
+    fn key(&self) -> Key {
+        (self.kind.resource.resource.clone(), self.live.namespace.clone(), self.live.name.clone())
+    }
 }
 
 /// A kind, with the short name that scripts use for it.
-#[derive(Debug)]
-pub struct KindInfo {
+struct KindInfo {
     short: &'static str,
     resource: ApiResource,
     is_served: bool,
@@ -98,15 +102,9 @@ static KIND_INFOS: LazyLock<Vec<KindInfo>> = LazyLock::new(|| {
         let words: Vec<&str> = line.split_whitespace().collect();
         let [short, api_version, kind, resource, scope, state] = words[..] else { panic!("{line}") };
         let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
-        let resource = ApiResource {
-            group: group.into(),
-            version: version.into(),
-            resource: resource.into(),
-            kind: kind.into(),
-            namespaced: scope == "namespaced",
-            can_watch: short != "cs",
-            ..ApiResource::default()
-        };
+        let resource = ApiResource::new(group, version, resource, kind);
+        let resource =
+            ApiResource { namespaced: scope == "namespaced", can_watch: short != "cs", ..resource };
         KindInfo { short, resource, is_served: state == "served" }
     };
     KINDS.lines().skip(1).map(parse).collect()
@@ -125,23 +123,19 @@ fn kind(short: &str) -> &'static KindInfo {
     KIND_INFOS.iter().find(|k| k.short == short).unwrap_or_else(|| panic!("no kind {short}"))
 }
 
+/// The kinds that `KINDS` marks as served.
+fn served_kinds() -> Kinds {
+    Kinds::new(KIND_INFOS.iter().filter(|kind| kind.is_served).map(|kind| kind.resource.clone()))
+}
+
 /// Splits at spaces outside brackets.
-fn words(line: &str) -> Vec<String> {
-    let (mut words, mut word, mut depth) = (Vec::new(), String::new(), 0);
-    for c in line.chars() {
-        match c {
-            '[' => depth += 1,
-            ']' => depth -= 1,
-            _ => {}
-        }
-        if c.is_whitespace() && depth == 0 {
-            words.extend((!word.is_empty()).then(|| std::mem::take(&mut word)));
-        } else {
-            word.push(c);
-        }
-    }
-    words.extend((!word.is_empty()).then_some(word));
-    words
+fn words(line: &str) -> Vec<&str> {
+    let mut is_in_brackets = false;
+    let is_separator = |c: char| {
+        is_in_brackets = c == '[' || (is_in_brackets && c != ']');
+        c.is_whitespace() && !is_in_brackets
+    };
+    line.split(is_separator).filter(|word| !word.is_empty()).collect()
 }
 
 fn list(text: &str) -> impl Iterator<Item = &str> {
@@ -165,25 +159,22 @@ fn reference(text: &str) -> OwnerReference {
     }
 }
 
-fn object(line: &[String]) -> Object {
+fn object(line: &[&str]) -> Object {
     let (short, name) = line[0].split_once('/').expect("kind/name");
-    let mut object = Object {
-        kind: kind(short),
-        live: ObjectMeta { name: name.into(), resource_version: "1".into(), ..ObjectMeta::default() },
-    };
-    for word in &line[1..] {
+    let mut live = ObjectMeta { name: name.into(), resource_version: "1".into(), ..ObjectMeta::default() };
+    for &word in &line[1..] {
         match word.split_once('=') {
-            None if word == "deleting" => object.live.being_deleted = true,
-            None if word == "malformed" => object.live.malformed = Some(Malformed::WrongType),
-            None => object.live.namespace = word.strip_prefix('@').expect("@namespace").into(),
-            Some(("uid", uid)) => object.live.uid = uid.into(),
-            Some(("rv", version)) => object.live.resource_version = version.into(),
-            Some(("owners", owners)) => object.live.owner_references = list(owners).map(reference).collect(),
-            Some(("finalizers", f)) => object.live.finalizers = list(f).map(Into::into).collect(),
+            None if word == "deleting" => live.being_deleted = true,
+            None if word == "malformed" => live.malformed = Some(Malformed::WrongType),
+            None => live.namespace = word.strip_prefix('@').expect("@namespace").into(),
+            Some(("uid", uid)) => live.uid = uid.into(),
+            Some(("rv", version)) => live.resource_version = version.into(),
+            Some(("owners", owners)) => live.owner_references = list(owners).map(reference).collect(),
+            Some(("finalizers", f)) => live.finalizers = list(f).map(Into::into).collect(),
             Some(_) => panic!("what is {word}?"),
         }
     }
-    object
+    Object { kind: kind(short), live }
 }
 
 /// Identifies an object on the server by resource, namespace and name.
@@ -195,20 +186,20 @@ pub struct World {
     pub now: Duration,
     pub read_delay: Duration,
     /// How long the events of a watch wait before the graph processes them.
-    pub receive_delay: Duration,
+    receive_delay: Duration,
     server: BTreeMap<Key, ObjectMeta>,
     /// The resources that cannot be listed.
     unlisted: BTreeSet<&'static str>,
     /// If true, each search returns at most one dependent, and reports whether there are more.
     pub search_shows_one: bool,
     replies: BTreeMap<usize, String>,
-    after: Vec<(usize, Vec<String>)>,
+    after: BTreeMap<usize, Vec<String>>,
     requests: usize,
     /// The sequence numbers of the requests that the attempt marked as owner reads.
     pub reads_of_owners: Vec<usize>,
     pub effects: Vec<Effect>,
     /// The finding of the last attempt.
-    pub finding: Option<Finding>,
+    finding: Option<Finding>,
     pub journal: Journal,
     transcript: String,
 }
@@ -225,10 +216,10 @@ pub fn check_with_cascade_limits(script: Expect) {
     run(World::with_cascade_limits, script);
 }
 
-/// Runs a script with a limit for restored objects (R5e).
+/// Runs a script that holds a namespace's restored objects if there are more than two (R5e).
 #[track_caller]
 pub fn check_with_restore_limit(script: Expect) {
-    run(World::with_restore_limit, script);
+    run(|text| World::with_limits(text, [(None, 9), (Some(RESTORED), 2)]), script);
 }
 
 /// Runs a script whose attempts, like gc-daemon's, skip reads when the graph is enough to decide (D15).
@@ -247,20 +238,16 @@ fn run(new: fn(&str) -> World, script: Expect) {
             if line != "effects" {
                 world.effects.clear();
             }
-            world.line(&words(line));
+            world.line(line);
         }
         crate::fill(&world.transcript())
     });
 }
 
 impl World {
-    pub fn new(text: &str) -> World {
-        World::with_options(text, Options::default())
-    }
-
     /// Creates a world whose attempts always read the object (D2 to D11), instead of deciding from the graph.
-    pub fn with_options(text: &str, options: Options) -> World {
-        World::build(text, Options { decides_from_graph: false, ..options })
+    pub fn new(text: &str) -> World {
+        World::build(text, Options { decides_from_graph: false, ..Options::default() })
     }
 
     /// Creates a world that, like gc-daemon, skips reads when the graph is enough to decide (D15).
@@ -272,11 +259,6 @@ impl World {
     /// (R5).
     pub fn with_cascade_limits(text: &str) -> World {
         World::with_limits(text, [(None, 3), (Some("namespaces"), 0)])
-    }
-
-    /// Like [`World::deciding_from_graph`], but holds a namespace's restored objects if there are more than two (R5e).
-    pub fn with_restore_limit(text: &str) -> World {
-        World::with_limits(text, [(None, 9), (Some(RESTORED), 2)])
     }
 
     fn with_limits(text: &str, limits: [(Option<&str>, usize); 2]) -> World {
@@ -295,7 +277,7 @@ impl World {
             unlisted: BTreeSet::new(),
             search_shows_one: false,
             replies: BTreeMap::new(),
-            after: Vec::new(),
+            after: BTreeMap::new(),
             requests: 0,
             reads_of_owners: Vec::new(),
             effects: Vec::new(),
@@ -308,75 +290,71 @@ impl World {
         for kind in KIND_INFOS.iter().filter(|kind| kind.is_served && kind.resource.can_watch) {
             world.state.begin_watch(kind.source(), kind.resource.clone());
         }
-        for line in text.lines() {
-            world.line(&words(line));
-        }
+        text.lines().for_each(|line| world.line(line));
         world
     }
 
     /// Applies a discovery response that contains the kinds marked as served in `KINDS`.
     pub fn repeat_discovery(&mut self) {
-        let served = KIND_INFOS.iter().filter(|k| k.is_served).map(|k| k.resource.clone());
-        self.state.set_kinds(Kinds::new(served), &mut self.effects);
-    }
-
-    fn miss(&mut self, kind: &KindInfo) {
-        let served = KIND_INFOS.iter().filter(|k| k.is_served).map(|k| k.resource.clone());
-        let kinds = Kinds::new(served).with_unserved([kind.resource.clone()]);
-        self.state.set_kinds(kinds, &mut self.effects);
+        self.state.set_kinds(served_kinds(), &mut self.effects);
     }
 
     pub fn serve_everything(&mut self) {
         self.state.set_kinds(Kinds::new(KIND_INFOS.iter().map(|k| k.resource.clone())), &mut self.effects);
     }
 
-    pub fn line(&mut self, line: &[String]) {
-        let Some(verb) = line.first() else { return };
-        match verb.as_str() {
-            "graph" => self.observe(&object(&line[1..]), false),
-            "gone" => self.observe(&object(&line[1..]), true),
-            "live" => self.put(object(&line[1..])),
-            "dead" => {
-                let gone = object(&line[1..]);
-                self.server.remove(&key(&gone.kind.resource.resource, &gone.live.namespace, &gone.live.name));
+    /// Runs one line of a script.
+    pub fn line(&mut self, line: &str) {
+        match words(line)[..] {
+            [] => {}
+            ["graph", ref words @ ..] => self.observe(&object(words), false),
+            ["gone", ref words @ ..] => self.observe(&object(words), true),
+            ["live", ref words @ ..] => self.put(object(words)),
+            ["dead", ref words @ ..] => _ = self.server.remove(&object(words).key()),
+            ["both", ref words @ ..] => {
+                self.observe(&object(words), false);
+                self.put(object(words));
             }
-            "both" => {
-                self.observe(&object(&line[1..]), false);
-                self.put(object(&line[1..]));
+            ["restored"] => self.state.begin_epoch(None, &mut self.effects),
+            ["restored", group] => self.state.begin_epoch(Some(group), &mut self.effects),
+            ["closed", short] => self.state.begin_watch(SourceId(1), kind(short).resource.clone()),
+            ["open"] => self.state.open_watch(SourceId(1)),
+            ["unlisted", short] => _ = self.unlisted.insert(kind(short).resource.resource.as_str()),
+            ["listed", short] => _ = self.unlisted.remove(kind(short).resource.resource.as_str()),
+            ["attempt", uid] => _ = self.attempt(uid),
+            ["orphan", uid] => _ = self.orphan(uid),
+            ["share", owner, ref uids @ ..] => self.run_with_shared_read(owner, uids),
+            ["apply"] => self.apply(),
+            ["missing", short] => {
+                let kinds = served_kinds().with_unserved([kind(short).resource.clone()]);
+                self.state.set_kinds(kinds, &mut self.effects);
             }
-            "restored" => self.state.begin_epoch(line.get(1).map(String::as_str), &mut self.effects),
-            "closed" => self.state.begin_watch(SourceId(1), kind(&line[1]).resource.clone()),
-            "open" => self.state.open_watch(SourceId(1)),
-            "unlisted" => _ = self.unlisted.insert(kind(&line[1]).resource.resource.as_str()),
-            "listed" => _ = self.unlisted.remove(kind(&line[1]).resource.resource.as_str()),
-            "attempt" => _ = self.attempt(&line[1]),
-            "orphan" => _ = self.orphan(&line[1]),
-            "share" => self.run_with_shared_read(&line[1], &line[2..]),
-            "apply" => self.apply(),
-            "missing" => self.miss(kind(&line[1])),
-            "discovery" if line.len() == 1 => self.repeat_discovery(),
-            "discovery" => self.serve_everything(),
-            "effects" => self.transcript = self.effects(),
-            "held" => self.transcript = self.held(),
-            "release" => {
+            ["discovery"] => self.repeat_discovery(),
+            ["discovery", "of", "everything"] => self.serve_everything(),
+            ["effects"] => self.transcript = self.effects(),
+            ["held"] => self.transcript = self.held(),
+            ["release", ref releases @ ..] => {
                 self.state.set_now(self.now);
-                self.state.recheck_cascades(&line[1..].join(" "), &mut self.effects);
+                self.state.recheck_cascades(&releases.join(" "), &mut self.effects);
             }
-            "unserve" => self.unserve(kind(&line[1])),
-            "relist" => self.relist(),
-            "restart" => self.restart(),
-            "unlimited" => self.state.set_options(Options::default()),
-            "counts" => self.transcript = self.counts(),
-            "journal" => self.transcript = self.show_journal(line.get(1).map_or("", String::as_str)),
-            "summary" => self.transcript = self.show_summary(),
-            "later" => self.now += seconds(&line[1]),
-            "slow" => self.read_delay = seconds(&line[1]),
-            "received" => self.receive_delay = seconds(&line[1]),
-            "after" => self.after.push((number(&line[1]), line[2..].to_vec())),
-            number_sign if number_sign.starts_with('#') => {
-                self.replies.insert(number(number_sign), line[1..].join(" "));
+            ["unserve", short] => self.unserve(kind(short)),
+            ["relist"] => self.relist(),
+            ["restart"] => self.restart(),
+            ["unlimited"] => self.state.set_options(Options::default()),
+            ["counts"] => self.transcript = self.counts(),
+            ["journal", ref uid @ ..] => {
+                let query = Query { uid: uid.concat(), ..Query::default() };
+                self.transcript = self.journal.find(&query).iter().map(show_record).collect();
             }
-            other => panic!("what is {other}?"),
+            ["summary"] => self.transcript = self.show_summary(),
+            ["later", time] => self.now += seconds(time),
+            ["slow", time] => self.read_delay = seconds(time),
+            ["received", time, "ago"] => self.receive_delay = seconds(time),
+            ["after", at, ref line @ ..] => self.after.entry(number(at)).or_default().push(line.join(" ")),
+            [at, ref reply @ ..] if at.starts_with('#') => {
+                self.replies.insert(number(at), reply.join(" "));
+            }
+            _ => panic!("what is {line}?"),
         }
     }
 
@@ -388,9 +366,8 @@ impl World {
 
     fn relist(&mut self) {
         self.state.begin_list(SourceId(0));
-        for (at, live) in self.server.clone() {
-            let has_object = |it: &&KindInfo| key(&it.resource.resource, &live.namespace, &live.name) == at;
-            let kind = KIND_INFOS.iter().find(has_object).unwrap();
+        for ((resource, ..), live) in self.server.clone() {
+            let kind = KIND_INFOS.iter().find(|kind| kind.resource.resource == resource).unwrap();
             self.observe(&Object { kind, live }, false);
         }
         self.state.end_list(SourceId(0), &mut self.effects);
@@ -400,15 +377,11 @@ impl World {
         let (source, api_version) = (kind.source(), kind.resource.api_version());
         // `State::unserve` affects only the objects of one source. So first move this kind's objects from source 0 to
         // the kind's own source.
-        for (at, live) in &self.server {
-            if *at == key(&kind.resource.resource, &live.namespace, &live.name) {
-                live.lend(&[], |it| {
-                    self.state.observe(
-                        &it.observation(source, &api_version, &kind.resource.kind),
-                        &mut self.effects,
-                    );
-                });
-            }
+        for (_, live) in self.server.iter().filter(|(key, _)| key.0 == kind.resource.resource) {
+            live.lend(&[], |meta| {
+                let seen = meta.observation(source, &api_version, &kind.resource.kind);
+                self.state.observe(&seen, &mut self.effects);
+            });
         }
         self.state.unserve(source, &mut self.effects);
     }
@@ -448,8 +421,7 @@ impl World {
     }
 
     fn put(&mut self, object: Object) {
-        let key = key(&object.kind.resource.resource, &object.live.namespace, &object.live.name);
-        self.server.insert(key, object.live);
+        self.server.insert(object.key(), object.live);
     }
 
     fn observe(&mut self, object: &Object, gone: bool) {
@@ -477,7 +449,7 @@ impl World {
 
     /// Runs the attempts for `uids` until each needs to read `owner`. The first attempt sends the read and runs to
     /// completion. The others then continue with the updated state.
-    fn run_with_shared_read(&mut self, owner: &str, uids: &[String]) {
+    fn run_with_shared_read(&mut self, owner: &str, uids: &[&str]) {
         let mut attempts: Vec<_> = uids.iter().map(|uid| DeleteAttempt::new(Uid::new(uid))).collect();
         let mut reads: Vec<Request> =
             attempts.iter_mut().map(|it| self.run_until_read_of(owner, it)).collect();
@@ -507,11 +479,8 @@ impl World {
                         let Reason::Owners(owners, classes, facts) = attempt.reason() else {
                             panic!("{request:?}")
                         };
-                        assert!(
-                            !owners.is_empty()
-                                && owners.len() == classes.len()
-                                && classes.len() == facts.len()
-                        );
+                        assert!(!owners.is_empty());
+                        assert_eq!([classes.len(), facts.len()], [owners.len(); 2]);
                     }
                     let answer = self.call_for(&request, attempt.reason());
                     reply = Some(only_needed(answer, attempt.needs_owner_references()));
@@ -542,39 +511,19 @@ impl World {
         let mut reply = None;
         loop {
             match attempt.step(&mut self.state, self.now, reply.take()) {
-                OrphanStep::Call(request) => {
-                    reply = Some(self.call_for(&request, Reason::DependentsDone));
-                }
+                OrphanStep::Call(request) => reply = Some(self.call_for(&request, Reason::DependentsDone)),
                 OrphanStep::Search(search) => {
                     let found = self.search(&search);
                     if found != FoundDependents::default() {
-                        let FoundDependents { dependents, malformed, failed, .. } = &found;
-                        let names: Vec<String> = dependents.iter().map(ToString::to_string).collect();
-                        let malformed = malformed.iter().map(|it| format!(" malformed: {it}"));
-                        let malformed: String = malformed.collect();
-                        let failed = failed.iter().map(|(resource, reason)| format!(" {resource}: {reason}"));
-                        let failed: String = failed.collect();
-                        writeln!(self.transcript, "search -> {}{malformed}{failed}", names.join(", "))
-                            .unwrap();
+                        writeln!(self.transcript, "search -> {}", show_found(&found)).unwrap();
                     }
                     attempt.searched(found);
                 }
                 OrphanStep::Release(releases) => {
                     for mut release in releases {
-                        let mut reply = None;
-                        let outcome = loop {
-                            match release.step(&mut self.state, self.now, reply.take()) {
-                                Step::Call(request) => {
-                                    let answer = self.call_for(&request, Reason::Orphaned(release.owner()));
-                                    reply = Some(only_needed(answer, release.needs_owner_references()));
-                                }
-                                Step::Done(outcome) => break outcome,
-                            }
-                            assert!(self.requests < 200, "no end:\n{}", self.transcript);
-                        };
-                        let uid = release.uid().clone();
-                        writeln!(self.transcript, "- {uid}: {outcome}").unwrap();
-                        attempt.released(&uid, outcome);
+                        let outcome = self.release(&mut release);
+                        writeln!(self.transcript, "- {}: {outcome}", release.uid()).unwrap();
+                        attempt.released(release.uid(), outcome);
                     }
                 }
                 OrphanStep::Done(outcome) => {
@@ -582,6 +531,20 @@ impl World {
                     return outcome;
                 }
             }
+        }
+    }
+
+    fn release(&mut self, release: &mut ReleaseAttempt) -> Outcome {
+        let mut reply = None;
+        loop {
+            match release.step(&mut self.state, self.now, reply.take()) {
+                Step::Call(request) => {
+                    let answer = self.call_for(&request, Reason::Orphaned(release.owner()));
+                    reply = Some(only_needed(answer, release.needs_owner_references()));
+                }
+                Step::Done(outcome) => return outcome,
+            }
+            assert!(self.requests < 200, "the attempt does not end:\n{}", self.transcript);
         }
     }
 
@@ -626,12 +589,6 @@ impl World {
         lines.join("\n")
     }
 
-    fn show_journal(&self, uid: &str) -> String {
-        let query = Query { uid: uid.into(), ..Query::default() };
-        let records = self.journal.find(&query);
-        records.iter().map(show_record).collect()
-    }
-
     /// Formats the journal's summary. Each minute with deletions is printed as `minute:count`.
     fn show_summary(&self) -> String {
         let summary = self.journal.summary(self.now);
@@ -639,12 +596,8 @@ impl World {
             let counts = counts.iter().enumerate().filter(|(_, count)| 0 < **count);
             counts.map(|(minute, count)| format!(" {minute}:{count}")).collect::<String>()
         };
-        let all = format!(
-            "{} objects, {} causes{}\n",
-            summary.count,
-            summary.cause_count,
-            minutes(&summary.minutes)
-        );
+        let (objects, causes) = (summary.count, summary.cause_count);
+        let all = format!("{objects} objects, {causes} causes{}\n", minutes(&summary.minutes));
         let causes = summary.causes.iter().map(|it| {
             let (object, observed) = (&it.object, if it.was_observed { "" } else { " absent" });
             let name = format!("{} {}/{}{observed}", object.kind, object.namespace, object.name);
@@ -679,16 +632,14 @@ impl World {
             Some("403") => Reply::Refused("the server answered 403 Forbidden".into()),
             Some(text) if text.starts_with("shows ") => {
                 let shown = object(&words(text)[1..]);
-                self.put(shown.clone());
+                self.server.insert(shown.key(), shown.live.clone());
                 Reply::Object(shown.live)
             }
             Some(other) => panic!("what is {other}?"),
             None => self.serve(request),
         };
         writeln!(self.transcript, "{} -> {}", show_request(request), show_reply(&reply)).unwrap();
-        let due: Vec<Vec<String>> =
-            self.after.iter().filter(|(n, _)| *n == number).map(|(_, l)| l.clone()).collect();
-        for line in due {
+        for line in self.after.remove(&number).unwrap_or_default() {
             self.line(&line);
         }
         if let Request::Read(_) = request {
@@ -699,42 +650,31 @@ impl World {
 
     /// Answers like an API server, as far as these tests need it.
     fn serve(&mut self, request: &Request) -> Reply {
+        let Target { resource, namespace, name } = request.target();
+        let is_strategic = matches!(request, Request::Patch { kind: PatchType::StrategicMerge, .. });
+        if is_strategic && resource.group == "example.com" {
+            return Reply::UnsupportedMediaType;
+        }
+        let key = (resource.resource.clone(), namespace.clone(), name.clone());
+        let Some(live) = self.server.get_mut(&key) else { return Reply::NotFound { proof: true } };
         match request {
-            Request::Read(target) => match self.server.get(&target_key(target)) {
-                Some(live) => Reply::from(live.clone()),
-                None => Reply::NotFound { proof: true },
-            },
-            Request::Delete { target, uid, resource_version, .. } => {
-                let Some(live) = self.server.get(&target_key(target)) else {
-                    return Reply::NotFound { proof: true };
-                };
+            Request::Read(_) => Reply::from(live.clone()),
+            Request::Delete { uid, resource_version, .. } => {
                 if live.uid != uid.to_string() || live.resource_version != *resource_version {
                     return Reply::Conflict;
                 }
-                self.server.remove(&target_key(target));
+                self.server.remove(&key);
                 Reply::Deleted
             }
-            Request::Patch { target, kind, body, .. } => {
-                if *kind == PatchType::StrategicMerge && target.resource.group == "example.com" {
-                    return Reply::UnsupportedMediaType;
-                }
-                let Some(live) = self.server.get_mut(&target_key(target)) else {
-                    return Reply::NotFound { proof: true };
-                };
-                patch(live, &serde_json::from_str(body).unwrap())
-            }
+            Request::Patch { body, .. } => match serde_json::from_str(body).unwrap() {
+                Value::Array(operations) => json_patch(live, &operations),
+                patch => strategic_patch(live, &patch["metadata"]),
+            },
         }
     }
 }
 
-/// Applies a patch. Only the operations that attempts use are supported.
-fn patch(live: &mut ObjectMeta, patch: &Value) -> Reply {
-    match patch.as_array() {
-        Some(operations) => json_patch(live, operations),
-        None => strategic_patch(live, &patch["metadata"]),
-    }
-}
-
+/// Applies the `metadata` of a strategic merge patch. Only the changes that attempts make are supported.
 fn strategic_patch(live: &mut ObjectMeta, metadata: &Value) -> Reply {
     if metadata["uid"] != *live.uid {
         return Reply::Invalid("the server answered 422 Invalid: field is immutable".into());
@@ -754,6 +694,7 @@ fn strategic_patch(live: &mut ObjectMeta, metadata: &Value) -> Reply {
     Reply::Object(live.clone())
 }
 
+/// Applies a JSON patch. Only the operations that attempts use are supported.
 fn json_patch(live: &mut ObjectMeta, operations: &[Value]) -> Reply {
     let mut patched = live.clone();
     for operation in operations {
@@ -777,7 +718,7 @@ fn json_patch(live: &mut ObjectMeta, operations: &[Value]) -> Reply {
                 references[index].block_owner_deletion.replace(value.as_bool().unwrap()).is_some()
             }
             ("replace", ["ownerReferences"]) => {
-                *references = value.as_array().unwrap().iter().map(reference_from).collect();
+                *references = serde_json::from_value(value.clone()).unwrap();
                 true
             }
             ("replace", ["finalizers"]) => {
@@ -794,26 +735,6 @@ fn json_patch(live: &mut ObjectMeta, operations: &[Value]) -> Reply {
     patched.resource_version += "'";
     *live = patched;
     Reply::Object(live.clone())
-}
-
-fn reference_from(value: &Value) -> OwnerReference {
-    let text = |field: &str| value[field].as_str().unwrap_or_default().to_owned();
-    OwnerReference {
-        api_version: text("apiVersion"),
-        kind: text("kind"),
-        name: text("name"),
-        uid: text("uid"),
-        controller: value["controller"].as_bool(),
-        block_owner_deletion: value["blockOwnerDeletion"].as_bool(),
-    }
-}
-
-fn key(resource: &str, namespace: &str, name: &str) -> Key {
-    (resource.into(), namespace.into(), name.into())
-}
-
-fn target_key(target: &Target) -> Key {
-    key(&target.resource.resource, &target.namespace, &target.name)
 }
 
 fn seconds(text: &str) -> Duration {
@@ -837,6 +758,13 @@ fn show_record(record: &Record) -> String {
     format!(
         "{action:?} {policy} {resource} {namespace}/{name}{causes}: {reason:?}{owners}; {audit_id} {answer}{gone}\n"
     )
+}
+
+fn show_found(FoundDependents { dependents, malformed, failed, .. }: &FoundDependents) -> String {
+    let mut text = dependents.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    text.extend(malformed.iter().map(|it| format!(" malformed: {it}")));
+    text.extend(failed.iter().map(|(resource, reason)| format!(" {resource}: {reason}")));
+    text
 }
 
 fn show_request(request: &Request) -> String {

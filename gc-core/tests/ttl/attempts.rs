@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::world::check;
+use super::world::{World, check};
 use expect_test::expect;
 use gc_core::api::Status;
-use gc_core::ttl::{Gone, Outcome, Verdict};
+use gc_core::ttl::{Gone, Limits, Outcome, Verdict};
 use gc_core::{RETRY_AFTER_MAX, Reply, Target};
 
 #[test]
@@ -168,21 +168,17 @@ fn t3_delete_with_lost_response_is_not_repeated() {
 
 #[test]
 fn t3_refusals_back_off_longer_than_failures() {
-    let answers = |answer: &str| (1..200).map(|n| format!("#{n} {answer}\n")).collect::<String>();
-    let times = |transcript: String| {
-        let times = transcript
-            .lines()
-            .filter(|line| line.contains(" read "))
-            .filter_map(|line| line.split(' ').next());
-        times.collect::<Vec<_>>().join(" ")
+    let times_of_reads = |answer: &str, end: &str| {
+        let mut script: String = (1..200).map(|n| format!("#{n} {answer}\n")).collect();
+        script += &format!("both job/pi @ns uid=u Complete=12:00:00 ttl=0\nuntil {end}");
+        let transcript = World::new(Limits::default()).run(&script);
+        let reads = transcript.lines().filter(|line| line.contains(" read "));
+        reads.filter_map(|line| line.split(' ').next()).collect::<Vec<_>>().join(" ")
     };
-    let text = "
-        both job/pi @ns uid=u Complete=12:00:00 ttl=0";
-    let world = || super::world::World::new(super::world::profiles(), gc_core::ttl::Limits::default());
-    let refused = world().run(&format!("{}{text}\nuntil 13:20:00", answers("403 forbidden")));
-    expect!["12:00:00 12:00:05 12:00:15 12:00:35 12:01:15 12:02:35 12:05:15 12:10:35 12:21:15 12:37:55 12:54:35 13:11:15"].assert_eq(&times(refused));
-    let failed = world().run(&format!("{}{text}\nuntil 12:05:00", answers("timeout")));
-    expect!["12:00:00 12:00:00.200 12:00:00.600 12:00:01.400 12:00:03 12:00:06.200 12:00:12.600 12:00:25.400 12:00:51 12:01:42.200 12:02:42.200 12:03:42.200 12:04:42.200"].assert_eq(&times(failed));
+    let refused = times_of_reads("403 forbidden", "13:20:00");
+    expect!["12:00:00 12:00:05 12:00:15 12:00:35 12:01:15 12:02:35 12:05:15 12:10:35 12:21:15 12:37:55 12:54:35 13:11:15"].assert_eq(&refused);
+    let failed = times_of_reads("timeout", "12:05:00");
+    expect!["12:00:00 12:00:00.200 12:00:00.600 12:00:01.400 12:00:03 12:00:06.200 12:00:12.600 12:00:25.400 12:00:51 12:01:42.200 12:02:42.200 12:03:42.200 12:04:42.200"].assert_eq(&failed);
 }
 
 #[test]

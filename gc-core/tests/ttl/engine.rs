@@ -1,8 +1,8 @@
 //! Which jobs the TTL engine tracks, and when it starts attempts to delete them.
 
-use super::world::{World, check, profiles};
+use super::world::{World, check, time_ms};
 use expect_test::expect;
-use gc_core::ttl::{Limits, Outcome};
+use gc_core::ttl::{Limits, Outcome, Verdict};
 
 #[test]
 fn t2_only_finished_jobs_with_a_ttl_wait() {
@@ -213,21 +213,15 @@ fn t2_job_missing_in_a_list_is_not_retried() {
 #[test]
 fn t2_old_attempt_does_not_affect_a_recreated_job() {
     // Attempts for the old job and for the recreated job run at the same time. The old job's attempt ends first.
-    let mut world = World::new(profiles(), Limits::default());
+    let mut world = World::new(Limits::default());
     world.run("both job/a @ns uid=old Complete=12:00:00 ttl=0");
-    let (mut old, mut new) = (Vec::new(), Vec::new());
-    let noon_ms = super::world::time_ms("12:00:00").unwrap();
-    world.engine().take_due(noon_ms, 1, &mut old);
+    let old = world.take_due(1).remove(0);
     world.run("both job/a @ns uid=new rv=2 Complete=12:00:00 ttl=0");
-    world.engine().take_due(noon_ms, 1, &mut new);
-    assert_eq!((old[0].uid.to_string(), new[0].uid.to_string()), ("old".into(), "new".into()));
-    world.engine().finish(noon_ms, &old[0], &Outcome::BeingDeleted, &mut Vec::new());
-    let shown = world.run("show");
-    expect![[r#"
-        12:00:00 ns/a InFlight, due 12:00:00
-    "#]]
-    .assert_eq(&shown);
-    world.engine().finish(noon_ms, &new[0], &Outcome::BeingDeleted, &mut Vec::new());
+    let new = world.take_due(1).remove(0);
+    assert_eq!([old.uid.to_string(), new.uid.to_string()], ["old", "new"]);
+    world.finish(&old, &Outcome::BeingDeleted);
+    assert_eq!(world.run("show"), "12:00:00 ns/a InFlight, due 12:00:00\n");
+    world.finish(&new, &Outcome::BeingDeleted);
     assert_eq!(world.engine().jobs().count(), 0);
 }
 
@@ -235,21 +229,15 @@ fn t2_old_attempt_does_not_affect_a_recreated_job() {
 /// queue would merge the two attempts, and the engine would wait forever for the second outcome.
 #[test]
 fn t2_toggled_ttl_starts_no_second_attempt() {
-    let (mut world, mut due) = (World::new(profiles(), Limits::default()), Vec::new());
-    let noon_ms = super::world::time_ms("12:00:00").unwrap();
+    let (mut world, mut due) = (World::new(Limits::default()), Vec::new());
     for ttl in [" ttl=0", "", " ttl=0"] {
         world.run(&format!("both job/a @ns uid=a Complete=12:00:00{ttl}"));
-        world.engine().take_due(noon_ms, 1, &mut due);
+        due.extend(world.take_due(1));
     }
     assert_eq!(due.len(), 1);
-    world.engine().finish(
-        noon_ms,
-        &due[0],
-        &Outcome::NotWaiting(gc_core::ttl::Verdict::NoTtl),
-        &mut Vec::new(),
-    );
-    world.engine().take_due(noon_ms + 60_000, 1, &mut due);
-    assert_eq!(due.len(), 2);
+    world.finish(&due[0], &Outcome::NotWaiting(Verdict::NoTtl));
+    world.run("12:01:00");
+    assert_eq!(world.take_due(1).len(), 1);
 }
 
 #[test]
@@ -297,65 +285,43 @@ fn t4_jobs_return_when_their_kind_is_served_again() {
 
 #[test]
 fn t2_number_of_concurrent_attempts_is_limited() {
-    let limits = Limits { in_flight_max: 2, ..Limits::default() };
-    let mut world = World::new(profiles(), limits);
-    world.run(
-        "
-        both job/a @ns uid=a Complete=12:00:00 ttl=0
-        both job/b @ns uid=b Complete=12:00:00 ttl=0
-        both job/c @ns uid=c Complete=12:00:00 ttl=0",
-    );
-    let noon_ms = super::world::time_ms("12:00:00").unwrap();
-    let mut due = Vec::new();
-    world.engine().take_due(noon_ms, 1, &mut due);
-    assert_eq!((due.len(), world.engine().next_due_ms()), (1, Some(noon_ms)));
-    world.engine().take_due(noon_ms, usize::MAX, &mut due);
-    assert_eq!((due.len(), world.engine().next_due_ms()), (2, None));
-    world.engine().take_due(noon_ms, usize::MAX, &mut due);
-    assert_eq!(due.len(), 2);
+    let mut world = World::new(Limits { in_flight_max: 2, ..Limits::default() });
+    for name in ["a", "b", "c"] {
+        world.run(&format!("both job/{name} @ns uid={name} Complete=12:00:00 ttl=0"));
+    }
+    let mut first = world.take_due(1);
+    assert_eq!((first.len(), world.engine().next_due_ms()), (1, time_ms("12:00:00")));
+    assert_eq!((world.take_due(usize::MAX).len(), world.engine().next_due_ms()), (1, None));
+    assert_eq!(world.take_due(usize::MAX), []);
     // When an attempt ends, another one can start.
-    world.attempt(due.remove(0));
-    assert_eq!(world.engine().next_due_ms(), Some(noon_ms));
-    world.engine().take_due(noon_ms, usize::MAX, &mut due);
-    assert_eq!((due.len(), world.engine().next_due_ms()), (2, None));
+    world.attempt(first.remove(0));
+    assert_eq!(world.engine().next_due_ms(), time_ms("12:00:00"));
+    assert_eq!((world.take_due(usize::MAX).len(), world.engine().next_due_ms()), (1, None));
 }
 
 #[test]
 fn t2_jobs_due_together_come_in_bounded_batches() {
-    let limits = Limits { in_flight_max: 100, ..Limits::default() };
-    let mut world = World::new(profiles(), limits);
+    let mut world = World::new(Limits { in_flight_max: 100, ..Limits::default() });
     for n in 0..1_000 {
         world.run(&format!("both job/j{n} @ns uid=u{n} Complete=12:00:00 ttl=10"));
     }
-    let noon_ms = super::world::time_ms("12:00:00").unwrap();
-    assert_eq!(world.engine().next_due_ms(), Some(noon_ms + 10_000));
     world.run("12:00:10");
-    let (mut taken, mut batches) = (0, 0);
-    while let Some(due_ms) = world.engine().next_due_ms() {
-        assert!(due_ms <= noon_ms + 10_000);
-        let mut due = Vec::new();
-        world.engine().take_due(noon_ms + 10_000, usize::MAX, &mut due);
-        assert!(due.len() == 100, "one batch has {}", due.len());
+    for _ in 0..10 {
+        assert_eq!(world.engine().next_due_ms(), time_ms("12:00:10"));
+        let due = world.take_due(usize::MAX);
+        assert_eq!(due.len(), 100);
         // The 100 running attempts reach `in_flight_max`, so the engine returns no more jobs until one ends.
         assert_eq!(world.engine().next_due_ms(), None);
-        world.engine().take_due(noon_ms + 10_000, usize::MAX, &mut due);
-        assert_eq!(due.len(), 100);
-        taken += due.len();
-        batches += 1;
+        assert_eq!(world.take_due(usize::MAX), []);
         due.into_iter().for_each(|due| world.attempt(due));
-        if taken == 1_000 {
-            break;
-        }
     }
-    assert_eq!((taken, batches), (1_000, 10));
     world.run("watch");
     assert_eq!(world.engine().jobs().count(), 0);
 }
 
 #[test]
 fn f2_expired_jobs_do_not_delay_other_namespaces() {
-    let limits = Limits { in_flight_max: 10, ..Limits::default() };
-    let mut world = World::new(profiles(), limits);
+    let mut world = World::new(Limits { in_flight_max: 10, ..Limits::default() });
     for n in 0..1_000 {
         world.run(&format!("both job/j{n} @many uid=u{n} Complete=12:00:00 ttl=10"));
     }
@@ -364,8 +330,7 @@ fn f2_expired_jobs_do_not_delay_other_namespaces() {
     world.run("both job/later @another uid=later Complete=12:00:00 ttl=12");
     let mut batch = |time: &str| {
         world.run(time);
-        let mut due = Vec::new();
-        world.engine().take_due(super::world::time_ms(time).unwrap(), usize::MAX, &mut due);
+        let due = world.take_due(usize::MAX);
         let others = due.iter().filter(|job| job.namespace != "many").map(|job| job.name.clone());
         let others: Vec<String> = others.collect();
         due.into_iter().for_each(|job| world.attempt(job));
@@ -378,24 +343,19 @@ fn f2_expired_jobs_do_not_delay_other_namespaces() {
 
 #[test]
 fn t6_clock_once_ahead_delays_no_due_job() {
-    let mut world = World::new(profiles(), Limits::default());
-    world.run(
-        "
-        both job/a @ns uid=a Complete=12:00:00 ttl=10
-        both job/b @ns uid=b Complete=12:00:00 ttl=10",
-    );
-    let mut due = Vec::new();
+    let mut world = World::new(Limits::default());
+    world.run("both job/a @ns uid=a Complete=12:00:00 ttl=10");
+    world.run("both job/b @ns uid=b Complete=12:00:00 ttl=10");
     for (time, name) in [("13:00:00", "a"), ("12:00:10", "b")] {
         world.run(time);
-        world.engine().take_due(super::world::time_ms(time).unwrap(), 1, &mut due);
-        assert_eq!(due.pop().map(|job| job.name).as_deref(), Some(name));
+        assert_eq!(world.take_due(1)[0].name, name);
     }
 }
 
 #[test]
 fn t2_excess_jobs_are_reported_and_listed_again() {
     let limits = Limits { jobs_max: 2, ..Limits::default() };
-    let transcript = World::new(profiles(), limits).run(
+    let transcript = World::new(limits).run(
         "
         both job/a @ns uid=a Complete=12:00:00 ttl=10
         both job/b @ns uid=b Complete=12:00:00 ttl=20
@@ -422,7 +382,7 @@ fn t2_excess_jobs_are_reported_and_listed_again() {
 
 #[test]
 fn t2_jobs_are_counted_by_state() {
-    let mut world = World::new(profiles(), Limits::default());
+    let mut world = World::new(Limits::default());
     world.run(
         "
         both job/waits @ns uid=a Complete=12:00:00 ttl=3600
@@ -434,11 +394,11 @@ fn t2_jobs_are_counted_by_state() {
         until 12:00:09
         until 12:00:10",
     );
-    let now_ms = super::world::time_ms("12:00:20").unwrap();
+    let now_ms = time_ms("12:00:20").unwrap();
     expect![[r#"[("waiting", 1), ("due", 1), ("in_flight", 0), ("retrying", 1), ("confirming", 2)]"#]]
         .assert_eq(&format!("{:?}", world.engine().counts(now_ms)));
-    let mut due = Vec::new();
-    world.engine().take_due(now_ms, usize::MAX, &mut due);
+    world.run("12:00:20");
+    world.take_due(usize::MAX);
     expect![[r#"[("waiting", 1), ("due", 0), ("in_flight", 2), ("retrying", 0), ("confirming", 2)]"#]]
         .assert_eq(&format!("{:?}", world.engine().counts(now_ms)));
 }

@@ -1,6 +1,6 @@
 //! Which problems are reported, and how often.
 
-use super::world::{World, check, profiles};
+use super::world::{World, check};
 use expect_test::expect;
 use gc_core::ttl::Limits;
 
@@ -112,7 +112,7 @@ fn volcano_3715_moved_finish_time_moves_the_deadline() {
 
 #[test]
 fn t3_number_of_remembered_reports_is_limited() {
-    let mut world = World::new(profiles(), Limits::default());
+    let mut world = World::new(Limits::default());
     let lines = |n: u32| format!("seen job/j{n} @ns uid=u{n} Complete=12:00:00 ttl=-1");
     let report_count = |transcript: String| transcript.lines().count();
     for n in 0..=10_000 {

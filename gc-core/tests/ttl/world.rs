@@ -33,16 +33,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use expect_test::Expect;
-use gc_core::api::{Field, MetaRef, ObjectFields, OwnerReferenceRef, Status};
-use gc_core::ttl::{
-    Attempt, Engine, FinishedSpec, Job, Limits, Profile, ProfileSpec, Report, SecondsSpec, Stage, TtlSpec,
-};
+use gc_core::api::{Field, ObjectFields, ObjectMeta, OwnerReference, Status};
+use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, ProfileSpec, Report, SecondsSpec, Stage};
 use gc_core::{ApiResource, Reply, Request, Step, Target};
 use gc_graph::Uid;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// The start of 1 January 2026, in Unix milliseconds.
-pub const JANUARY_1_MS: i64 = 1_767_225_600_000;
+const JANUARY_1_MS: i64 = 1_767_225_600_000;
+/// The names of the kinds in scripts, in the order of `World::kinds`.
+const KINDS: [&str; 3] = ["job", "vcjob", "build"];
 
 /// Converts `12:00:00` or `12:00:00.200` on 1 January 2026 to Unix milliseconds. `1d 12:00:00` is one day later.
 pub fn time_ms(text: &str) -> Option<i64> {
@@ -58,112 +58,68 @@ pub fn time_ms(text: &str) -> Option<i64> {
     parts.next().is_none().then_some(JANUARY_1_MS + ms)
 }
 
-pub fn clock(ms: i64) -> String {
-    let of_day = ms.saturating_sub(JANUARY_1_MS);
-    let (days, s, ms) = (
-        of_day.div_euclid(86_400_000),
-        of_day.div_euclid(1_000).rem_euclid(86_400),
-        of_day.rem_euclid(1_000),
-    );
-    let mut text = if days == 0 { String::new() } else { format!("{days}d ") };
-    let _ = write!(text, "{:02}:{:02}:{:02}", s / 3_600, s / 60 % 60, s % 60);
-    if ms != 0 {
-        let _ = write!(text, ".{ms:03}");
-    }
-    text
+/// The inverse of [`time_ms`].
+fn clock(ms: i64) -> String {
+    let ms = ms.saturating_sub(JANUARY_1_MS);
+    let (days, s) = (ms.div_euclid(86_400_000), ms.rem_euclid(86_400_000) / 1_000);
+    let days = if days == 0 { String::new() } else { format!("{days}d ") };
+    let text = format!("{days}{:02}:{:02}:{:02}.{:03}", s / 3_600, s / 60 % 60, s % 60, ms.rem_euclid(1_000));
+    text.trim_end_matches(".000").to_owned()
 }
 
+/// Identifies an object by its kind's index in `KINDS`, its namespace and its name.
+type Key = (usize, String, String);
+
 /// An object on the server.
-#[derive(Clone, Debug)]
-pub struct Object {
-    pub kind: String,
-    pub namespace: String,
-    pub name: String,
-    pub body: Value,
+#[derive(Clone)]
+struct Object {
+    /// The index in `KINDS`.
+    kind: usize,
+    meta: ObjectMeta,
+    /// The fields that are not in `meta`.
+    body: Value,
 }
 
 impl Object {
-    pub fn parse(line: &str) -> Object {
+    fn parse(line: &str) -> Object {
         let mut words = line.split_whitespace();
         let (kind, name) = words.next().and_then(|word| word.split_once('/')).expect("kind/name");
-        let (mut metadata, mut spec, mut state, mut conditions) =
-            (Map::new(), Map::new(), Map::new(), Vec::new());
-        metadata.insert("resourceVersion".into(), "1".into());
-        let mut annotations = Map::new();
-        let mut namespace = "";
+        let kind = KINDS.iter().position(|it| *it == kind).expect(kind);
+        let mut meta = ObjectMeta { name: name.into(), resource_version: "1".into(), ..Default::default() };
+        let controller = OwnerReference { controller: Some(true), ..OwnerReference::default() };
+        let (mut body, mut conditions) = (json!({}), Vec::new());
         for word in words {
             match word.split_once('=').unwrap_or((word, "")) {
-                ("uid", uid) => drop(metadata.insert("uid".into(), uid.into())),
-                ("rv", version) => drop(metadata.insert("resourceVersion".into(), version.into())),
-                ("ttl", ttl) => {
-                    let ttl = serde_json::from_str(ttl).unwrap_or_else(|_| Value::from(ttl));
-                    spec.insert("ttlSecondsAfterFinished".into(), ttl);
-                }
-                ("phase", phase) => drop(state.insert("phase".into(), phase.into())),
-                ("since", since) => drop(state.insert("lastTransitionTime".into(), rfc3339(since))),
-                ("deleting", _) => drop(metadata.insert("deletionTimestamp".into(), "x".into())),
-                ("controlled", _) => {
-                    metadata
-                        .insert("ownerReferences".into(), json!([{"kind": "CronJob", "controller": true}]));
-                }
-                ("held", _) => drop(metadata.insert("finalizers".into(), json!(["example.com/hold"]))),
-                (finalizer @ ("orphan" | "foregroundDeletion"), _) => {
-                    metadata.insert("finalizers".into(), json!([finalizer]));
-                }
-                (at, _) if at.starts_with('@') => namespace = &at[1..],
-                (key, value) if key.contains('/') => drop(annotations.insert(key.into(), value.into())),
+                ("uid", uid) => meta.uid = uid.into(),
+                ("rv", version) => meta.resource_version = version.into(),
+                ("ttl", ttl) => body["spec"]["ttlSecondsAfterFinished"] = ttl.parse().expect(ttl),
+                ("phase", phase) => body["status"]["state"]["phase"] = phase.into(),
+                ("since", since) => body["status"]["state"]["lastTransitionTime"] = rfc3339(since),
+                ("deleting", _) => meta.being_deleted = true,
+                ("controlled", _) => meta.owner_references.push(controller.clone()),
+                ("held", _) => meta.finalizers.push("example.com/hold".into()),
+                ("orphan" | "foregroundDeletion", _) => meta.finalizers.push(word.into()),
+                (at, _) if at.starts_with('@') => meta.namespace = at[1..].into(),
+                (key, value) if key.contains('/') => body["metadata"]["annotations"][key] = value.into(),
                 (kind, since) => conditions.push(condition(kind, since)),
             }
         }
-        metadata.insert("annotations".into(), annotations.into());
-        let body = json!({
-            "metadata": metadata, "spec": spec, "status": {"conditions": conditions, "state": state},
-        });
-        Object { kind: kind.into(), namespace: namespace.into(), name: name.into(), body }
+        body["status"]["conditions"] = conditions.into();
+        Object { kind, meta, body }
     }
 
-    fn at(&self, path: &[&str]) -> Option<&Value> {
-        path.iter().try_fold(&self.body, |value, key| value.get(key)).filter(|value| !value.is_null())
-    }
-
-    fn text(&self, path: &[&str]) -> &str {
-        self.at(path).and_then(Value::as_str).unwrap_or_default()
-    }
-
-    pub fn uid(&self) -> &str {
-        self.text(&["metadata", "uid"])
-    }
-
-    pub fn version(&self) -> &str {
-        self.text(&["metadata", "resourceVersion"])
-    }
-
-    fn key(&self) -> (String, String, String) {
-        (self.kind.clone(), self.namespace.clone(), self.name.clone())
+    fn key(&self) -> Key {
+        (self.kind, self.meta.namespace.clone(), self.meta.name.clone())
     }
 
     /// What a read of this object returns.
     fn read(&self, profile: &Profile, server_time_ms: Option<i64>) -> ObjectFields {
-        let controller = OwnerReferenceRef { controller: Some(true), ..OwnerReferenceRef::default() };
-        let is_controlled = self.at(&["metadata", "ownerReferences"]).is_some();
-        let finalizer = self.at(&["metadata", "finalizers"]).and_then(|all| all[0].as_str());
-        let field = |path: &Vec<String>| {
-            let path: Vec<&str> = path.iter().map(String::as_str).collect();
-            self.at(&path).map_or(Field::Absent, |value| Field::Value(value.clone()))
+        let field = |path: &Vec<String>| match path.iter().fold(&self.body, |value, key| &value[key]) {
+            Value::Null => Field::Absent,
+            value => Field::Value(value.clone()),
         };
-        let values: Vec<Field> = profile.paths().iter().map(field).collect();
-        let meta = MetaRef {
-            namespace: &self.namespace,
-            name: &self.name,
-            uid: self.uid(),
-            resource_version: self.version(),
-            being_deleted: self.at(&["metadata", "deletionTimestamp"]).is_some(),
-            finalizers: finalizer.as_slice(),
-            owner_references: is_controlled.then_some(controller).as_slice(),
-            ..MetaRef::default()
-        }
-        .to_owned();
-        ObjectFields { meta, values, server_time_ms }
+        let values = profile.paths().iter().map(field).collect();
+        ObjectFields { meta: self.meta.clone(), values, server_time_ms }
     }
 }
 
@@ -185,17 +141,17 @@ fn rfc3339(text: &str) -> Value {
 }
 
 struct Kind {
-    short: &'static str,
     engine: Engine,
     profile: Arc<Profile>,
     resource: Arc<ApiResource>,
 }
 
+#[derive(Default)]
 pub struct World {
     kinds: Vec<Kind>,
     now_ms: i64,
-    live: BTreeMap<(String, String, String), Object>,
-    last_observed: BTreeMap<(String, String, String), Object>,
+    live: BTreeMap<Key, Object>,
+    last_observed: BTreeMap<Key, Object>,
     requests: usize,
     answers: BTreeMap<usize, String>,
     after: BTreeMap<usize, Vec<String>>,
@@ -204,30 +160,34 @@ pub struct World {
 }
 
 impl World {
-    pub fn new(profiles: [(&'static str, Profile); 3], limits: Limits) -> World {
-        let kinds = profiles.map(|(short, profile)| {
+    pub fn new(limits: Limits) -> World {
+        World::with_job_profile(Profile::batch_job(), limits)
+    }
+
+    fn with_job_profile(job: Profile, limits: Limits) -> World {
+        let kinds = [job, Profile::volcano_job(), build()].map(|profile| {
             let profile = Arc::new(profile);
-            let ApiResource { group, version, resource, .. } = profile.resource().clone();
-            let resource = Arc::new(ApiResource { version, ..crate::resource(&group, &resource, "Job") });
-            let engine = Engine::new(profile.clone(), limits);
-            Kind { short, engine, profile, resource }
+            let resource = Arc::new(ApiResource { namespaced: true, ..profile.resource().clone() });
+            Kind { engine: Engine::new(profile.clone(), limits), profile, resource }
         });
-        World {
-            kinds: kinds.into(),
-            now_ms: time_ms("12:00:00").unwrap(),
-            live: BTreeMap::new(),
-            last_observed: BTreeMap::new(),
-            requests: 0,
-            answers: BTreeMap::new(),
-            after: BTreeMap::new(),
-            server_ahead_ms: None,
-            transcript: String::new(),
-        }
+        World { kinds: kinds.into(), now_ms: time_ms("12:00:00").unwrap(), ..World::default() }
     }
 
     /// The engine for Jobs of `batch/v1`.
     pub fn engine(&mut self) -> &mut Engine {
         &mut self.kinds[0].engine
+    }
+
+    /// Takes up to `max` Jobs of `batch/v1` that are due now.
+    pub fn take_due(&mut self, max: usize) -> Vec<Job> {
+        let mut due = Vec::new();
+        self.kinds[0].engine.take_due(self.now_ms, max, &mut due);
+        due
+    }
+
+    /// Ends the attempt for a job from [`World::take_due`], without any request.
+    pub fn finish(&mut self, job: &Job, outcome: &Outcome) {
+        self.kinds[0].engine.finish(self.now_ms, job, outcome, &mut Vec::new());
     }
 
     pub fn run(&mut self, text: &str) -> String {
@@ -267,16 +227,12 @@ impl World {
         }
     }
 
-    fn kind(&self, short: &str) -> &Kind {
-        self.kinds.iter().find(|kind| kind.short == short).unwrap_or_else(|| panic!("no kind {short}"))
-    }
-
     fn hold(&mut self, object: Object) {
         self.live.insert(object.key(), object);
     }
 
     fn show(&mut self, object: Object) {
-        let Some(kind) = self.kinds.iter_mut().find(|kind| kind.short == object.kind) else { panic!() };
+        let kind = &mut self.kinds[object.kind];
         let (read, mut reports) = (object.read(&kind.profile, None), Vec::new());
         read.meta.lend(&read.values, |meta| kind.engine.observe(self.now_ms, meta, &mut reports));
         self.last_observed.insert(object.key(), object);
@@ -285,27 +241,22 @@ impl World {
 
     fn show_deletion(&mut self, object: &Object) {
         self.last_observed.remove(&object.key());
-        let uid = Uid::new(object.uid());
-        self.kinds.iter_mut().for_each(|kind| kind.engine.delete(self.now_ms, &uid));
+        self.kinds[object.kind].engine.delete(self.now_ms, &Uid::new(&object.meta.uid));
     }
 
     fn watch(&mut self) {
-        let gone: Vec<Object> = self
-            .last_observed
-            .iter()
-            .filter(|(key, shown)| self.live.get(*key).is_none_or(|live| live.uid() != shown.uid()))
-            .map(|(_, shown)| shown.clone())
-            .collect();
-        gone.iter().for_each(|object| self.show_deletion(object));
-        let live: Vec<Object> = self.live.values().cloned().collect();
-        live.into_iter().for_each(|object| self.show(object));
+        for (key, shown) in self.last_observed.clone() {
+            if self.live.get(&key).is_none_or(|live| live.meta.uid != shown.meta.uid) {
+                self.show_deletion(&shown);
+            }
+        }
+        self.live.clone().into_values().for_each(|object| self.show(object));
     }
 
     /// Advances the clock to `end_ms`, and runs each attempt at the time that its engine reports as due.
     fn until(&mut self, end_ms: i64) {
         for _ in 0..2_000 {
-            let due_ms = |kind: &Kind| kind.engine.next_due_ms();
-            let next = (0..self.kinds.len()).filter_map(|i| Some((due_ms(&self.kinds[i])?, i))).min();
+            let next = (0..KINDS.len()).filter_map(|i| Some((self.kinds[i].engine.next_due_ms()?, i))).min();
             let Some((due_ms, kind)) = next.filter(|(due_ms, _)| *due_ms <= end_ms) else {
                 self.now_ms = end_ms;
                 return;
@@ -327,34 +278,28 @@ impl World {
     fn attempt_of(&mut self, kind: usize, due: Job) {
         let Kind { profile, resource, .. } = &self.kinds[kind];
         let mut attempt = Attempt::new(profile.clone(), resource.clone(), due);
-        let mut step = attempt.step(self.now_ms, None);
+        let mut reply = None;
         let outcome = loop {
-            match step {
+            match attempt.step(self.now_ms, reply.take()) {
                 Step::Done(outcome) => break outcome,
-                Step::Call(request) => {
-                    let reply = self.answer(&request);
-                    step = attempt.step(self.now_ms, Some(reply));
-                }
+                Step::Call(request) => reply = Some(self.answer(kind, &request)),
             }
         };
         let text = with_clocks(&format!("{outcome:?}"));
         self.note_step(&attempt.job().to_string(), &format!("= {text}"));
-        assert_eq!(
-            attempt.step(self.now_ms, None),
-            Step::Done(outcome.clone()),
-            "a second step says the same"
-        );
+        let again = attempt.step(self.now_ms, None);
+        assert_eq!(again, Step::Done(outcome.clone()), "an ended attempt stays ended");
         let mut reports = Vec::new();
         self.kinds[kind].engine.finish(self.now_ms, attempt.job(), &outcome, &mut reports);
         self.note_reports(&reports);
     }
 
-    fn answer(&mut self, request: &Request) -> Reply {
+    fn answer(&mut self, kind: usize, request: &Request) -> Reply {
         self.requests += 1;
         let number = self.requests;
         let reply = match self.answers.get(&number).cloned() {
-            Some(answer) => self.scripted_reply(&answer, request),
-            None => self.carry_out(request),
+            Some(answer) => self.scripted_reply(&answer, kind, request),
+            None => self.carry_out(kind, request),
         };
         let request_text = match request {
             Request::Read(_) => "read".to_owned(),
@@ -376,34 +321,33 @@ impl World {
         reply
     }
 
-    fn carry_out(&mut self, request: &Request) -> Reply {
+    fn carry_out(&mut self, kind: usize, request: &Request) -> Reply {
         let target = request.target();
-        let kind = self.kinds.iter().find(|kind| kind.resource == target.resource).unwrap();
-        let profile = kind.profile.clone();
-        let key = (kind.short.to_owned(), target.namespace.clone(), target.name.clone());
+        assert_eq!(target.resource, self.kinds[kind].resource);
+        let key = (kind, target.namespace.clone(), target.name.clone());
         let Some(live) = self.live.get_mut(&key) else { return refused(target, 404, "not found") };
         match request {
             Request::Read(_) | Request::Patch { .. } => {
                 // The `Date` header has a resolution of one second.
                 let server_time = |ahead_ms: i64| (self.now_ms + ahead_ms).div_euclid(1_000) * 1_000;
-                Reply::Fields(live.read(&profile, self.server_ahead_ms.map(server_time)))
+                Reply::Fields(live.read(&self.kinds[kind].profile, self.server_ahead_ms.map(server_time)))
             }
             Request::Delete { uid, resource_version, .. } => {
-                if *uid != Uid::new(live.uid()) || resource_version != live.version() {
+                if *uid != Uid::new(&live.meta.uid) || *resource_version != live.meta.resource_version {
                     return Reply::Conflict;
                 }
-                if live.at(&["metadata", "finalizers"]).is_some() {
-                    live.body["metadata"]["deletionTimestamp"] = "x".into();
-                    live.body["metadata"]["resourceVersion"] = format!("{resource_version}d").into();
-                } else {
+                if live.meta.finalizers.is_empty() {
                     self.live.remove(&key);
+                } else {
+                    live.meta.being_deleted = true;
+                    live.meta.resource_version += "d";
                 }
                 Reply::Deleted
             }
         }
     }
 
-    fn scripted_reply(&mut self, answer: &str, request: &Request) -> Reply {
+    fn scripted_reply(&mut self, answer: &str, kind: usize, request: &Request) -> Reply {
         let target = request.target();
         let (word, rest) = answer.split_once(' ').unwrap_or((answer, ""));
         match word {
@@ -412,13 +356,10 @@ impl World {
             "timeout" => Reply::Failed("timed out".into()),
             // The server processes the deletion, but the answer is lost.
             "lost" => {
-                self.carry_out(request);
+                self.carry_out(kind, request);
                 Reply::Failed("connection reset".into())
             }
-            "shows" => {
-                let object = Object::parse(rest);
-                Reply::Fields(object.read(&self.kind(&object.kind).profile, None))
-            }
+            "shows" => Reply::Fields(Object::parse(rest).read(&self.kinds[kind].profile, None)),
             "429" => {
                 let retry_after = rest.parse().ok().map(Duration::from_secs);
                 Reply::from_error(target, &Status { code: 429, retry_after, ..Status::default() }.into())
@@ -447,19 +388,15 @@ impl World {
     }
 
     fn show_jobs(&mut self) {
-        let mut lines: Vec<String> = self
-            .kinds
-            .iter()
-            .flat_map(|kind| kind.engine.jobs())
-            .map(|(job, stage, at_ms)| {
-                let due = job.due_ms.map_or("at an unknown time".into(), clock);
-                let at = match stage {
-                    Stage::Waiting | Stage::InFlight => String::new(),
-                    Stage::Retrying | Stage::Confirming => format!(", looked at {}", clock(at_ms)),
-                };
-                format!("{job} {stage:?}, due {due}{at}")
-            })
-            .collect();
+        let mut lines = Vec::new();
+        for (job, stage, at_ms) in self.kinds.iter().flat_map(|kind| kind.engine.jobs()) {
+            let due = job.due_ms.map_or("at an unknown time".into(), clock);
+            let at = match stage {
+                Stage::Waiting | Stage::InFlight => String::new(),
+                Stage::Retrying | Stage::Confirming => format!(", looked at {}", clock(at_ms)),
+            };
+            lines.push(format!("{job} {stage:?}, due {due}{at}"));
+        }
         lines.sort();
         let shown = if lines.is_empty() { "nothing waits".into() } else { lines.join("; ") };
         let _ = writeln!(self.transcript, "{} {shown}", clock(self.now_ms));
@@ -482,44 +419,21 @@ fn refused(target: &Target, code: u16, message: &str) -> Reply {
 
 /// Replaces Unix milliseconds in the output of `Debug` by clock times.
 fn with_clocks(text: &str) -> String {
-    let mut shown = String::new();
-    for word in text.split_inclusive([' ', ',']) {
-        let digits = word.trim_end_matches([' ', ',']);
-        match digits.parse::<i64>() {
-            Ok(ms) if JANUARY_1_MS / 2 < ms => {
-                let _ = write!(shown, "{}{}", clock(ms), &word[digits.len()..]);
-            }
-            _ => shown.push_str(word),
-        }
-    }
-    shown
-}
-
-/// The two built-in profiles, and one for an invented kind.
-pub fn profiles() -> [(&'static str, Profile); 3] {
-    [("job", Profile::batch_job()), ("vcjob", Profile::volcano_job()), ("build", build())]
+    let convert = |word: &str| match word.trim_end_matches([' ', ',']).parse::<i64>() {
+        Ok(ms) if JANUARY_1_MS / 2 < ms => word.replace(&ms.to_string(), &clock(ms)),
+        _ => word.to_owned(),
+    };
+    text.split_inclusive([' ', ',']).map(convert).collect()
 }
 
 /// The profile of the invented kind `build`: its TTL is an hour after a success, and a day after a failure.
 fn build() -> Profile {
-    let spec = ProfileSpec {
-        group: "example.com".into(),
-        version: "v1".into(),
-        resource: "builds".into(),
-        finished: FinishedSpec {
-            phase: Some("status.state.phase".into()),
-            success: vec!["Done".into()],
-            failure: vec!["Broken".into()],
-            time: Some("status.state.lastTransitionTime".into()),
-            ..FinishedSpec::default()
-        },
-        ttl: TtlSpec {
-            seconds: Some(SecondsSpec { success: Some(3_600), failure: Some(86_400) }),
-            path: None,
-        },
-        propagation: Some("Background".into()),
-        ..ProfileSpec::default()
-    };
+    let mut spec = ProfileSpec::volcano_job();
+    (spec.group, spec.version, spec.resource) = ("example.com".into(), "v1".into(), "builds".into());
+    (spec.finished.success, spec.finished.failure) = (vec!["Done".into()], vec!["Broken".into()]);
+    spec.ttl.path = None;
+    spec.ttl.seconds = Some(SecondsSpec { success: Some(3_600), failure: Some(86_400) });
+    spec.propagation = Some("Background".into());
     Profile::new(&spec).unwrap()
 }
 
@@ -530,26 +444,27 @@ fn number(request: &str) -> usize {
 /// Runs a script and compares its output with the script's `>` lines. `---` begins a new environment.
 #[track_caller]
 pub fn check(script: Expect) {
-    Scripted(profiles()).check(script);
+    Scripted(Profile::batch_job()).check(script);
 }
 
 /// Returns a script runner whose `batch/v1` Job profile is modified by `change`.
 pub fn with(change: impl Fn(&mut ProfileSpec)) -> Scripted {
     let mut spec = ProfileSpec::batch_job();
     change(&mut spec);
-    let [_, volcano, build] = profiles();
-    Scripted([("job", Profile::new(&spec).unwrap()), volcano, build])
+    Scripted(Profile::new(&spec).unwrap())
 }
 
-pub struct Scripted([(&'static str, Profile); 3]);
+/// Runs scripts with this profile for the kind `job`.
+pub struct Scripted(Profile);
 
 impl Scripted {
     #[track_caller]
     pub fn check(self, script: Expect) {
-        let mut world = World::new(self.0.clone(), Limits::default());
+        let new = || World::with_job_profile(self.0.clone(), Limits::default());
+        let mut world = new();
         crate::script::check(&script, |line| {
             if line == "---" {
-                world = World::new(self.0.clone(), Limits::default());
+                world = new();
                 return String::new();
             }
             world.run(line)

@@ -10,25 +10,12 @@ use crate::resource;
 
 #[test]
 fn s5_an_unchanged_object_is_listed_without_allocating() {
-    let owner = |uid| OwnerReferenceRef {
-        api_version: "v1",
-        kind: "ConfigMap",
-        name: "o",
-        uid,
-        ..Default::default()
-    };
-    let owners = [owner("o"), owner("p")];
+    let owner = OwnerReferenceRef { api_version: "v1", kind: "ConfigMap", name: "o", ..Default::default() };
+    let owners = ["o", "p"].map(|uid| OwnerReferenceRef { uid, ..owner });
+    let dependent = MetaRef { resource_version: "7", owner_references: &owners, ..Default::default() };
     let mut batch = MetaBatch::default();
-    for n in 0..1_000 {
-        let uid = n.to_string();
-        let meta = MetaRef {
-            uid: &uid,
-            name: &uid,
-            resource_version: "7",
-            owner_references: &owners,
-            ..Default::default()
-        };
-        batch.push(&meta);
+    for uid in (0..1_000).map(|n| n.to_string()) {
+        batch.push(&MetaRef { uid: &uid, name: &uid, ..dependent });
     }
     let (mut state, mut builder) = (State::new(Options::default()), GraphBuilder::default());
     let (mut output, now) = (Output::default(), Duration::ZERO);

@@ -3,12 +3,12 @@
 //! Each script line has entries separated by `; `. An entry sets the time in seconds, delivers a discovery response or
 //! a watch event, or runs an attempt. Only the last entry of a line may produce output.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
 use expect_test::{Expect, expect};
-use gc_core::api::{ApiResource, Discovery, Error, MetaBatch, MetaRef, ObjectMeta, Status, WatchEvent};
+use gc_core::api::{ApiResource, Discovery, Error, MetaBatch, MetaRef, Status, WatchEvent};
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
 use gc_core::{
     DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep, Outcome, Reply, Request, State, Step,
@@ -19,12 +19,12 @@ use crate::resource;
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 const API_SERVICES: &str = "apiservices.apiregistration.k8s.io";
-const OWNER: &str = "o";
 
 struct World {
     state: State,
     builder: GraphBuilder,
-    watches: Vec<(String, MonitorId)>,
+    out: Output,
+    watches: BTreeMap<String, MonitorId>,
     now: Duration,
     log: String,
     /// The resources that a search for dependents can list. The script command `lists` adds a resource to this set, and
@@ -37,25 +37,22 @@ impl World {
         World {
             state: State::new(Options::default()),
             builder: GraphBuilder::default(),
-            watches: Vec::new(),
+            out: Output::default(),
+            watches: BTreeMap::new(),
             now: Duration::ZERO,
             log: String::new(),
             listed: BTreeSet::new(),
         }
     }
 
-    fn carry_out(&mut self, out: Output) {
-        for notice in out.notices {
+    fn log_notices(&mut self) {
+        for notice in self.out.notices.drain(..) {
             match notice {
                 Notice::Start(id, resource) => {
-                    let name = name_of(&resource);
-                    writeln!(self.log, "watches {name}").unwrap();
-                    self.watches.retain(|(watched, _)| *watched != name);
-                    self.watches.push((name, id));
+                    writeln!(self.log, "watches {resource}").unwrap();
+                    self.watches.insert(resource.to_string(), id);
                 }
-                Notice::End(_, resource) => {
-                    writeln!(self.log, "ends {}", name_of(&resource)).unwrap();
-                }
+                Notice::End(_, resource) => writeln!(self.log, "ends {resource}").unwrap(),
                 Notice::ReadDefinition(_, name) => writeln!(self.log, "reads definition {name}").unwrap(),
                 Notice::ListApiServices(_) => self.log.push_str("lists API services\n"),
                 Notice::PausedWithoutServer => self.log.push_str("held: no server\n"),
@@ -68,55 +65,50 @@ impl World {
     }
 
     fn shows(&mut self, kind: &str, event: &WatchEvent<MetaBatch>) {
-        let monitor = self.watches.iter().find(|(name, _)| name == kind).unwrap().1;
-        let mut out = Output::default();
-        self.builder.handle_event(&mut self.state, self.now, self.now, monitor, event, &mut out);
-        self.carry_out(out);
+        let monitor = self.watches[kind];
+        self.builder.handle_event(&mut self.state, self.now, self.now, monitor, event, &mut self.out);
     }
 
+    fn applies(&mut self, kind: &str, meta: &MetaRef<'_>) {
+        self.shows(kind, &WatchEvent::Applied(meta.into()));
+    }
+
+    /// Delivers a discovery response. `!apps/v1` is a version that failed, and `apps/v1` is one without resources.
     fn discover(&mut self, names: &str) {
-        let (failed, names): (Vec<&str>, Vec<&str>) =
-            names.split_whitespace().partition(|name| name.starts_with('!'));
-        let (without_resources, resources): (Vec<&str>, Vec<&str>) =
-            names.into_iter().partition(|name| name.contains('/'));
-        let failed = failed.into_iter().map(|name| (name.replace('!', ""), "503".to_owned()));
-        let discovery = Discovery {
-            resources: resources.into_iter().map(resource_of).collect(),
-            without_resources: without_resources.into_iter().map(String::from).collect(),
-            failed: failed.collect(),
-            ..Discovery::default()
-        };
-        let mut out = Output::default();
-        self.builder.discovered(&mut self.state, self.now, &discovery, &mut out);
-        self.carry_out(out);
+        let mut discovery = Discovery::default();
+        for name in names.split_whitespace() {
+            match name.strip_prefix('!') {
+                Some(group_version) => discovery.failed.push((group_version.into(), "503".into())),
+                None if name.contains('/') => discovery.without_resources.push(name.into()),
+                None => discovery.resources.push(resource_of(name)),
+            }
+        }
+        self.builder.discovered(&mut self.state, self.now, &discovery, &mut self.out);
     }
 
     fn line(&mut self, line: &str) {
         let (subject, rest) = line.split_once(' ').unwrap();
         let (verb, objects) = rest.split_once(' ').unwrap_or((rest, ""));
-        let mut out = Output::default();
         match (subject, verb) {
             ("at", seconds) => {
                 self.now = Duration::from_secs(seconds.parse().unwrap());
-                self.builder.first_lists_due(self.now, &mut out);
+                self.builder.first_lists_due(self.now, &mut self.out);
             }
             ("discovery", "names") => self.discover(objects),
             ("API", "services") => {
-                let found: Vec<_> = objects
-                    .split_whitespace()
-                    .map(|name| (name.trim_end_matches('*').to_owned(), name.ends_with('*')))
-                    .collect();
-                self.builder.api_services_listed(&mut self.state, &found, &mut out);
+                let parse = |name: &str| (name.trim_end_matches('*').to_owned(), name.ends_with('*'));
+                let found: Vec<_> = objects.split_whitespace().map(parse).collect();
+                self.builder.api_services_listed(&mut self.state, &found, &mut self.out);
             }
             (definition, "is-not-served") => {
-                self.builder.definition_read(&mut self.state, (definition, "1", false), &mut out);
+                self.builder.definition_read(&mut self.state, (definition, "1", false), &mut self.out);
             }
             (kind, "lists") => {
                 self.listed.insert(kind.to_owned());
                 self.shows(kind, &WatchEvent::ListStarted);
-                objects
-                    .split_whitespace()
-                    .for_each(|name| self.shows(kind, &WatchEvent::Listed(object(name))));
+                for name in objects.split_whitespace() {
+                    self.shows(kind, &WatchEvent::Listed(MetaBatch::from(&object(name))));
+                }
                 self.shows(kind, &WatchEvent::ListDone("50".into()));
                 self.shows(kind, &WatchEvent::Watching);
             }
@@ -125,16 +117,13 @@ impl World {
                 self.shows(kind, &WatchEvent::NamespacesListed([objects.to_owned()].into()));
             }
             (owner, "waits-in-foreground") => {
-                let meta = MetaRef { name: owner, uid: owner, being_deleted: true, ..object_in_ns() };
-                let meta = MetaRef { finalizers: &["foregroundDeletion"], ..meta };
-                self.shows("configmaps", &WatchEvent::Applied(MetaBatch::from(&meta)));
+                let finalizers = &["foregroundDeletion"];
+                self.applies("configmaps", &MetaRef { being_deleted: true, finalizers, ..object(owner) });
             }
             (kind, "changes") => {
-                let meta =
-                    MetaRef { name: objects, uid: objects, resource_version: "2", ..MetaRef::default() };
-                self.shows(kind, &WatchEvent::Applied(MetaBatch::from(&meta)));
+                self.applies(kind, &MetaRef { resource_version: "2", namespace: "", ..object(objects) });
             }
-            (kind, "deletes") => self.shows(kind, &WatchEvent::Deleted(object(objects))),
+            (kind, "deletes") => self.shows(kind, &WatchEvent::Deleted(MetaBatch::from(&object(objects)))),
             (kind, "fails") => {
                 self.listed.remove(kind);
                 let error = Error::Transport { request: "GET".into(), cause: "refused".into() };
@@ -148,15 +137,14 @@ impl World {
             }
             (kind, "goes-back") => self.shows(kind, &WatchEvent::VersionDecreased("5".into())),
             (owner, "orphans") => {
-                self.shows("configmaps", &WatchEvent::Listed(orphaning(owner)));
-                let is_released = self.try_to_orphan();
+                let is_released = self.try_to_orphan(owner);
                 writeln!(self.log, "{}", if is_released { "goes" } else { "stays" }).unwrap();
             }
             (dependent, "names-the-thing") => self.names_the_thing(dependent, objects),
             (dependent, "is-checked") => self.try_to_delete(dependent),
             _ => panic!("what is {line}?"),
         }
-        self.carry_out(out);
+        self.log_notices();
     }
 
     fn names_the_thing(&mut self, dependent: &str, name: &str) {
@@ -167,9 +155,7 @@ impl World {
             uid: name,
             ..OwnerReferenceRef::default()
         };
-        let meta = MetaRef { name: dependent, uid: dependent, ..object_in_ns() };
-        let meta = MetaRef { owner_references: &[owner], ..meta };
-        self.shows("configmaps", &WatchEvent::Applied(MetaBatch::from(&meta)));
+        self.applies("configmaps", &MetaRef { owner_references: &[owner], ..object(dependent) });
     }
 
     /// Runs a `DeleteAttempt` and answers every read with 404. Logs the attempt's first write, or else its outcome.
@@ -185,21 +171,18 @@ impl World {
         writeln!(self.log, "{outcome}").unwrap();
     }
 
-    /// Runs an `OrphanAttempt`, and returns whether it gets as far as patching the owner's finalizers.
-    fn try_to_orphan(&mut self) -> bool {
-        let mut attempt = OrphanAttempt::new(Uid::new(OWNER));
-        let live = ObjectMeta {
-            uid: OWNER.into(),
-            resource_version: "7".into(),
-            being_deleted: true,
-            finalizers: vec!["orphan".into()],
-            ..ObjectMeta::default()
-        };
+    /// Deletes `owner` with the Orphan policy and runs an `OrphanAttempt`. Returns whether the attempt gets as far as
+    /// patching the owner's finalizers.
+    fn try_to_orphan(&mut self, owner: &str) -> bool {
+        let live =
+            MetaRef { resource_version: "7", being_deleted: true, finalizers: &["orphan"], ..object(owner) };
+        self.shows("configmaps", &WatchEvent::Listed(MetaBatch::from(&live)));
+        let mut attempt = OrphanAttempt::new(Uid::new(owner));
         let mut reply = None;
         loop {
             match attempt.step(&mut self.state, self.now, reply.take()) {
                 OrphanStep::Done(Outcome::RetryAfter(..)) => return false,
-                OrphanStep::Call(Request::Read(_)) => reply = Some(Reply::Object(live.clone())),
+                OrphanStep::Call(Request::Read(_)) => reply = Some(Reply::Object(MetaRef::to_owned(&live))),
                 OrphanStep::Call(_) => return true,
                 OrphanStep::Search(search) => {
                     let mut resources = search.resources.into_iter();
@@ -213,11 +196,6 @@ impl World {
     }
 }
 
-fn name_of(resource: &ApiResource) -> String {
-    let name = format!("{}.{}", resource.resource, resource.group);
-    name.trim_end_matches('.').to_owned()
-}
-
 /// Parses `resource.group@version`. The version defaults to `v1`.
 fn resource_of(name: &str) -> ApiResource {
     let (name, version) = name.split_once('@').unwrap_or((name, "v1"));
@@ -226,17 +204,9 @@ fn resource_of(name: &str) -> ApiResource {
     ApiResource { version: version.into(), ..resource(group, name, kind) }
 }
 
-fn object(name: &str) -> MetaBatch {
-    MetaBatch::from(&MetaRef { name, uid: name, ..object_in_ns() })
-}
-
-fn object_in_ns() -> MetaRef<'static> {
-    MetaRef { namespace: "ns", resource_version: "1", ..MetaRef::default() }
-}
-
-fn orphaning(uid: &str) -> MetaBatch {
-    let owner = MetaRef { name: "o", namespace: "ns", uid, resource_version: "7", ..MetaRef::default() };
-    MetaBatch::from(&MetaRef { being_deleted: true, finalizers: &["orphan"], ..owner })
+/// An object in the namespace `ns`, whose UID is its name.
+fn object(name: &str) -> MetaRef<'_> {
+    MetaRef { name, uid: name, namespace: "ns", resource_version: "1", ..MetaRef::default() }
 }
 
 /// Runs a script, in which `DEFINITIONS` and `API_SERVICES` stand for the CRD and APIService resources.
