@@ -26,7 +26,7 @@ use crate::flags::{Controller, Flags};
 use crate::journal::SharedJournal;
 use crate::leader_election::Leadership;
 use crate::metrics::Metrics;
-use crate::namespaces::{self, NamespaceController};
+use crate::namespaces::NamespaceController;
 use crate::readers::Watch;
 use crate::recording::Recording;
 use crate::threads;
@@ -107,10 +107,8 @@ impl Context {
     /// Adds a decision about a finished Job or a terminating namespace to the recording, if there is one (R5d).
     pub fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
         if let Some((recording, input)) = self.recording.as_ref().zip(input) {
-            recording.record(
-                self.journal.now(),
-                Entry::Controller { input: Box::new(input), decision: decision() },
-            );
+            let entry = Entry::Controller { input: Box::new(input), decision: decision() };
+            recording.record(self.journal.now(), entry);
         }
     }
 
@@ -133,10 +131,7 @@ impl Context {
 
     /// The body of a worker thread: processes the keys of a queue until the queue is shut down or the daemon stops. If
     /// `process` panics, the key is requeued, and the worker continues.
-    pub fn run_worker<K>(&self, queue: &Queue<K>, process: impl Fn(Guard<'_, K>))
-    where
-        K: Eq + Hash + Clone + Display,
-    {
+    pub fn run_worker<K: Eq + Hash + Clone + Display>(&self, queue: &Queue<K>, process: impl Fn(Guard<K>)) {
         while let Some(item) = queue.get() {
             if !self.leadership.is_leader() {
                 // Requeue the item, so that it does not count as in progress while this worker waits for leadership.
@@ -205,7 +200,7 @@ impl Controllers {
         if context.flags.runs(Controller::Namespace) {
             let controller = Arc::new(NamespaceController::new(context, namespace_queue.clone())?);
             let (count, worker) = (context.flags.concurrent_namespace_syncs, controller.clone());
-            controllers.start_workers("namespace", count, move || namespaces::work(&worker))?;
+            controllers.start_workers("namespace", count, move || worker.work())?;
             controllers.namespaces = Some((controller.clone(), controller.watch()?));
         }
         Ok(controllers)

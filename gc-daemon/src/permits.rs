@@ -35,11 +35,8 @@ pub struct Permit<'p> {
 impl Permits {
     /// Creates the permits for this number of workers; see [`CircuitBreaker::new`].
     pub fn new(workers: usize) -> Permits {
-        Permits {
-            breaker: Mutex::new(CircuitBreaker::new(workers)),
-            request_ended: Condvar::new(),
-            start: Instant::now(),
-        }
+        let breaker = Mutex::new(CircuitBreaker::new(workers));
+        Permits { breaker, request_ended: Condvar::new(), start: Instant::now() }
     }
 
     /// Blocks until a permit is available, which usually takes milliseconds. A write waits for at most [`LATE_AFTER`],
@@ -67,9 +64,8 @@ impl Permits {
                     return Ok(Permit { permits: self, target, is_read, sent_at, end, response_timeout });
                 }
                 Admission::Wait if !is_read && LATE_AFTER <= sent_at.saturating_sub(began) => {
-                    return Err(Reply::Failed(format!(
-                        "not sent: too many requests for {resource} are in flight"
-                    )));
+                    let message = format!("not sent: too many requests for {resource} are in flight");
+                    return Err(Reply::Failed(message));
                 }
                 Admission::Wait => {
                     let waited = self.request_ended.wait_timeout(breaker, WAIT_MAX);
@@ -137,24 +133,17 @@ impl Drop for Permit<'_> {
 
 #[cfg(test)]
 mod tests {
+    use gc_tests::experiment::config_maps;
+
     use super::*;
 
     /// Waiting for a permit must time out. Otherwise, the data that justified a write could become stale before the
     /// write is sent.
     #[test]
     fn s7_waiting_for_a_permit_has_a_timeout() {
-        let (group, version) = (String::new(), "v1".to_owned());
-        let pods = ApiResource {
-            group,
-            version,
-            resource: "pods".into(),
-            kind: "Pod".into(),
-            namespaced: true,
-            ..ApiResource::default()
-        };
-        let pod = Target { resource: Arc::new(pods), namespace: "ns".into(), name: "web".into() };
+        let target = Target { resource: Arc::new(config_maps()), namespace: "ns".into(), name: "web".into() };
         let (uid, policy) = (gc_graph::Uid::new("web"), gc_core::Propagation::Background);
-        let delete = Request::Delete { target: pod, uid, resource_version: "1".into(), policy };
+        let delete = Request::Delete { target, uid, resource_version: "1".into(), policy };
         let permits = Permits::new(2);
         permits.acquire(&delete).unwrap().finish(RequestEnd::Answered);
         let first = permits.acquire(&delete).unwrap();

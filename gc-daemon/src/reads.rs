@@ -89,11 +89,8 @@ impl Reads {
         if POSTPONED_NAMESPACES_MAX <= postponed.len() {
             postponed.clear();
         }
-        postponed
-            .entry_ref(namespace)
-            .or_default()
-            .next(now + READ_RETRY_STEP, READ_RETRY_STEP)
-            .saturating_sub(now)
+        let retries = postponed.entry_ref(namespace).or_default();
+        retries.next(now + READ_RETRY_STEP, READ_RETRY_STEP).saturating_sub(now)
     }
 
     fn register(&self, in_flight: &mut Vec<(Target, Instant)>, target: &Target) -> Reading<'_> {
@@ -115,6 +112,8 @@ impl Drop for Reading<'_> {
 pub struct LongAttempts {
     running: Mutex<Running>,
     max: usize,
+    /// How long an attempt may keep its slot while other namespaces wait for one.
+    time_max: Duration,
 }
 
 #[derive(Debug, Default)]
@@ -130,12 +129,18 @@ struct Running {
 pub struct LongAttempt<'l> {
     attempts: &'l LongAttempts,
     flow: u64,
+    began_at: Duration,
 }
 
 impl LongAttempts {
-    /// Creates `workers / 4` slots for long attempts, but at least one.
+    /// Creates `workers / 4` slots for long attempts, but at least one. The slots have no time limit.
     pub fn new(workers: usize) -> LongAttempts {
-        LongAttempts { running: Mutex::default(), max: (workers / 4).max(1) }
+        LongAttempts { running: Mutex::default(), max: (workers / 4).max(1), time_max: Duration::MAX }
+    }
+
+    /// Makes each slot expire after `time_max`; see [`LongAttempt::must_yield`].
+    pub fn with_time_limit(self, time_max: Duration) -> LongAttempts {
+        LongAttempts { time_max, ..self }
     }
 
     /// Whether a long attempt is running for `flow`, which identifies a namespace.
@@ -144,7 +149,7 @@ impl LongAttempts {
     }
 
     /// Whether more namespaces wait for a slot than there are free slots.
-    pub fn is_contended(&self, now: Duration) -> bool {
+    fn is_contended(&self, now: Duration) -> bool {
         let Running { flows, waiting, .. } = &*lock(&self.running);
         self.max < flows.len() + waiting.iter().filter(|(_, at)| now < *at + RETRY_LATE_MAX).count()
     }
@@ -167,7 +172,7 @@ impl LongAttempts {
         if flows.len() + place < self.max {
             waiting.retain(|(it, _)| *it != flow);
             flows.push(flow);
-            return Ok(LongAttempt { attempts: self, flow });
+            return Ok(LongAttempt { attempts: self, flow, began_at: now });
         }
         // One object of each waiting namespace is retried after the minimum delay, so that a free slot is taken soon.
         // The namespace's other objects get longer, staggered delays.
@@ -180,6 +185,18 @@ impl LongAttempts {
             None => waiting.push((flow, retry_at)),
         }
         Err(LONG_ATTEMPT_DELAY)
+    }
+}
+
+impl LongAttempt<'_> {
+    /// Whether the attempt has reached the time limit of its slot.
+    pub fn is_expired(&self, now: Duration) -> bool {
+        self.attempts.time_max <= now.saturating_sub(self.began_at)
+    }
+
+    /// Whether the attempt must give up its slot: the slot has expired, and another namespace is waiting for it.
+    pub fn must_yield(&self, now: Duration) -> bool {
+        self.is_expired(now) && self.attempts.is_contended(now)
     }
 }
 
@@ -234,45 +251,27 @@ impl Drop for ThreadShare<'_> {
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use std::sync::mpsc::channel;
 
-    use gc_core::ApiResource;
+    use gc_tests::experiment::config_maps;
 
     use super::*;
 
     fn owner(name: &str) -> Target {
-        let resource = ApiResource {
-            group: String::new(),
-            version: "v1".into(),
-            resource: "configmaps".into(),
-            kind: "ConfigMap".into(),
-            namespaced: true,
-            ..ApiResource::default()
-        };
-        Target { resource: Arc::new(resource), namespace: "ns".into(), name: name.into() }
+        Target { resource: Arc::new(config_maps()), namespace: "ns".into(), name: name.into() }
     }
 
     #[test]
     fn d15_concurrent_reads_of_one_owner_are_shared() {
         let reads = Reads::default();
-        let (sender, receiver) = channel();
+        let SharedRead::Send(reading) = reads.begin(&owner("a")) else { panic!("nobody reads it yet") };
+        assert!(matches!(reads.begin(&owner("b")), SharedRead::Send(_)), "another owner is not waited for");
         std::thread::scope(|scope| {
-            let SharedRead::Send(reading) = reads.begin(&owner("a")) else { panic!("nobody reads it yet") };
-            assert!(
-                matches!(reads.begin(&owner("b")), SharedRead::Send(_)),
-                "another owner is not waited for"
-            );
-            for _ in 0..3 {
-                let (reads, sender) = (&reads, sender.clone());
-                scope.spawn(move || {
-                    sender.send(matches!(reads.begin(&owner("a")), SharedRead::Ended | SharedRead::Send(_)))
-                });
-            }
-            assert!(receiver.try_recv().is_err(), "while it is being read nobody goes on");
+            // A thread that starts after the read has ended gets `SharedRead::Send` instead of `SharedRead::Ended`.
+            let wait = || matches!(reads.begin(&owner("a")), SharedRead::Ended | SharedRead::Send(_));
+            let workers = [(); 3].map(|()| scope.spawn(wait));
+            assert!(!workers.iter().any(|it| it.is_finished()), "while it is being read nobody goes on");
             drop(reading);
-            let all: Vec<_> = (0..3).map(|_| receiver.recv()).collect();
-            // A thread that started after the read ended gets `SharedRead::Send` instead of `SharedRead::Ended`.
-            assert!(all.iter().all(|it| *it == Ok(true)), "{all:?}");
+            assert_eq!(workers.map(|it| it.join().unwrap()), [true; 3]);
         });
         assert!(lock(&reads.in_flight).is_empty());
         assert!(matches!(reads.begin(&owner("a")), SharedRead::Send(_)));
@@ -282,15 +281,10 @@ mod tests {
     fn f2_second_read_of_a_name_is_postponed() {
         let reads = Reads::default();
         let first = reads.try_begin(&owner("a"));
-        assert!(
-            first.is_some()
-                && reads.try_begin(&owner("a")).is_none()
-                && reads.try_begin(&owner("b")).is_some()
-        );
-        assert_eq!(
-            ["ns", "ns", "other"].map(|it| reads.postpone(it, Duration::ZERO).as_millis()),
-            [10, 20, 10]
-        );
+        assert!(first.is_some() && reads.try_begin(&owner("a")).is_none());
+        assert!(reads.try_begin(&owner("b")).is_some());
+        let delays = ["ns", "ns", "other"].map(|it| reads.postpone(it, Duration::ZERO).as_millis());
+        assert_eq!(delays, [10, 20, 10]);
         drop(first);
         assert!(reads.try_begin(&owner("a")).is_some());
     }
@@ -340,14 +334,11 @@ mod tests {
     #[test]
     fn r7_read_can_be_repeated_after_a_panic() {
         let reads = Reads::default();
-        let panicked = std::thread::scope(|scope| {
-            let reader = scope.spawn(|| {
-                let _reading = reads.begin(&owner("a"));
-                panic!("for the test");
-            });
-            reader.join().is_err()
+        let read = std::panic::catch_unwind(|| {
+            let _reading = reads.begin(&owner("a"));
+            panic!("for the test");
         });
-        assert!(panicked && matches!(reads.begin(&owner("a")), SharedRead::Send(_)));
+        assert!(read.is_err() && matches!(reads.begin(&owner("a")), SharedRead::Send(_)));
     }
 
     #[test]

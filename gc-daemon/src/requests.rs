@@ -5,28 +5,25 @@ use std::time::Duration;
 use gc_client::wire::Parts;
 use gc_client::{DeleteOptions, Error};
 use gc_core::journal::Reason;
-use gc_core::{Reply, Request, RequestEnd};
+use gc_core::{Reply, Request, RequestEnd, Target};
 
 use crate::controller::Context;
 
 /// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
 /// recorded in the journal with their `reason`, and deletions are logged. `parts` selects which parts of the returned
-/// object are decoded. If `timeout` is `None`, the client's own timeout applies.
+/// object are decoded. `timeout` can only shorten the client's own timeout.
 pub fn send(
     context: &Context,
     request: &Request,
     reason: Reason<'_>,
     parts: Parts<'_>,
-    timeout: Option<Duration>,
+    timeout: Duration,
 ) -> (Reply, RequestEnd) {
     let (reply, end) = context.journal.record(request, reason, |audit_id| {
-        let timeout = timeout.unwrap_or(Duration::MAX);
         let client = context.client.with_response_timeout(timeout);
         let writer = context.writer.as_ref();
         let writer = writer.map(|writer| writer.with_response_timeout(timeout).with_audit_id(audit_id));
-        let target = request.target();
-        let (resource, namespace, name) =
-            (&*target.resource, target.namespace.as_str(), target.name.as_str());
+        let target @ Target { resource, namespace, name } = request.target();
         let metrics = &context.metrics;
         let answer = match (request, &writer) {
             (Request::Read(_), _) => metrics.measure("GET", || match parts {
@@ -63,7 +60,7 @@ pub fn send(
 
 /// Classifies a response for the circuit breaker. A 4xx status other than 429 does not count as a failure. If it did, a
 /// tenant could trip the breaker for a whole kind by creating objects that cannot be read or deleted (F1).
-pub fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
+fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
     match (error, reply) {
         (_, Reply::TooManyRequests { retry_after, .. }) => RequestEnd::Busy(*retry_after),
         (None, _) => RequestEnd::Answered,
@@ -84,8 +81,6 @@ pub fn status_code<T>(answer: &Result<T, Error>) -> u16 {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use gc_client::Status;
 
     use super::*;
@@ -93,7 +88,7 @@ mod tests {
     #[test]
     fn f1_refused_requests_do_not_stop_a_kind() {
         let end_of = |error: &Error| end_of(Some(error), &Reply::Failed(String::new()));
-        let status = |code| Error::Status(Box::new(Status { code, ..Status::default() }));
+        let status = |code| Error::from(Status { code, ..Status::default() });
         for code in [400, 403, 404, 405, 409, 422, 431] {
             assert_eq!(end_of(&status(code)), RequestEnd::Answered, "{code}");
         }

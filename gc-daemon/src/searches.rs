@@ -8,8 +8,7 @@
 //! starting new ones, so that they do not block other namespaces (F2).
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use gc_client::{Error, MetaRef};
@@ -22,8 +21,7 @@ use log::warn;
 use crate::controller::Context;
 use crate::metrics::Sources;
 use crate::open_files;
-use crate::threads::{self, lock};
-use crate::workers::in_parallel;
+use crate::threads::{self, in_parallel, lock};
 
 /// The number of kinds that a search lists in parallel. Each list needs a thread and a connection.
 const LISTS_IN_PARALLEL: usize = 4;
@@ -148,13 +146,12 @@ impl WaitingOwners {
 impl Schedule {
     /// Adds an owner to the next search of its namespace. Returns false if that search has reached its limit of owners
     /// or memory, or if this attempt is large and [`LARGE_BYTES_MAX`] is already exceeded.
-    fn join(&mut self, search: DependentSearch, attempt: OrphanAttempt) -> bool {
+    fn join(&mut self, mut search: DependentSearch, attempt: OrphanAttempt) -> bool {
         let bytes = attempt.memory_bytes();
         if LARGE_ATTEMPT_BYTES < bytes && LARGE_BYTES_MAX < self.large_bytes() {
             return false;
         }
-        let is_same = |next: &&mut Search| next.namespace == search.namespace;
-        if let Some(next) = self.next.iter_mut().find(is_same) {
+        if let Some(next) = self.next.iter_mut().find(|next| next.namespace == search.namespace) {
             if OWNERS_MAX <= next.owners.len() || ATTEMPT_BYTES_MAX < next.attempt_bytes + bytes {
                 return false;
             }
@@ -163,9 +160,8 @@ impl Schedule {
             // Merge the lists of resources to search. They can differ if a kind was discovered after the first owner
             // joined.
             if next.resources != search.resources {
-                let new = search.resources.into_iter().filter(|resource| !next.resources.contains(resource));
-                let new: Vec<_> = new.collect();
-                next.resources.extend(new);
+                search.resources.retain(|resource| !next.resources.contains(resource));
+                next.resources.extend(search.resources);
             }
         } else {
             let DependentSearch { owner, namespace, resources } = search;
@@ -221,16 +217,15 @@ impl Schedule {
         self.running.retain(|running| running.namespace != search.namespace);
         for uid in &search.owners {
             let Some(owner) = self.owners.get_mut(uid) else { continue };
-            match found.remove(uid) {
-                Some(found) => {
-                    if !found.dependents.is_empty() || SMALL_ATTEMPT_BYTES < owner.attempt.memory_bytes() {
-                        self.large_results.entry_ref(&search.namespace).or_default().push(uid.clone());
-                    }
-                    owner.attempt.searched(found);
-                    owner.searched_at = Some(now);
-                }
-                None => _ = self.owners.remove(uid),
+            let Some(found) = found.remove(uid) else {
+                self.owners.remove(uid);
+                continue;
+            };
+            if !found.dependents.is_empty() || SMALL_ATTEMPT_BYTES < owner.attempt.memory_bytes() {
+                self.large_results.entry_ref(&search.namespace).or_default().push(uid.clone());
             }
+            owner.attempt.searched(found);
+            owner.searched_at = Some(now);
         }
     }
 
@@ -301,7 +296,7 @@ struct Running {
 
 impl Running {
     fn run(mut self) {
-        self.found = list_all(&self.searches, &self.search);
+        self.found = list_all(&self.searches.context, &self.search);
         let searches = self.searches.clone();
         drop(self);
         searches.start_next();
@@ -325,31 +320,32 @@ impl Drop for Running {
 
 /// Lists the resources of `search`, and returns each owner's dependents. If a list fails, no more lists are started,
 /// and every owner's result contains the failure.
-fn list_all(searches: &Searches, search: &Search) -> Found {
-    let found = search.owners.iter().map(|owner| (owner.clone(), FoundDependents::default())).collect();
-    let found = Mutex::new((found, DEPENDENTS_MAX));
-    let has_failed = AtomicBool::new(false);
-    let list = |resource: &Arc<ApiResource>| -> Option<(Arc<ApiResource>, String)> {
-        if has_failed.load(Ordering::Relaxed) {
-            return None;
+fn list_all(context: &Context, search: &Search) -> Found {
+    let found = Mutex::new((nothing_found(search), DEPENDENTS_MAX));
+    let failed = OnceLock::new();
+    in_parallel(&search.resources, LISTS_IN_PARALLEL, "search", |resource| {
+        if failed.get().is_none()
+            && let Err(error) = list_one(context, &search.namespace, resource, &found)
+        {
+            // If several lists fail, the first failure is reported.
+            _ = failed.set((Arc::clone(resource), error.to_string()));
         }
-        let reason = list_one(searches, &search.namespace, resource, &found).err()?.to_string();
-        has_failed.store(true, Ordering::Relaxed);
-        Some((Arc::clone(resource), reason))
-    };
-    let failed =
-        in_parallel(&search.resources, LISTS_IN_PARALLEL, "search", list).into_iter().flatten().next();
+    });
     let (mut found, _) = found.into_inner().unwrap_or_else(PoisonError::into_inner);
-    found.values_mut().for_each(|found: &mut FoundDependents| found.failed.clone_from(&failed));
+    found.values_mut().for_each(|found| found.failed = failed.get().cloned());
     found
+}
+
+fn nothing_found(search: &Search) -> Found {
+    search.owners.iter().map(|owner| (owner.clone(), FoundDependents::default())).collect()
 }
 
 /// Lists `resource`, and adds each dependent to its owner's entry in `found`. The `usize` in `found` is the number of
 /// dependents that may still be added before `DEPENDENTS_MAX` is reached.
 fn list_one(
-    searches: &Searches,
+    context: &Context,
     namespace: &str,
-    resource: &Arc<ApiResource>,
+    resource: &ApiResource,
     found: &Mutex<(Found, usize)>,
 ) -> Result<(), Error> {
     let api_version = resource.api_version();
@@ -375,59 +371,45 @@ fn list_one(
     };
     // Bypass the circuit breaker, because a kind whose list hangs in one namespace can still be listed in other
     // namespaces.
-    searches.context.metrics.measure("LIST", || searches.context.client.list(resource, namespace, &mut add))
+    context.metrics.measure("LIST", || context.client.list(resource, namespace, &mut add))
 }
 
 #[cfg(test)]
 mod tests {
-    use gc_core::{Kinds, ORPHAN_FINALIZER, ObjectMeta, Options, OrphanStep, Reply, State};
-    use gc_graph::{Observation, SourceId};
+    use gc_core::{Kinds, ORPHAN_FINALIZER, Options, OrphanStep, Reply, State};
+    use gc_graph::SourceId;
+    use gc_tests::experiment::config_maps;
 
     use super::*;
 
     /// Adds an owner to the next search of its namespace.
     fn join(schedule: &mut Schedule, namespace: &str, owner: &str) -> bool {
-        let owner = Uid::new(owner);
-        let attempt = OrphanAttempt::new(owner.clone());
+        join_with(schedule, namespace, OrphanAttempt::new(Uid::new(owner)))
+    }
+
+    fn join_with(schedule: &mut Schedule, namespace: &str, attempt: OrphanAttempt) -> bool {
+        let owner = attempt.uid().clone();
         schedule.join(DependentSearch { owner, namespace: namespace.into(), resources: Vec::new() }, attempt)
+    }
+
+    /// Runs a whole search for one owner, which finds no dependents.
+    fn search(schedule: &mut Schedule, namespace: &str, owner: &str, now: Instant) {
+        join(schedule, namespace, owner);
+        let search = schedule.start(now).unwrap();
+        schedule.end(&search, &mut nothing_found(&search), now);
     }
 
     /// Returns an attempt that is ready for its search. Its owner has a finalizer of `bytes` bytes.
     fn attempt_with_finalizer(uid: &str, bytes: usize) -> OrphanAttempt {
-        let resource = ApiResource {
-            version: "v1".into(),
-            resource: "configmaps".into(),
-            kind: "ConfigMap".into(),
-            namespaced: true,
-            ..ApiResource::default()
-        };
         let mut state = State::new(Options::default());
-        state.set_kinds(Kinds::new([resource]), &mut Vec::new());
-        let seen = Observation {
-            source: SourceId(0),
-            api_version: "v1",
-            kind: "ConfigMap",
-            namespace: "ns",
-            name: "owner",
-            uid,
-            resource_version: "1",
-            being_deleted: true,
-            has_foreground_finalizer: false,
-            has_orphan_finalizer: true,
-            owner_references: &[],
-            is_malformed: false,
-        };
-        state.observe(&seen, &mut Vec::new());
-        let owner = ObjectMeta {
-            uid: uid.into(),
-            resource_version: "1".into(),
-            being_deleted: true,
-            finalizers: vec![ORPHAN_FINALIZER.into(), "f".repeat(bytes)],
-            ..ObjectMeta::default()
-        };
+        state.set_kinds(Kinds::new([config_maps()]), &mut Vec::new());
+        let finalizers = &[ORPHAN_FINALIZER, &"f".repeat(bytes)];
+        let live = MetaRef { namespace: "ns", name: "o", uid, resource_version: "1", ..MetaRef::default() };
+        let owner = MetaRef { being_deleted: true, finalizers, ..live };
+        state.observe(&owner.observation(SourceId(0), "v1", "ConfigMap"), &mut Vec::new());
         let mut attempt = OrphanAttempt::new(Uid::new(uid));
         attempt.step(&mut state, Duration::ZERO, None);
-        let step = attempt.step(&mut state, Duration::ZERO, Some(Reply::Object(owner)));
+        let step = attempt.step(&mut state, Duration::ZERO, Some(Reply::Object(MetaRef::to_owned(&owner))));
         assert!(matches!(step, OrphanStep::Search(_)), "{step:?}");
         attempt
     }
@@ -438,18 +420,12 @@ mod tests {
     fn f3_waiting_owners_take_limited_memory() {
         let mut schedule = Schedule::default();
         let mut join = |namespace: usize, bytes| {
-            let uid = format!("o{namespace}");
-            let attempt = attempt_with_finalizer(&uid, bytes);
-            let (owner, namespace) = (Uid::new(&uid), format!("ns-{namespace}"));
-            schedule.join(DependentSearch { owner, namespace, resources: Vec::new() }, attempt)
+            let attempt = attempt_with_finalizer(&format!("o{namespace}"), bytes);
+            join_with(&mut schedule, &format!("ns-{namespace}"), attempt)
         };
         let joined = (0..50).filter(|namespace| join(*namespace, 1_000_000)).count();
         assert!((10..20).contains(&joined), "{joined}");
         assert!(join(50, 100), "others are not affected");
-    }
-
-    fn nothing(search: &Search) -> Found {
-        search.owners.iter().map(|owner| (owner.clone(), FoundDependents::default())).collect()
     }
 
     #[test]
@@ -463,7 +439,7 @@ mod tests {
         assert!(!join(&mut schedule, "ns", "one more"), "the search is full");
         assert!(schedule.start(now).is_none(), "the namespace is being searched");
         assert!(matches!(schedule.take(&Uid::new("first"), now), Owner::Waits));
-        schedule.end(&first, &mut nothing(&first), now);
+        schedule.end(&first, &mut nothing_found(&first), now);
         assert!(matches!(schedule.take(&Uid::new("first"), now), Owner::Searched(_)));
         assert!(matches!(schedule.take(&Uid::new("first"), now), Owner::New));
         assert_eq!(schedule.start(now).unwrap().owners.len(), OWNERS_MAX);
@@ -482,9 +458,7 @@ mod tests {
     #[test]
     fn o3_expired_search_result_is_not_used() {
         let (mut schedule, now) = (Schedule::default(), Instant::now());
-        join(&mut schedule, "ns", "o");
-        let search = schedule.start(now).unwrap();
-        schedule.end(&search, &mut nothing(&search), now);
+        search(&mut schedule, "ns", "o", now);
         let later = now + RESULT_VALID_FOR + Duration::from_millis(1);
         assert!(matches!(schedule.take(&Uid::new("o"), later), Owner::New));
     }
@@ -522,9 +496,7 @@ mod tests {
         let (mut schedule, now) = (Schedule::default(), Instant::now());
         let hostile: Vec<String> = (0..STARTED_MAX).map(|n| format!("hostile-{n}")).collect();
         for namespace in &hostile {
-            join(&mut schedule, namespace, namespace);
-            let search = schedule.start(now).unwrap();
-            schedule.end(&search, &mut nothing(&search), now);
+            search(&mut schedule, namespace, namespace, now);
         }
         for namespace in &hostile {
             join(&mut schedule, namespace, namespace);

@@ -2,6 +2,7 @@
 //! be started or exits early (R8).
 
 use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{Builder, JoinHandle};
 use std::time::{Duration, Instant};
@@ -26,6 +27,32 @@ pub fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<JoinHan
     let body: Box<dyn FnOnce() + Send> = Box::new(body);
     let thread = Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(body);
     thread.map_err(|error| cannot_start(name, &error))
+}
+
+/// Maps `work` over the items on at most `threads` threads, including the caller's. The results are unordered.
+pub(crate) fn in_parallel<T: Sync, R: Send>(
+    items: &[T],
+    threads: usize,
+    name: &str,
+    work: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
+    let next = AtomicUsize::new(0);
+    let results = Mutex::new(Vec::with_capacity(items.len()));
+    let worker = || {
+        while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
+            let result = work(item);
+            lock(&results).push(result);
+        }
+    };
+    std::thread::scope(|scope| {
+        for i in 1..threads.min(items.len()) {
+            // If a thread cannot be started, the others process its items.
+            let thread = Builder::new().name(format!("{name}-{i}")).stack_size(STACK_BYTES);
+            let _ = thread.spawn_scoped(scope, worker);
+        }
+        worker();
+    });
+    results.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Locks a mutex and ignores poisoning. All shared data is changed in steps that leave it consistent, and the other
@@ -81,11 +108,9 @@ mod tests {
     #[test]
     fn r8_a_thread_that_panicked_is_found() {
         let (keep_alive, waits) = mpsc::channel::<()>();
-        let lives = Builder::new().name("lives".into()).spawn(move || _ = waits.recv()).unwrap();
-        let panics = Builder::new().name("discovery".into()).spawn(|| panic!("on purpose")).unwrap();
-        while !panics.is_finished() {
-            std::thread::yield_now();
-        }
+        let lives = spawn("lives", move || _ = waits.recv()).unwrap();
+        let panics = spawn("discovery", || panic!("on purpose")).unwrap();
+        wait_for(std::slice::from_ref(&panics), Instant::now() + Duration::from_secs(60));
         assert_eq!(first_ended([&lives]), None);
         assert_eq!(first_ended([&lives, &panics]).as_deref(), Some("discovery"));
         drop(keep_alive);

@@ -3,8 +3,7 @@
 use std::cell::Cell;
 use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -27,7 +26,7 @@ use crate::reads::{LongAttempt, LongAttempts, Reads, SharedRead, ThreadShares};
 use crate::requests;
 use crate::searches::{Owner, Searches};
 use crate::status::FAILURES_MIN;
-use crate::threads::{STACK_BYTES, lock};
+use crate::threads::{in_parallel, lock};
 
 /// The number of threads that orphan dependents, divided equally among the namespaces. An attempt's share is fixed when
 /// it starts a batch of dependents. kube-controller-manager has no such limit, and needs a gigabyte of memory for 5,000
@@ -91,7 +90,7 @@ pub struct Shared {
     /// The reads in flight that check whether a virtual node (an owner known only from references) exists. Many virtual
     /// nodes can share a name, so only one read per name runs at a time (F2).
     item_reads: Reads,
-    pub(crate) searches: Searches,
+    pub searches: Searches,
     /// While this is true, no worker begins an attempt.
     paused: Mutex<bool>,
     resumed: Condvar,
@@ -111,12 +110,13 @@ pub struct Shared {
 impl Shared {
     /// Creates the shared state. `findings` is the channel from the workers to the event loop.
     pub fn new(sources: Sources, context: Arc<Context>, findings: Sender<Finding>) -> Shared {
+        let workers = context.flags.concurrent_gc_syncs;
         Shared {
             searches: Searches::new(context.clone(), &sources),
-            long_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs),
-            brief_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs),
-            large_attempts: LongAttempts::new(context.flags.concurrent_gc_syncs / 2),
-            long_orphanings: LongAttempts::new(context.flags.concurrent_gc_syncs),
+            long_attempts: LongAttempts::new(workers),
+            brief_attempts: LongAttempts::new(workers).with_time_limit(BRIEF_TIME_MAX),
+            large_attempts: LongAttempts::new(workers / 2),
+            long_orphanings: LongAttempts::new(workers),
             sources,
             context,
             findings,
@@ -194,6 +194,12 @@ impl Shared {
         }
     }
 
+    fn queue_deletes(&self, uids: &[Uid]) {
+        for (uid, flow) in uids.iter().zip(self.flows(uids.iter().map(Some))) {
+            self.sources.to_delete.add_to_flow(uid.clone(), flow);
+        }
+    }
+
     /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
     /// the delay grows with the number of references (F2).
     fn queue_rate_limited(&self, owner: Uid, flow: u64) {
@@ -225,6 +231,20 @@ impl Shared {
     /// error.
     fn begin_long<'s>(&self, slots: &'s LongAttempts, object: &Uid) -> Result<LongAttempt<'s>, Duration> {
         slots.begin(self.flow(object), self.now())
+    }
+
+    /// Takes a slot in `long_attempts`. If other namespaces occupy all of those slots, takes one in `brief_attempts`.
+    fn begin_long_or_brief(&self, object: &Uid) -> Result<LongAttempt<'_>, Duration> {
+        let (long, brief) = (&self.long_attempts, &self.brief_attempts);
+        let (flow, now) = (self.flow(object), self.now());
+        // A namespace that has a brief slot gets no second slot, so this call only computes the retry delay.
+        if brief.is_running(flow) {
+            return brief.begin(flow, now);
+        }
+        match long.begin(flow, now) {
+            Err(delay) if !long.is_running(flow) => brief.begin(flow, now).map_err(|it| it.min(delay)),
+            slot => slot,
+        }
     }
 
     fn flow(&self, object: &Uid) -> u64 {
@@ -274,18 +294,12 @@ impl Shared {
     }
 
     fn wait_while_paused(&self) {
-        let paused = lock(&self.paused);
-        drop(self.resumed.wait_while(paused, |paused| *paused));
+        drop(self.resumed.wait_while(lock(&self.paused), |paused| *paused));
     }
 
     /// The time since the daemon started, which is what `gc_core` uses as the current time.
     pub fn now(&self) -> Duration {
         self.sources.journal.now()
-    }
-
-    /// Converts an `Instant` to the time since the daemon started, as `gc_core` expects it.
-    pub fn time(&self, moment: Instant) -> Duration {
-        moment.saturating_duration_since(self.sources.journal.start())
     }
 
     fn read(&self, target: &Target, parts: Parts<'_>) -> Reply {
@@ -296,16 +310,12 @@ impl Shared {
     /// Reads the object of an attempt, or postpones the attempt if another worker is reading the same name. Waiting for
     /// that read could occupy all workers.
     fn read_item(&self, item: &Target, parts: Parts<'_>) -> Reply {
-        match self.item_reads.try_begin(item) {
-            Some(_reading) => self.read(item, parts),
-            None => {
-                let message = format!("{item} is being read for another UID");
-                Reply::TooManyRequests {
-                    retry_after: self.item_reads.postpone(&item.namespace, self.now()),
-                    message,
-                }
-            }
-        }
+        let Some(_reading) = self.item_reads.try_begin(item) else {
+            let retry_after = self.item_reads.postpone(&item.namespace, self.now());
+            let message = format!("{item} is being read for another UID");
+            return Reply::TooManyRequests { retry_after, message };
+        };
+        self.read(item, parts)
     }
 
     fn send(&self, request: &Request, reason: Reason<'_>, parts: Parts<'_>) -> Reply {
@@ -323,8 +333,7 @@ impl Shared {
         if let Request::Delete { uid, .. } = request {
             watch_lag.delete_sent(uid, Instant::now());
         }
-        let (reply, end) =
-            requests::send(&self.context, request, reason, parts, Some(permit.response_timeout));
+        let (reply, end) = requests::send(&self.context, request, reason, parts, permit.response_timeout);
         permit.finish(end);
         if let Request::Delete { uid, .. } = request {
             watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
@@ -351,19 +360,13 @@ pub fn start_missing(
     spawn: impl Fn(&str, fn(&Shared)) -> Result<JoinHandle<()>, String>,
 ) -> Result<(), String> {
     for i in workers.len()..wanted {
-        let (queue, body): (_, fn(&Shared)) =
-            if i.is_multiple_of(2) { ("delete", delete_worker) } else { ("orphan", orphan_worker) };
+        let (queue, body): (_, fn(&Shared)) = match i % 2 {
+            0 => ("delete", |shared| work(shared, &shared.sources.to_delete, attempt_to_delete)),
+            _ => ("orphan", |shared| work(shared, &shared.sources.to_orphan, attempt_to_orphan)),
+        };
         workers.push(spawn(&format!("{queue}-{}", i / 2), body)?);
     }
     Ok(())
-}
-
-fn delete_worker(shared: &Shared) {
-    work(shared, &shared.sources.to_delete, attempt_to_delete);
-}
-
-fn orphan_worker(shared: &Shared) {
-    work(shared, &shared.sources.to_orphan, attempt_to_orphan);
 }
 
 /// The worker loop. `attempt` returns `None` if the program stops before there is an outcome.
@@ -389,7 +392,12 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Optio
             outcome => {
                 shared.sources.failures.record(&item, attempts, None);
                 item.finish_ok();
-                settle(shared, outcome);
+                match outcome {
+                    // Sending fails only when the program is stopping, so ignore the error.
+                    Outcome::Found(finding) => _ = shared.findings.send(finding),
+                    Outcome::Enqueue(uids) => shared.queue_deletes(&uids),
+                    _ => {}
+                }
             }
         }
     });
@@ -402,20 +410,6 @@ fn log_outcome(uid: &Uid, outcome: &Outcome, attempts: u32) {
         }
         Outcome::Retry(_) | Outcome::RetryAfter(..) => debug!("{uid}: {outcome}"),
         _ => trace!("{uid}: {outcome}"),
-    }
-}
-
-fn settle(shared: &Shared, outcome: Outcome) {
-    match outcome {
-        // Sending fails only when the program is stopping, so ignore the error.
-        Outcome::Found(finding) => _ = shared.findings.send(finding),
-        Outcome::Enqueue(uids) => {
-            let flows = shared.flows(uids.iter().map(Some));
-            uids.into_iter()
-                .zip(flows)
-                .for_each(|(uid, flow)| shared.sources.to_delete.add_to_flow(uid, flow));
-        }
-        _ => {}
     }
 }
 
@@ -453,9 +447,9 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
             && attempt.reads_owner()
             && !has_waited_before
         {
-            if budget.slot.is_some() {
+            if let Some(slot) = &mut budget.slot {
                 if !read_ahead.contains_key(owner) {
-                    match prefetch(shared, &attempt, &mut budget) {
+                    match prefetch(shared, &attempt, slot) {
                         Ok(replies) => read_ahead = replies,
                         Err(outcome) => return Some(outcome),
                     }
@@ -509,8 +503,6 @@ fn parts_to_read(needs_owner_references: bool) -> Parts<'static> {
 struct ReadBudget<'s> {
     owner_reads: usize,
     slot: Option<LongAttempt<'s>>,
-    /// When the slot expires. Only a slot of `Shared::brief_attempts` has a deadline.
-    deadline: Option<Duration>,
     is_large: bool,
 }
 
@@ -520,8 +512,8 @@ impl<'s> ReadBudget<'s> {
     fn add_read(&mut self, shared: &'s Shared, attempt: &DeleteAttempt) -> Result<(), Duration> {
         let (uid, owners_len) = (attempt.uid(), attempt.owners_len());
         if !self.is_large && owners_len.map_or_else(|| shared.is_large(uid), |len| REFERENCES_MAX < len) {
-            let slot = Some(shared.begin_long(&shared.large_attempts, uid)?);
-            (self.slot, self.deadline, self.is_large) = (slot, None, true);
+            self.slot = Some(shared.begin_long(&shared.large_attempts, uid)?);
+            self.is_large = true;
         }
         if self.slot.is_some() || !attempt.reads_owner() {
             return Ok(());
@@ -534,46 +526,9 @@ impl<'s> ReadBudget<'s> {
             reads => reads,
         };
         if OWNER_READS_MAX < reads {
-            self.take_slot(shared, shared.flow(uid))?;
+            self.slot = Some(shared.begin_long_or_brief(uid)?);
         }
         Ok(())
-    }
-
-    /// Takes a slot in `long_attempts`. If other namespaces occupy all of those slots, takes one in `brief_attempts`.
-    fn take_slot(&mut self, shared: &'s Shared, flow: u64) -> Result<(), Duration> {
-        let now = shared.now();
-        // A namespace that has a brief slot gets no second slot.
-        let is_brief = shared.brief_attempts.is_running(flow);
-        let long = if is_brief { Err(Duration::MAX) } else { shared.long_attempts.begin(flow, now) };
-        self.slot = Some(match long {
-            Err(delay) if is_brief || !shared.long_attempts.is_running(flow) => {
-                self.deadline = Some(now + BRIEF_TIME_MAX);
-                shared.brief_attempts.begin(flow, now).map_err(|brief| brief.min(delay))?
-            }
-            slot => slot?,
-        });
-        Ok(())
-    }
-
-    /// If the attempt's slot in `brief_attempts` has expired, tries to move the attempt to `long_attempts`. Returns the
-    /// retry delay as the error if that fails and another namespace is waiting for the expired slot.
-    fn extend_if_overdue(&mut self, shared: &'s Shared, uid: &Uid) -> Result<(), Duration> {
-        if self.is_overdue(shared) {
-            match shared.begin_long(&shared.long_attempts, uid) {
-                Ok(slot) => (self.slot, self.deadline) = (Some(slot), None),
-                Err(delay) if self.must_yield(shared) => return Err(delay),
-                Err(_) => {}
-            }
-        }
-        Ok(())
-    }
-
-    fn is_overdue(&self, shared: &Shared) -> bool {
-        self.deadline.is_some_and(|deadline| deadline <= shared.now())
-    }
-
-    fn must_yield(&self, shared: &Shared) -> bool {
-        self.is_overdue(shared) && shared.brief_attempts.is_contended(shared.now())
     }
 }
 
@@ -583,12 +538,18 @@ impl<'s> ReadBudget<'s> {
 fn prefetch<'s>(
     shared: &'s Shared,
     attempt: &DeleteAttempt,
-    budget: &mut ReadBudget<'s>,
+    slot: &mut LongAttempt<'s>,
 ) -> Result<HashMap<Target, (Duration, Reply)>, Outcome> {
     if shared.state().graph().get(attempt.uid()).is_none() {
         return Err(Outcome::Forget(Why::LeftGraph));
     }
-    budget.extend_if_overdue(shared, attempt.uid()).map_err(wait_for_slot)?;
+    if slot.is_expired(shared.now()) {
+        match shared.begin_long(&shared.long_attempts, attempt.uid()) {
+            Ok(unlimited) => *slot = unlimited,
+            Err(delay) if slot.must_yield(shared.now()) => return Err(wait_for_slot(delay)),
+            Err(_) => {}
+        }
+    }
     let mut owners = attempt.next_owner_reads(&mut shared.state(), OWNERS_AT_ONCE);
     // Deduplicate without reordering. If the slot expires during the batch, the owners that remain unread are then
     // those that the attempt needs last.
@@ -597,35 +558,9 @@ fn prefetch<'s>(
     let read = |owner: &Target| {
         let sent_at = shared.now();
         let read = || (owner.clone(), (sent_at, shared.read(owner, Parts::WithoutOwners).trimmed()));
-        (!budget.must_yield(shared)).then(read)
+        (!slot.must_yield(sent_at)).then(read)
     };
     Ok(in_parallel(&owners, OWNER_READERS, "owner", read).into_iter().flatten().collect())
-}
-
-/// Maps `work` over the items on at most `threads` threads, including the caller's. The results are unordered.
-pub(crate) fn in_parallel<T: Sync, R: Send>(
-    items: &[T],
-    threads: usize,
-    name: &str,
-    work: impl Fn(&T) -> R + Sync,
-) -> Vec<R> {
-    let next = AtomicUsize::new(0);
-    let results = Mutex::new(Vec::with_capacity(items.len()));
-    let worker = || {
-        while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let result = work(item);
-            lock(&results).push(result);
-        }
-    };
-    std::thread::scope(|scope| {
-        for i in 1..threads.min(items.len()) {
-            // If a thread cannot be started, the others process its items.
-            let thread = std::thread::Builder::new().name(format!("{name}-{i}")).stack_size(STACK_BYTES);
-            let _ = thread.spawn_scoped(scope, worker);
-        }
-        worker();
-    });
-    results.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Outcome> {
@@ -753,8 +688,8 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt, must_yield: impl Fn
     };
     let send = |request: &Request| shared.send(request, Reason::Orphaned(&owner), parts.get());
     let outcome = shared.context.run_attempt(step, send);
-    if let Some(enqueue @ Outcome::Enqueue(_)) = &outcome {
-        settle(shared, enqueue.clone());
+    if let Some(Outcome::Enqueue(uids)) = &outcome {
+        shared.queue_deletes(uids);
     }
     outcome.unwrap_or_else(|| Outcome::Retry("the program stops".into()))
 }
@@ -766,17 +701,14 @@ mod tests {
 
     #[test]
     fn f4_workers_without_a_thread_start_later() {
-        let (mut workers, threads_max) = (Vec::new(), Cell::new(1));
-        let spawn = |name: &str, _: fn(&Shared)| match threads_max.get() {
-            0 => Err("no more threads".to_owned()),
-            left => {
-                threads_max.set(left - 1);
-                threads::spawn(name, || ())
-            }
+        let mut workers = Vec::new();
+        let spawn = |name: &str, _| threads::spawn(name, || ());
+        let spawn_only_one = |name: &str, body| match name {
+            "delete-0" => spawn(name, body),
+            _ => Err("no more threads".to_owned()),
         };
-        assert!(start_missing(&mut workers, 4, spawn).is_err());
+        assert!(start_missing(&mut workers, 4, spawn_only_one).is_err());
         assert_eq!(workers.len(), 1);
-        threads_max.set(9);
         assert_eq!(start_missing(&mut workers, 4, spawn), Ok(()));
         let names: Vec<_> = workers.iter().filter_map(|worker| worker.thread().name()).collect();
         assert_eq!(names, ["delete-0", "orphan-0", "delete-1", "orphan-1"]);

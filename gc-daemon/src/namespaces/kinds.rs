@@ -40,18 +40,14 @@ impl KindsCache {
 fn read(client: &Client) -> Result<NamespacedKinds, Error> {
     let discovery = discover(client)?;
     // CRDs and APIServices have the same paths on every API server, so they can be listed even if discovery omits them.
-    let crds = ApiResource::new(
-        "apiextensions.k8s.io",
-        "v1",
-        "customresourcedefinitions",
-        "CustomResourceDefinition",
-    );
+    let group = "apiextensions.k8s.io";
+    let crds = ApiResource::new(group, "v1", "customresourcedefinitions", "CustomResourceDefinition");
     let mut definitions = Vec::new();
     let listed = client.list(&crds, "", &mut |meta| definitions.push(meta.name.to_owned()));
     unless_unserved(&discovery, &crds, listed)?;
     let api_services = ApiResource::new("apiregistration.k8s.io", "v1", "apiservices", "APIService");
     let listed = list_api_services(client, &api_services);
-    let api_services = unless_unserved(&discovery, &api_services, listed)?.unwrap_or_default();
+    let api_services = unless_unserved(&discovery, &api_services, listed)?;
     let mut kinds = NamespacedKinds::new(&discovery, &definitions, &api_services);
     let missing: Vec<String> =
         kinds.missing_definitions().iter().take(DEFINITIONS_READ_MAX).cloned().collect();
@@ -63,19 +59,19 @@ fn read(client: &Client) -> Result<NamespacedKinds, Error> {
     Ok(kinds)
 }
 
-/// Converts a 404 to `None` if `resource` is also missing from discovery. This is normal for API servers that do not
-/// support CRDs or aggregated APIs.
-fn unless_unserved<T>(
+/// Treats a 404 as an empty list if `resource` is also missing from discovery. This is normal for API servers that do
+/// not support CRDs or aggregated APIs.
+fn unless_unserved<T: Default>(
     discovery: &Discovery,
     resource: &ApiResource,
     answer: Result<T, Error>,
-) -> Result<Option<T>, Error> {
+) -> Result<T, Error> {
     let is_same = |it: &ApiResource| (&it.group, &it.resource) == (&resource.group, &resource.resource);
     match answer {
         Err(Error::Status(status)) if status.code == 404 && !discovery.resources.iter().any(is_same) => {
-            Ok(None)
+            Ok(T::default())
         }
-        answer => answer.map(Some),
+        answer => answer,
     }
 }
 

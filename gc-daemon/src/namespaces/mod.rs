@@ -25,7 +25,7 @@ use crate::controller::{Context, WatchStatus};
 use crate::readers::Watch;
 use crate::threads::lock;
 use kinds::KindsCache;
-pub use worker::{REQUESTS_IN_PARALLEL, work};
+pub use worker::REQUESTS_IN_PARALLEL;
 
 /// The state that the watch and the workers share.
 #[derive(Debug)]

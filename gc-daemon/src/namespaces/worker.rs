@@ -1,9 +1,11 @@
 //! The workers of the namespace controller. They send the requests of each attempt.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use gc_client::wire::Parts;
 use gc_client::{ApiResource, Error};
+use gc_core::Request;
 use gc_core::journal::Reason;
 use gc_core::namespaces::{Listing, Namespace, Outcome, Reply, Step, Termination};
 use gc_core::recording::ControllerInput;
@@ -14,95 +16,105 @@ use serde_json::Value;
 use super::{NamespaceController, namespaces};
 use crate::controller::Context;
 use crate::requests;
-use crate::threads::lock;
-use crate::workers::in_parallel;
+use crate::threads::{in_parallel, lock};
 
 /// The maximum number of lists or writes that each namespace worker sends in parallel.
 pub const REQUESTS_IN_PARALLEL: usize = 4;
 
-/// Runs a worker until the program stops.
-pub fn work(controller: &NamespaceController) {
-    controller.context.run_worker(&controller.queue, |item| {
-        let termination = lock(&controller.terminations).get(&*item).cloned();
-        let Some(mut termination) = termination else { return item.finish_ok() };
-        let Some(outcome) = attempt(controller, &item, &mut termination) else { return };
-        let name = termination.name().to_owned();
-        match outcome {
-            Outcome::Wait(delay, reason) => {
-                debug!("namespace {name} stays for now: {reason}");
-                if let Some(waiting) = lock(&controller.terminations).get_mut(&*item) {
-                    *waiting = termination;
+impl NamespaceController {
+    /// Runs a worker until the program stops.
+    pub fn work(&self) {
+        self.context.run_worker(&self.queue, |item| {
+            let termination = lock(&self.terminations).get(&*item).cloned();
+            let Some(mut termination) = termination else { return item.finish_ok() };
+            let Some(outcome) = self.attempt(&item, &mut termination) else { return };
+            let name = termination.name().to_owned();
+            match outcome {
+                Outcome::Wait(delay, reason) => {
+                    debug!("namespace {name} stays for now: {reason}");
+                    if let Some(waiting) = lock(&self.terminations).get_mut(&*item) {
+                        *waiting = termination;
+                    }
+                    return item.requeue_after(delay);
                 }
-                return item.requeue_after(delay);
+                Outcome::Finalized => info!("deleted namespace {name}: it was empty"),
+                Outcome::NotTerminating => debug!("namespace {name} does not wait for its contents"),
             }
-            Outcome::Finalized => info!("deleted namespace {name}: it was empty"),
-            Outcome::NotTerminating => debug!("namespace {name} does not wait for its contents"),
-        }
-        lock(&controller.terminations).remove(&*item);
-        item.finish_ok();
-    });
-}
-
-/// Runs one attempt. Returns `None` if the program is stopping.
-fn attempt(controller: &NamespaceController, uid: &Uid, termination: &mut Termination) -> Option<Outcome> {
-    let mut reply = None;
-    loop {
-        let (uid, now) = (uid.clone(), controller.now());
-        let input = controller.context.copy_input(|| match reply.clone() {
-            None => ControllerInput::NamespaceStart { uid, now, termination: termination.clone() },
-            Some(reply) => ControllerInput::NamespaceStep { uid, now, reply },
+            lock(&self.terminations).remove(&*item);
+            item.finish_ok();
         });
-        let step = termination.step(now, reply.take());
-        controller.context.record(input, || step.to_string());
-        if let Step::Done(outcome) = step {
-            return Some(outcome);
-        }
-        if controller.context.is_stopping() {
-            return None;
-        }
-        reply = Some(send(controller, termination.name(), &step));
     }
-}
 
-fn send(controller: &NamespaceController, name: &str, step: &Step) -> Reply {
-    let Context { client, metrics, .. } = &*controller.context;
-    let replace = |subresource, namespace: &Namespace| {
-        let send = || controller.writer.replace(&namespaces(), ("", name, subresource), namespace.object());
-        to_reply(name, metrics.measure("PUT", send))
-    };
-    match step {
-        Step::Read => to_reply(name, metrics.measure("GET", || client.read_object(&namespaces(), "", name))),
-        Step::FindKinds => controller.kinds.read(client).map_or_else(
-            |error| Reply::Failed(format!("the kinds cannot be discovered: {error}")),
-            Reply::Kinds,
-        ),
-        Step::List(resources) => {
-            Reply::Listed(in_parallel(resources, REQUESTS_IN_PARALLEL, "namespace-list", |resource| {
-                list(controller, name, resource)
-            }))
-        }
-        Step::Delete(requests, deadline) => {
-            let replies = in_parallel(requests, REQUESTS_IN_PARALLEL, "namespace-delete", |request| {
-                let may_send = controller.now() < *deadline && !controller.context.is_stopping();
-                // Trim the reply: the attempt does not need the patched object, which can take megabytes (F3).
-                let send = || {
-                    requests::send(
-                        &controller.context,
-                        request,
-                        Reason::NamespaceDeleted,
-                        Parts::WithoutOwners,
-                        None,
-                    )
-                    .0
-                    .trimmed()
-                };
-                may_send.then(|| (request.clone(), send()))
+    /// Runs one attempt. Returns `None` if the program is stopping.
+    fn attempt(&self, uid: &Uid, termination: &mut Termination) -> Option<Outcome> {
+        let mut reply = None;
+        loop {
+            let (uid, now) = (uid.clone(), self.now());
+            let input = self.context.copy_input(|| match reply.clone() {
+                None => ControllerInput::NamespaceStart { uid, now, termination: termination.clone() },
+                Some(reply) => ControllerInput::NamespaceStep { uid, now, reply },
             });
-            Reply::Deleted(replies.into_iter().flatten().collect())
+            let step = termination.step(now, reply.take());
+            self.context.record(input, || step.to_string());
+            if let Step::Done(outcome) = step {
+                return Some(outcome);
+            }
+            if self.context.is_stopping() {
+                return None;
+            }
+            reply = Some(self.send(termination.name(), &step));
         }
-        Step::UpdateStatus(namespace) => replace("status", namespace),
-        Step::Finalize(namespace) => replace("finalize", namespace),
-        Step::Done(_) => Reply::Failed("the attempt has ended".into()),
+    }
+
+    fn send(&self, name: &str, step: &Step) -> Reply {
+        let Context { client, metrics, .. } = &*self.context;
+        let replace = |subresource, namespace: &Namespace| {
+            let send = || self.writer.replace(&namespaces(), ("", name, subresource), namespace.object());
+            to_reply(name, metrics.measure("PUT", send))
+        };
+        match step {
+            Step::Read => {
+                to_reply(name, metrics.measure("GET", || client.read_object(&namespaces(), "", name)))
+            }
+            Step::FindKinds => self.kinds.read(client).map_or_else(
+                |error| Reply::Failed(format!("the kinds cannot be discovered: {error}")),
+                Reply::Kinds,
+            ),
+            Step::List(resources) => {
+                let list = |resource: &_| self.list(name, resource);
+                Reply::Listed(in_parallel(resources, REQUESTS_IN_PARALLEL, "namespace-list", list))
+            }
+            Step::Delete(requests, deadline) => self.delete_all(requests, *deadline),
+            Step::UpdateStatus(namespace) => replace("status", namespace),
+            Step::Finalize(namespace) => replace("finalize", namespace),
+            Step::Done(_) => Reply::Failed("the attempt has ended".into()),
+        }
+    }
+
+    /// Sends the writes that empty a namespace. Skips those that cannot be sent before `deadline`.
+    fn delete_all(&self, requests: &[Request], deadline: Duration) -> Reply {
+        let (reason, parts) = (Reason::NamespaceDeleted, Parts::WithoutOwners);
+        let replies = in_parallel(requests, REQUESTS_IN_PARALLEL, "namespace-delete", |request| {
+            if deadline <= self.now() || self.context.is_stopping() {
+                return None;
+            }
+            let (reply, _) = requests::send(&self.context, request, reason, parts, Duration::MAX);
+            // Trim the reply: the attempt does not need the patched object, which can take megabytes (F3).
+            Some((request.clone(), reply.trimmed()))
+        });
+        Reply::Deleted(replies.into_iter().flatten().collect())
+    }
+
+    fn list(&self, namespace: &str, resource: &Arc<ApiResource>) -> Listing {
+        let mut listing = Listing::new(Arc::clone(resource));
+        let list = || self.context.client.list(resource, namespace, &mut |object| listing.add(&object));
+        match self.context.metrics.measure("LIST", list) {
+            // Treat a 405 as an empty list. Some aggregated APIs advertise the verb `list` but do not support it.
+            Err(Error::Status(status)) if status.code == 405 => {}
+            Err(error) => listing.fail(format!("{resource}: {error}")),
+            Ok(()) => {}
+        }
+        listing
     }
 }
 
@@ -114,16 +126,4 @@ fn to_reply(name: &str, answer: Result<Value, Error>) -> Reply {
         Err(Error::Status(status)) if status.proves_absent(&namespaces(), name) => Reply::NotFound,
         Err(error) => Reply::Failed(error.to_string()),
     }
-}
-
-fn list(controller: &NamespaceController, namespace: &str, resource: &Arc<ApiResource>) -> Listing {
-    let mut listing = Listing::new(Arc::clone(resource));
-    let list = || controller.context.client.list(resource, namespace, &mut |object| listing.add(&object));
-    match controller.context.metrics.measure("LIST", list) {
-        // Treat a 405 as an empty list. Some aggregated APIs advertise the verb `list` but do not support it.
-        Err(Error::Status(status)) if status.code == 405 => {}
-        Err(error) => listing.fail(format!("{resource}: {error}")),
-        Ok(()) => {}
-    }
-    listing
 }

@@ -12,9 +12,9 @@ use gc_client::wire::Parts;
 use gc_client::{ApiResource, Discovery, Fields, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::recording::ControllerInput;
 use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report};
-use gc_core::{PROOF_AGE_MAX, Reply, Request, Step, journal};
+use gc_core::{PROOF_AGE_MAX, Reply, Request, journal};
 use gc_graph::{Coordinate, Uid};
-use gc_queue::{Guard, Queue};
+use gc_queue::Queue;
 use log::{debug, info, trace, warn};
 
 use super::{controller_of, now_ms, unserved_profile, workers};
@@ -119,51 +119,43 @@ impl TtlController {
 
     /// Deletes due jobs until the program stops.
     pub fn work(&self) {
-        self.context.run_worker(&self.queue, |job| self.attempt(job));
-    }
-
-    /// Runs one attempt to delete a job.
-    fn attempt(&self, job: Guard<'_, Job>) {
-        let resource = lock(&self.state).resource.clone();
-        let outcome = match resource {
-            Some(resource) => {
-                let mut attempt = Attempt::new(self.profile.clone(), resource.clone(), Job::clone(&job));
-                let step = |reply| self.step(&mut attempt, &resource, reply);
-                self.context.run_attempt(step, |request| {
-                    let reason = journal::Reason::Expired;
-                    // Time out reads after `PROOF_AGE_MAX`, because the attempt would discard a later reply (F2).
-                    let timeout = matches!(request, Request::Read(_)).then_some(PROOF_AGE_MAX);
-                    let (reply, _) =
-                        requests::send(&self.context, request, reason, Parts::Fields(&self.fields), timeout);
-                    if reply != Reply::Deleted {
-                        trace!("{request:?} -> {reply:?}");
-                    }
-                    reply
-                })
-            }
-            None => Some(Outcome::Failed("the resource is no longer served".into())),
-        };
-        let Some(outcome) = outcome else { return };
-        let done = Job::clone(&job);
-        job.finish_ok();
-        self.finish(&done, &outcome);
-    }
-
-    fn step(
-        &self,
-        attempt: &mut Attempt,
-        resource: &Arc<ApiResource>,
-        reply: Option<Reply>,
-    ) -> Step<Outcome> {
-        let now_ms = now_ms();
-        let input = self.context.copy_input(|| {
-            let (resource, job) = (resource.clone(), attempt.job().clone());
-            let profile = self.profile.for_namespace(&job.namespace).into();
-            ControllerInput::JobStep { profile, resource, job, now_ms, reply: reply.clone() }
+        self.context.run_worker(&self.queue, |item| {
+            let job = Job::clone(&item);
+            let Some(outcome) = self.attempt(&job) else { return };
+            item.finish_ok();
+            self.finish(&job, &outcome);
         });
-        let step = attempt.step(now_ms, reply);
-        self.context.record(input, || step.to_string());
-        step
+    }
+
+    /// Runs one attempt to delete a job. Returns `None` if the program is stopping.
+    fn attempt(&self, job: &Job) -> Option<Outcome> {
+        let Some(resource) = lock(&self.state).resource.clone() else {
+            return Some(Outcome::Failed("the resource is no longer served".into()));
+        };
+        let mut attempt = Attempt::new(self.profile.clone(), resource.clone(), job.clone());
+        let step = |reply: Option<Reply>| {
+            let now_ms = now_ms();
+            let input = self.context.copy_input(|| {
+                let (resource, job) = (resource.clone(), attempt.job().clone());
+                let profile = self.profile.for_namespace(&job.namespace).into();
+                ControllerInput::JobStep { profile, resource, job, now_ms, reply: reply.clone() }
+            });
+            let step = attempt.step(now_ms, reply);
+            self.context.record(input, || step.to_string());
+            step
+        };
+        self.context.run_attempt(step, |request| self.send(request))
+    }
+
+    fn send(&self, request: &Request) -> Reply {
+        // Time out reads after `PROOF_AGE_MAX`, because the attempt would discard a later reply (F2).
+        let timeout = if matches!(request, Request::Read(_)) { PROOF_AGE_MAX } else { Duration::MAX };
+        let parts = Parts::Fields(&self.fields);
+        let (reply, _) = requests::send(&self.context, request, journal::Reason::Expired, parts, timeout);
+        if reply != Reply::Deleted {
+            trace!("{request:?} -> {reply:?}");
+        }
+        reply
     }
 
     fn finish(&self, job: &Job, outcome: &Outcome) {
@@ -190,8 +182,8 @@ impl TtlController {
             WatchEvent::ListStarted => state.engine.begin_list(),
             WatchEvent::Listed(meta) | WatchEvent::Applied(meta) => {
                 let input = self.context.copy_input(|| {
-                    let (profile, fields) =
-                        (self.profile.for_namespace(meta.namespace).into(), meta.fields.to_vec());
+                    let profile = self.profile.for_namespace(meta.namespace).into();
+                    let fields = meta.fields.to_vec();
                     ControllerInput::JobObserved { profile, meta: meta.to_owned(), fields }
                 });
                 self.context.record(input, || self.profile.verdict(meta).to_string());
@@ -269,11 +261,8 @@ impl TtlController {
     }
 
     fn watch(self: &Arc<Self>, generation: u64, resource: &ApiResource) -> Result<Watch, String> {
-        let options = ReflectorOptions {
-            fields: Some(self.fields.clone()),
-            page_size: PAGE_SIZE,
-            ..ReflectorOptions::default()
-        };
+        let fields = Some(self.fields.clone());
+        let options = ReflectorOptions { fields, page_size: PAGE_SIZE, ..ReflectorOptions::default() };
         let controller = Arc::clone(self);
         let handle = move |event: WatchEvent<MetaRef<'_>>| controller.handle_event(generation, &event);
         Watch::start(&self.context.client, resource, options, handle)

@@ -16,8 +16,6 @@ mod eligible;
 pub mod list;
 pub mod metrics;
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use gc_client::{ApiResource, Discovery};
 use gc_core::Propagation;
 use gc_core::ttl::Profile;
@@ -93,6 +91,5 @@ fn unserved_profile(profile: &Profile, discovery: &Discovery) -> Option<String> 
 
 /// The wall clock, in milliseconds since the Unix epoch.
 fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+    jiff::Timestamp::now().as_millisecond()
 }
