@@ -104,8 +104,7 @@ mod tests {
         let by_resource = [("replicasets.apps".to_owned(), 1), ("pods".to_owned(), 5_000)].into();
         let size = CascadeSize { objects: 5_001, by_resource };
         let held = |uid: &str, size| {
-            let namespace = "shop".to_owned();
-            HeldCascade::new(CascadeCause::Owner(owner(uid)), uid.to_owned(), namespace, size)
+            HeldCascade::new(CascadeCause::Owner(owner(uid)), uid.into(), "shop".into(), size)
         };
         let cascade = held("0d5f-1", size.clone());
         let lease = Coordinate { namespace: "kube-system".into(), name: "gc-daemon".into(), ..owner("") };

@@ -120,11 +120,10 @@ impl Definition {
         let undecodable = |cause: String| Error::Decode { request: format!("GET {path}"), cause };
         let read: Definition =
             serde_json::from_slice(&response.body).map_err(|error| undecodable(error.to_string()))?;
-        if read.metadata.name == name {
-            Ok(read)
-        } else {
-            Err(undecodable(format!("the answer is about {:?}", read.metadata.name)))
+        if read.metadata.name != name {
+            return Err(undecodable(format!("the answer is about {:?}", read.metadata.name)));
         }
+        Ok(read)
     }
 
     /// Whether the server has accepted the definition and serves any of its versions. Otherwise discovery never returns
@@ -203,21 +202,14 @@ mod tests {
     }
 
     #[test]
-    fn r7_errors_401_403_and_404_include_a_hint() {
-        let hint = |code| hint(&Error::Status(Box::new(Status { code, ..Status::default() })));
-        assert!(hint(401).contains("renew them"));
-        assert!(hint(403).contains("deploy/rbac.yaml"));
-        assert!(hint(404).contains("URL"));
-        assert_eq!(hint(503), "");
-    }
-
-    #[test]
-    fn r7_redirects_and_reset_connections_include_a_hint() {
-        assert!(
-            hint(&Error::Status(Box::new(Status { code: 302, ..Status::default() }))).contains("redirect")
-        );
-        let hint = |cause: &str| hint(&Error::Transport { request: "GET /api".into(), cause: cause.into() });
-        assert!(hint("Connection reset by peer (os error 104)").contains("https://"));
-        assert_eq!(hint("connection refused"), "");
+    fn r7_lasting_errors_include_a_hint() {
+        let of_status = |code| hint(&Status { code, ..Status::default() }.into());
+        assert!(of_status(302).contains("redirect"));
+        assert!(of_status(401).contains("renew them"));
+        assert!(of_status(403).contains("deploy/rbac.yaml"));
+        assert!(of_status(404).contains("URL"));
+        let of_io = |cause: &str| hint(&Error::Transport { request: "GET /api".into(), cause: cause.into() });
+        assert!(of_io("Connection reset by peer (os error 104)").contains("https://"));
+        assert_eq!([of_status(503), of_io("connection refused")], ["", ""]);
     }
 }

@@ -20,6 +20,8 @@ use crate::threads::{self, lock};
 
 /// The journal's memory limit, enough for about 13,000 entries. Memory is allocated as entries are added.
 const BYTES_MAX: usize = 4 << 20;
+/// The query parameters of [`SharedJournal::find`], for error messages.
+const PARAMETERS: &str = "uid, resource, namespace, name or auditID";
 
 /// A thread-safe journal, with the clock that timestamps its entries.
 #[derive(Debug)]
@@ -91,24 +93,22 @@ impl SharedJournal {
         let audit_id = number.map(|number| journal.audit_id(number)).unwrap_or_default();
         drop(journal);
         let (reply, end) = send(&audit_id);
-        if let Some(number) = number {
-            let mut journal = lock(&self.journal);
-            let first_new = journal.next_number();
-            match &reply {
-                // The request was never sent, for example because another instance is the leader. Record it as refused,
-                // because `Failed` would mean that the server may have applied it.
-                Reply::Failed(why) if end == RequestEnd::NotSent => {
-                    journal.answered(number, &Reply::Refused(why.clone()));
-                }
-                reply => journal.answered(number, reply),
+        let Some(number) = number else { return (reply, end) };
+        let mut journal = lock(&self.journal);
+        let first_new = journal.next_number();
+        match &reply {
+            // The request was never sent, for example because another instance is the leader. Record it as refused,
+            // because `Failed` would mean that the server may have applied it.
+            Reply::Failed(why) if end == RequestEnd::NotSent => {
+                journal.answered(number, &Reply::Refused(why.clone()));
             }
+            reply => journal.answered(number, reply),
+        }
+        if let Some(file) = self.file.get() {
             let numbers = [number].into_iter().chain(first_new..journal.next_number());
-            let records: Option<(_, Vec<_>)> =
-                self.file.get().map(|file| (file, numbers.map(|it| journal.record_at(it)).collect()));
+            let records: Vec<_> = numbers.map(|it| journal.record_at(it)).collect();
             drop(journal);
-            if let Some((file, records)) = records {
-                records.into_iter().for_each(|record| file.add(record));
-            }
+            records.into_iter().for_each(|record| file.add(record));
         }
         (reply, end)
     }
@@ -178,11 +178,7 @@ impl SharedJournal {
                 "namespace" => &mut query.namespace,
                 "name" => &mut query.name,
                 "auditID" => &mut query.audit_id,
-                _ => {
-                    return Err(format!(
-                        "unknown parameter {key:?}; use uid, resource, namespace, name or auditID"
-                    ));
-                }
+                _ => return Err(format!("unknown parameter {key:?}; use {PARAMETERS}")),
             };
             value.clone_into(field);
         }
@@ -195,7 +191,7 @@ impl SharedJournal {
             && !found.iter().any(is_own_deletion)
         {
             let is_new = |old: &Record| found.iter().all(|it| (&it.time, &it.uid) != (&old.time, &old.uid));
-            let earlier: Vec<Record> = file.find(&query, RECORDS_MAX).into_iter().filter(is_new).collect();
+            let earlier: Vec<Record> = file.find(&query).filter(is_new).collect();
             found.extend(earlier);
             found.truncate(RECORDS_MAX);
         }

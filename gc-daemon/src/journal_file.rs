@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use gc_core::journal::{Query, Record};
+use gc_core::journal::{Query, RECORDS_MAX, Record};
 use log::{info, warn};
 
 use crate::backlog::{Backlog, FLUSH_WITHIN};
@@ -30,8 +30,8 @@ pub struct JournalFile {
 impl JournalFile {
     /// Creates the file and starts the `journal` thread. File errors are logged, not returned.
     pub fn start(path: PathBuf) -> io::Result<JournalFile> {
-        let lost = Arc::<AtomicU64>::default();
-        let mut file = Rotating::new(path.clone(), FILE_BYTES_MAX, lost.clone());
+        let mut file = Rotating::new(path.clone(), FILE_BYTES_MAX);
+        let lost = file.lost.clone();
         // Write zero lines to create the file now. Skip this for special files: opening a named pipe blocks until the
         // pipe has a reader, so only the writer thread may open it.
         if path.is_file() || !path.exists() {
@@ -69,35 +69,25 @@ impl JournalFile {
         let _ = self.queue.drain(FLUSH_WITHIN);
     }
 
-    /// Up to `count_max` entries that match the query, newest first.
-    pub fn find(&self, query: &Query, count_max: usize) -> Vec<Record> {
-        let mut found = Vec::new();
-        for number in 0..=OLD_FILES_MAX {
-            let left = count_max - found.len();
-            if left == 0 {
-                break;
-            }
-            // Treat a missing or unreadable file as empty.
-            found.extend(find_in(&numbered(&self.path, number), query, left).unwrap_or_default());
-        }
-        found
+    /// Up to [`RECORDS_MAX`] entries that match the query, newest first. Missing and unreadable files count as empty.
+    pub fn find(&self, query: &Query) -> impl Iterator<Item = Record> {
+        let paths = (0..=OLD_FILES_MAX).map(|number| numbered(&self.path, number));
+        let files = paths.filter(|path| is_regular(path));
+        files.flat_map(|path| find_in(&path, query).unwrap_or_default()).take(RECORDS_MAX)
     }
 }
 
-fn find_in(path: &Path, query: &Query, count_max: usize) -> io::Result<Vec<Record>> {
-    if !is_regular(path) {
-        return Ok(Vec::new());
-    }
+fn find_in(path: &Path, query: &Query) -> io::Result<VecDeque<Record>> {
     let mut found = VecDeque::new();
     for line in BufReader::new(File::open(path)?).split(b'\n') {
         // Skip invalid lines: a machine crash can leave a partial line.
         let Ok(record) = serde_json::from_slice::<Record>(&line?) else { continue };
         if query.selects(&record) {
             found.push_front(record);
-            found.truncate(count_max);
+            found.truncate(RECORDS_MAX);
         }
     }
-    Ok(found.into())
+    Ok(found)
 }
 
 /// Returns `path` if `number` is 0, and otherwise the path of a rotated file, such as `FILE.1`.
@@ -124,8 +114,8 @@ struct Rotating {
 }
 
 impl Rotating {
-    fn new(path: PathBuf, bytes_max: u64, lost: Arc<AtomicU64>) -> Rotating {
-        Rotating { path, bytes_max, is_failing: false, lost }
+    fn new(path: PathBuf, bytes_max: u64) -> Rotating {
+        Rotating { path, bytes_max, is_failing: false, lost: Arc::default() }
     }
 
     /// Appends `lines`, after rotating the file if they would not fit. Each call reopens the file, because another
@@ -170,58 +160,41 @@ impl Rotating {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// A temporary directory that is removed on drop.
-    struct Dir(PathBuf);
-
-    impl Dir {
-        fn new(name: &str) -> Dir {
-            let dir = std::env::temp_dir().join(format!("gc-journal-{name}-{}", std::process::id()));
-            fs::create_dir(&dir).unwrap();
-            Dir(dir)
-        }
-    }
-
-    impl Drop for Dir {
-        fn drop(&mut self) {
-            let _ = fs::remove_dir_all(&self.0);
-        }
-    }
+    use crate::fixture::TempDir;
 
     #[test]
     fn r5c_old_journal_files_are_deleted() {
-        let dir = Dir::new("rotation");
+        let dir = TempDir::new("rotation");
         let path = dir.0.join("journal");
-        let lost = Arc::<AtomicU64>::default();
         for number in 0..9 {
             // The size limit fits only one line, so each further line rotates the file. Creating a new `Rotating`
             // simulates a restart.
-            let mut file = Rotating::new(path.clone(), 3, lost.clone());
+            let mut file = Rotating::new(path.clone(), 3);
             file.write_lines(format!("{number}\n").as_bytes());
+            assert_eq!(file.lost.load(Ordering::Relaxed), 0);
         }
         let read = |number| fs::read_to_string(numbered(&path, number)).unwrap_or_default();
         assert_eq!([0, 1, 2, 3, 4].map(read), ["8\n", "7\n", "6\n", "5\n", ""]);
-        assert_eq!(lost.load(Ordering::Relaxed), 0);
     }
 
     #[test]
     fn r5c_lost_journal_entries_are_counted() {
-        let dir = Dir::new("lost");
+        let dir = TempDir::new("lost");
         let path = dir.0.join("missing").join("journal");
-        let lost = Arc::<AtomicU64>::default();
-        let mut file = Rotating::new(path.clone(), 100, lost.clone());
+        let mut file = Rotating::new(path.clone(), 100);
         file.write_lines(b"a\nb\n");
-        assert_eq!(lost.load(Ordering::Relaxed), 2);
+        assert_eq!(file.lost.load(Ordering::Relaxed), 2);
         fs::create_dir(path.parent().unwrap()).unwrap();
         file.write_lines(b"c\n");
-        assert_eq!((lost.load(Ordering::Relaxed), fs::read_to_string(path).unwrap()), (2, "c\n".to_owned()));
+        assert_eq!(file.lost.load(Ordering::Relaxed), 2);
+        assert_eq!(fs::read_to_string(path).unwrap(), "c\n");
     }
 
     #[test]
     fn r5c_a_deleted_journal_file_is_created_again() {
-        let dir = Dir::new("deleted");
+        let dir = TempDir::new("deleted");
         let path = dir.0.join("journal");
-        let mut file = Rotating::new(path.clone(), 100, Arc::default());
+        let mut file = Rotating::new(path.clone(), 100);
         for line in ["a\n", "b\n"] {
             file.write_lines(line.as_bytes());
             assert_eq!(fs::read_to_string(&path).unwrap(), line);
@@ -232,11 +205,10 @@ mod tests {
     #[cfg(target_os = "linux")]
     #[test]
     fn r5c_a_full_disk_loses_only_journal_entries() {
-        let lost = Arc::<AtomicU64>::default();
-        let mut file = Rotating::new("/dev/full".into(), 1, lost.clone());
+        let mut file = Rotating::new("/dev/full".into(), 1);
         for _ in 0..3 {
             file.write_lines(b"a\n");
         }
-        assert_eq!(lost.load(Ordering::Relaxed), 3);
+        assert_eq!(file.lost.load(Ordering::Relaxed), 3);
     }
 }

@@ -7,6 +7,8 @@
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use gc_client::WatchEvent;
+use gc_core::api::MetaBatch;
 use gc_graph::Uid;
 use hashbrown::HashMap;
 use prometheus_client::metrics::histogram::Histogram;
@@ -30,7 +32,7 @@ pub struct WatchLag {
     pending: Mutex<HashMap<Uid, PendingDelete>>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct PendingDelete {
     sent_at: Instant,
     stage: Stage,
@@ -84,8 +86,18 @@ impl WatchLag {
         }
     }
 
-    /// Records that a watch has reported this object as deleted or terminating.
-    pub fn deletion_observed(&self, uid: &str, now: Instant) {
+    /// Records the objects that a watch event reports as deleted or terminating.
+    pub fn observe(&self, event: &WatchEvent<MetaBatch>, now: Instant) {
+        let is_deleted = matches!(event, WatchEvent::Deleted(_));
+        let Some(objects) = event.objects().filter(|it| is_deleted || it.any_being_deleted()) else { return };
+        objects.for_each(|meta| {
+            if is_deleted || meta.being_deleted {
+                self.deletion_observed(meta.uid, now);
+            }
+        });
+    }
+
+    fn deletion_observed(&self, uid: &str, now: Instant) {
         let uid = Uid::new(uid);
         let mut pending = lock(&self.pending);
         let Some(delete) = pending.get_mut(&uid) else { return };
@@ -100,8 +112,7 @@ impl WatchLag {
 
     /// Ends the measurements that have timed out. Call this about once per second.
     pub fn tick(&self, now: Instant) {
-        let mut pending = lock(&self.pending);
-        pending.retain(|_, delete| {
+        lock(&self.pending).retain(|_, delete| {
             let is_late = WATCH_TIMEOUT <= now.saturating_duration_since(delete.sent_at);
             if is_late && let Stage::Answered(at) = delete.stage {
                 self.seconds.observe(now.saturating_duration_since(at).as_secs_f64());

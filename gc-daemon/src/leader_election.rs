@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crossbeam_channel::{Receiver, Sender, after, bounded, select};
 use gc_client::{Client, Config, Error, Method, Options, Request, WatchEvent, Writer};
+use gc_core::HeldCascade;
 use gc_core::api::MetaBatch;
 use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, Next, Timing};
 use gc_graph::Coordinate;
@@ -17,22 +18,20 @@ use jiff::Timestamp;
 use log::{info, warn};
 use serde_json::{Value, json};
 
-use crate::cascades::{HELD_ANNOTATION, RELEASE_ANNOTATION};
+use crate::cascades::{self, HELD_ANNOTATION, RELEASE_ANNOTATION};
 use crate::os::current_time;
 use crate::requests::status_code;
 use crate::threads::{self, lock};
 
-const JSON: &str = "application/json";
-
 /// Tells all threads whether this instance is the leader, and therefore may write.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Leadership {
     state: Mutex<State>,
     /// Wakes the threads in [`Leadership::wait`] after each Lease request and at shutdown.
     changed: Condvar,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 struct State {
     /// When this instance's leadership expires. `None` if it is not the leader.
     leader_until: Option<Duration>,
@@ -51,11 +50,7 @@ struct State {
 impl Leadership {
     /// For an instance that runs without leader election, and is therefore always the leader.
     pub fn without_election() -> Leadership {
-        Leadership::new(Some(Duration::MAX))
-    }
-
-    fn new(leader_until: Option<Duration>) -> Leadership {
-        let state = Mutex::new(State { leader_until, ..State::default() });
+        let state = Mutex::new(State { leader_until: Some(Duration::MAX), ..State::default() });
         Leadership { state, changed: Condvar::new() }
     }
 
@@ -90,11 +85,11 @@ impl Leadership {
         if state.held_to_save.is_some() { String::new() } else { state.held.clone() }
     }
 
-    /// Makes the next renewal store `held`, the list of held cascades, in the Lease. Does nothing on a standby.
-    pub fn save_cascades(&self, held: String) {
+    /// Makes the next renewal store the held cascades in the Lease. Does nothing on a standby.
+    pub fn save_cascades(&self, held: &[HeldCascade]) {
         let mut state = lock(&self.state);
         if state.leader_until.is_some() {
-            state.held_to_save = Some(held);
+            state.held_to_save = Some(cascades::to_annotation(held));
         }
     }
 
@@ -192,7 +187,7 @@ impl Election {
         let elector = LeaderElector::new(&identity(), timing);
         let writer = Writer::new(client.clone());
         let client = LeaseClient { client, writer, lease: lease.clone(), last: Value::Null };
-        let leadership = Arc::new(Leadership::new(None));
+        let leadership = Arc::new(Leadership::default());
         let (changes_in, changes) = bounded(1);
         let (lease_changed, notifications) = bounded(1);
         let (stop, stopped) = bounded(0);
@@ -302,7 +297,7 @@ impl LeaseClient {
         };
         let answer = match request {
             // The elector schedules its own retries, so do not block after a 429.
-            LeaseRequest::Read => self.client.send_without_waiting(&Request::get(&path, JSON)),
+            LeaseRequest::Read => self.client.send_without_waiting(&Request::get(&path, "application/json")),
             LeaseRequest::Create(lease) => write(Method::POST, &collection, lease),
             LeaseRequest::Update(lease) => write(Method::PUT, &path, lease),
         };

@@ -12,6 +12,8 @@ pub mod daemon;
 mod deletion_log;
 mod discovery;
 mod events;
+#[cfg(test)]
+mod fixture;
 pub mod flags;
 #[cfg(test)]
 mod fuzz;

@@ -137,8 +137,9 @@ impl Readers {
         _ = self.large_events.try_recv();
     }
 
-    /// Returns a batch to the pool, so that the next list can reuse its memory.
-    pub fn reuse(&self, mut objects: MetaBatch) {
+    /// Returns the batch of an event to the pool, so that the next list can reuse its memory.
+    pub fn reuse(&self, event: WatchEvent<MetaBatch>) {
+        let (WatchEvent::Listed(mut objects) | WatchEvent::Applied(mut objects)) = event else { return };
         // Single-object batches are too small to be useful, and large batches would waste memory.
         if 1 < objects.len() && objects.bytes() <= LARGE_BYTES {
             objects.clear();
@@ -272,21 +273,18 @@ impl Batcher {
 mod tests {
     use std::time::Duration;
 
-    use gc_client::Discovery;
-    use gc_core::State;
-    use gc_core::watches::{GraphBuilder, Notice, Output};
-    use gc_tests::experiment::config_maps;
-
     use super::*;
 
     fn monitor() -> MonitorId {
-        let (mut state, mut out) = (State::new(gc_core::Options::default()), Output::default());
-        let answer = Discovery { resources: vec![config_maps()], ..Discovery::default() };
-        GraphBuilder::default().discovered(&mut state, Duration::ZERO, &answer, &mut out);
-        out.notices
-            .iter()
-            .find_map(|it| if let Notice::Start(id, _) = it { Some(*id) } else { None })
-            .unwrap()
+        serde_json::from_str(r#"{"source": 0, "run": 0}"#).unwrap()
+    }
+
+    fn wait_until(what: &str, is_done: impl Fn() -> bool) {
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while !is_done() {
+            assert!(Instant::now() < deadline, "{what}");
+            std::thread::yield_now();
+        }
     }
 
     /// An event must be timestamped when it arrives, even if the reader then blocks because the event loop is busy.
@@ -301,21 +299,15 @@ mod tests {
         let mut batcher = Batcher { sender, spares, monitor: monitor(), at, batch };
         let meta = MetaRef { name: "listed", ..MetaRef::default() };
         assert!(batcher.handle(WatchEvent::Listed(meta)).is_continue());
-        let listed = std::thread::Builder::new().name("reader".into()).spawn(move || {
+        let listed = threads::spawn("reader", move || {
             assert!(batcher.handle(WatchEvent::ListDone("7".into())).is_continue());
         });
         // Wait until the reader is about to block: it increments `sent` just before it sends the batch.
-        let deadline = Instant::now() + Duration::from_secs(30);
-        while changes.sent.load(Ordering::Relaxed) == 0 {
-            assert!(Instant::now() < deadline, "the batch is sent first");
-            std::thread::yield_now();
-        }
+        wait_until("the batch is sent first", || 0 < changes.sent.load(Ordering::Relaxed));
         let resumed_at = Instant::now();
         let received = [(); 2].map(|()| receiver.recv().unwrap());
-        assert!(
-            matches!(received[0].event, WatchEvent::Listed(_))
-                && matches!(received[1].event, WatchEvent::ListDone(_))
-        );
+        assert!(matches!(received[0].event, WatchEvent::Listed(_)));
+        assert!(matches!(received[1].event, WatchEvent::ListDone(_)));
         assert!(received.iter().all(|received| received.at <= resumed_at));
         listed.unwrap().join().unwrap();
     }
@@ -336,11 +328,7 @@ mod tests {
         let large_name = "n".repeat(1 << 20);
         std::thread::scope(|scope| {
             let readers: Vec<_> = (0..10).map(|_| scope.spawn(|| send(&large_name))).collect();
-            let deadline = Instant::now() + Duration::from_secs(30);
-            while receiver.len() < LARGE_MAX {
-                assert!(Instant::now() < deadline, "some are sent");
-                std::thread::yield_now();
-            }
+            wait_until("some are sent", || LARGE_MAX <= receiver.len());
             assert_eq!(send("small"), (false, ControlFlow::Continue(())), "small events do not wait");
             let waiting = readers.iter().filter(|reader| !reader.is_finished()).count();
             assert!(10 - LARGE_MAX <= waiting && receiver.len() == LARGE_MAX + 1);
@@ -349,9 +337,7 @@ mod tests {
                     taken.recv().unwrap();
                 }
             }
-            assert!(
-                readers.into_iter().all(|reader| reader.join().unwrap() == (true, ControlFlow::Continue(())))
-            );
+            assert!(readers.into_iter().all(|it| it.join().unwrap() == (true, ControlFlow::Continue(()))));
             drop(taken);
             assert_eq!(send(&large_name), (true, ControlFlow::Break(())), "the program stops");
         });

@@ -32,7 +32,7 @@ const FILE_BYTES_MAX: usize = 64 << 20;
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
-/// The estimated base size of any queued entry. `size_of` adds the variable parts, such as object metadata.
+/// The base size of any queued entry. `estimate_bytes` adds the variable parts, such as object metadata.
 const ENTRY_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
@@ -116,7 +116,7 @@ impl Recording {
         if !self.progress.is_recording.load(Ordering::Relaxed) {
             return;
         }
-        let bytes = size_of(&what);
+        let bytes = estimate_bytes(&what);
         let queued = self.progress.queued_bytes.fetch_add(bytes, Ordering::Relaxed);
         let line = Box::new(Line { at, what });
         if QUEUE_BYTES_MAX < queued + bytes || self.queue.send(Message::Line(line, bytes)).is_err() {
@@ -135,20 +135,19 @@ impl Recording {
     }
 }
 
-fn size_of(entry: &Entry) -> usize {
+fn estimate_bytes(entry: &Entry) -> usize {
     match entry {
         Entry::Watch { event, .. } => ENTRY_BYTES + event.objects().map_or(0, |objects| objects.bytes()),
         Entry::Step(step) => {
-            // Count the object in the reply too, because it can have 100,000 owner references and finalizers.
-            let live = match &step.reply {
-                Some(Reply::Object(live) | Reply::Malformed(live)) => Some(live),
-                _ => None,
+            let live_bytes = match &step.reply {
+                // The object can have 100,000 owner references and finalizers.
+                Some(Reply::Object(live) | Reply::Malformed(live)) => {
+                    let references = live.owner_references.iter().map(|it| it.name.len() + REFERENCE_BYTES);
+                    references.chain(live.finalizers.iter().map(String::len)).sum()
+                }
+                _ => 0,
             };
-            let references = live.into_iter().flat_map(|live| &live.owner_references);
-            let finalizers = live.into_iter().flat_map(|live| &live.finalizers);
-            let texts =
-                references.map(|it| it.name.len() + REFERENCE_BYTES).chain(finalizers.map(String::len));
-            ENTRY_BYTES + step.decision.len() + texts.sum::<usize>()
+            ENTRY_BYTES + step.decision.len() + live_bytes
         }
         // The size of a controller entry varies too much to estimate, so serialize the entry to measure it. The cost is
         // acceptable, because controllers record without holding the state lock.
@@ -279,60 +278,47 @@ mod tests {
     use gc_core::Options;
 
     use super::*;
-
-    fn empty() -> (State, GraphBuilder) {
-        (State::new(Options::default()), GraphBuilder::default())
-    }
-
-    fn in_new_directory(name: &str, test: impl FnOnce(&Path)) {
-        let directory = std::env::temp_dir().join(format!("gc-recording-{name}-{}", std::process::id()));
-        test(&directory);
-        fs::remove_dir_all(&directory).unwrap();
-    }
+    use crate::fixture::TempDir;
 
     #[test]
     fn r5d_old_files_of_a_recording_are_deleted() {
-        in_new_directory("ring", |directory| {
-            let mut files = Files::new(directory, 10_000).unwrap();
-            fs::write(directory.join("journal.jsonl"), "").unwrap();
-            let line = Line { at: Duration::ZERO, what: Entry::Releases("x".repeat(1_000)) };
-            for _ in 0..9 {
-                let (state, builder) = empty();
-                files.begin(Start::new("", state, builder)).unwrap();
-                while !files.is_full() {
-                    files.write(&line).unwrap();
-                }
+        let TempDir(directory) = &TempDir::new("ring");
+        let mut files = Files::new(directory, 10_000).unwrap();
+        fs::write(directory.join("journal.jsonl"), "").unwrap();
+        let line = Line { at: Duration::ZERO, what: Entry::Releases("x".repeat(1_000)) };
+        for _ in 0..9 {
+            files.begin(Start::new("", State::new(Options::default()), GraphBuilder::default())).unwrap();
+            while !files.is_full() {
+                files.write(&line).unwrap();
             }
-            files.flush().unwrap();
-            let kept = files_in(directory).unwrap();
-            let bytes: u64 = kept.iter().map(|path| fs::metadata(path).unwrap().len()).sum();
-            assert!((FILES_MIN..9).contains(&kept.len()) && bytes < 100_000, "{bytes} bytes in {kept:?}");
-            assert_eq!(kept.last().and_then(|path| number_of(path)), Some(9));
-            assert!(directory.join("journal.jsonl").exists(), "it is no part of the recording");
-        });
+        }
+        files.flush().unwrap();
+        let kept = files_in(directory).unwrap();
+        let bytes: u64 = kept.iter().map(|path| fs::metadata(path).unwrap().len()).sum();
+        assert!((FILES_MIN..9).contains(&kept.len()) && bytes < 100_000, "{bytes} bytes in {kept:?}");
+        assert_eq!(kept.last().and_then(|path| number_of(path)), Some(9));
+        assert!(directory.join("journal.jsonl").exists(), "it is no part of the recording");
     }
 
     #[test]
     fn r5d_a_slow_disk_leaves_a_gap() {
-        in_new_directory("slow", |directory| {
-            let ((queue, messages), progress) = (unbounded(), Arc::<Progress>::default());
-            let recording = Recording { queue, started: String::new(), progress: Arc::clone(&progress) };
-            let (state, builder) = empty();
-            recording.begin_file(&state, &builder);
-            let count_max = QUEUE_BYTES_MAX / ENTRY_BYTES;
-            (0..2 * count_max).for_each(|_| recording.record(state.now(), Entry::FirstListsDue));
-            assert_eq!(messages.len(), 1 + count_max);
-            recording.queue.send(Message::Flush(bounded(1).0)).unwrap();
-            let Recording { queue, .. } = recording;
-            drop(queue);
-            write_all(&messages, Files::new(directory, usize::MAX / 2).unwrap(), &progress);
+        let TempDir(directory) = &TempDir::new("slow");
+        let (queue, messages) = unbounded();
+        let mut recording = Recording { queue, started: String::new(), progress: Arc::default() };
+        let (state, builder) = (State::new(Options::default()), GraphBuilder::default());
+        recording.begin_file(&state, &builder);
+        let count_max = QUEUE_BYTES_MAX / ENTRY_BYTES;
+        (0..2 * count_max).for_each(|_| recording.record(state.now(), Entry::FirstListsDue));
+        assert_eq!(messages.len(), 1 + count_max);
+        recording.queue.send(Message::Flush(bounded(1).0)).unwrap();
+        // Replace the channel, so that `write_all` returns when it has written the old messages.
+        let (queue, new_messages) = unbounded();
+        recording.queue = queue;
+        write_all(&messages, Files::new(directory, usize::MAX / 2).unwrap(), &recording.progress);
 
-            let (queue, messages) = unbounded();
-            let recording = Recording { queue, started: String::new(), progress };
-            assert!(recording.needs_file());
-            recording.begin_file(&state, &builder);
-            let Ok(Message::Start(start, _)) = messages.recv() else { panic!("a file begins") };
-            assert!(!start.continues && !recording.needs_file());
-        });
+        assert!(recording.needs_file());
+        recording.begin_file(&state, &builder);
+        let Ok(Message::Start(start, _)) = new_messages.recv() else { panic!("a file begins") };
+        assert!(!start.continues && !recording.needs_file());
     }
 }

@@ -48,17 +48,15 @@ pub fn replay(args: Args, out: &mut impl Write) -> Result<(), String> {
     let mut replay = Replay::about(Subject { uid, namespace, name });
     for path in &files {
         let lines = BufReader::new(File::open(path).map_err(cannot_read)?).split(b'\n');
-        let mut lines = lines.enumerate().peekable();
-        while let Some((number, line)) = lines.next() {
-            let line = serde_json::from_slice(&line.map_err(cannot_read)?);
-            // Tolerate a truncated last line: gc-daemon may have been killed while writing it. Replay can continue,
-            // because the next file starts with a snapshot.
-            let is_last = lines.peek().is_none();
-            let line = match line {
+        let mut lines = lines.zip(1_usize..).peekable();
+        while let Some((line, number)) = lines.next() {
+            let line = match serde_json::from_slice(&line.map_err(cannot_read)?) {
                 Ok(line) => line,
-                Err(error) if is_last && error.is_eof() => break,
+                // Tolerate a truncated last line: gc-daemon may have been killed while writing it. Replay can continue,
+                // because the next file starts with a snapshot.
+                Err(error) if error.is_eof() && lines.peek().is_none() => break,
                 Err(error) => {
-                    let (path, number) = (path.display(), number + 1);
+                    let path = path.display();
                     return Err(format!(
                         "{path}: line {number}: {error}; use the gc-daemon that recorded it"
                     ));

@@ -12,8 +12,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, bounded, never, select, tick};
-use gc_client::{ApiResource, Discovery, Error, WatchEvent};
-use gc_core::api::MetaBatch;
+use gc_client::{ApiResource, Discovery, Error};
 use gc_core::recording::Entry;
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
 use gc_core::{CascadeCause, Finding, State};
@@ -26,7 +25,6 @@ use crate::controller::{Context, Controllers};
 use crate::discovery::Question;
 use crate::flags::{Controller, Flags};
 use crate::health::Health;
-use crate::lag::WatchLag;
 use crate::leader_election::Election;
 use crate::metrics::Sources;
 use crate::readers::{Readers, Received};
@@ -211,7 +209,7 @@ impl Loop<'_> {
             let (count, is_large) = (received.count(), received.is_large());
             let Received { at, monitor, event } = received;
             let waited = last.saturating_duration_since(at);
-            record_deletions(&self.context.metrics.watch_lag, &event, last);
+            self.context.metrics.watch_lag.observe(&event, last);
             if Some(monitor) == self.lease_monitor && !self.is_leader {
                 self.election.iter().for_each(|election| election.handle_event(&event));
             }
@@ -219,17 +217,15 @@ impl Loop<'_> {
             if self.builder.monitors().get(monitor).is_some() {
                 self.context.journal.observe(&state, monitor.source, &event);
             }
-            let entry = Entry::Watch { monitor, received_at: self.shared.time(at), event };
+            let received_at = at.saturating_duration_since(self.context.journal.start());
+            let entry = Entry::Watch { monitor, received_at, event };
             entry.apply(&mut state, &mut self.builder, &mut self.output);
             let began = std::mem::replace(&mut last, Instant::now());
             record_metrics(&mut received_metrics, count, waited, last.saturating_duration_since(began));
             if self.context.recording.is_some() {
                 self.shared.record(&state, || entry);
-            } else if let Entry::Watch {
-                event: WatchEvent::Listed(batch) | WatchEvent::Applied(batch), ..
-            } = entry
-            {
-                self.readers.reuse(batch);
+            } else if let Entry::Watch { event, .. } = entry {
+                self.readers.reuse(event);
             }
             if is_large {
                 self.readers.release_large_event();
@@ -337,11 +333,11 @@ impl Loop<'_> {
                 Notice::TooMany(resource) => {
                     warn!("{resource} is not watched: 65,536 resources are the limit");
                 }
-                Notice::Discover(trigger) => self.send_question(Question::Discovery(trigger)),
+                Notice::Discover(trigger) => self.ask_discovery(Question::Discovery(trigger)),
                 Notice::ReadDefinition(resource, name) => {
-                    self.send_question(Question::Definition(resource, name));
+                    self.ask_discovery(Question::Definition(resource, name));
                 }
-                Notice::ListApiServices(resource) => self.send_question(Question::ApiServices(resource)),
+                Notice::ListApiServices(resource) => self.ask_discovery(Question::ApiServices(resource)),
                 Notice::Listed(id, is_first) => self.listed(id, is_first),
                 Notice::Failed(id, error, is_new_error) => self.watch_failed(id, &error, is_new_error),
                 Notice::Malformed(object, why) => self.report_malformed(object, &why.to_string()),
@@ -368,12 +364,10 @@ impl Loop<'_> {
                         "{resource} is at version {version}, older than before: the server's data was restored"
                     );
                 }
-                Notice::ListingAgain(resource, version) => {
-                    warn!(
-                        "{resource} is at version {version}, older than before: its aggregated API was restored or has \
-                         restarted, and is listed again"
-                    );
-                }
+                Notice::ListingAgain(resource, version) => warn!(
+                    "{resource} is at version {version}, older than before: its aggregated API was restored or has \
+                     restarted, and is listed again"
+                ),
                 Notice::NothingListed(error) => {
                     self.health.set_not_ready(&format!("no resource can be listed: {error}"));
                     warn!("no resource can be listed yet, so nothing is deleted; will retry: {error}");
@@ -383,9 +377,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Sends a request to the discovery thread. If the channel is full, the request is dropped and sent again after the
-    /// next discovery.
-    fn send_question(&self, question: Question) {
+    /// Drops the question if the channel is full; see [`QUESTIONS_MAX`].
+    fn ask_discovery(&self, question: Question) {
         _ = self.questions.try_send(question);
     }
 
@@ -453,7 +446,7 @@ impl Loop<'_> {
 
     fn versions_keep_decreasing(&self, id: MonitorId) {
         let Some(monitor) = self.builder.monitors().get(id) else { return };
-        let name = monitor.resource.to_string();
+        let name = &monitor.resource;
         warn!("the resourceVersions of {name} keep decreasing, so this no longer counts as a restore");
     }
 
@@ -595,7 +588,7 @@ impl Loop<'_> {
         if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
             let mut state = self.shared.state();
             self.change(&mut state, Entry::Inherited(cascades));
-            self.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
+            self.context.leadership.save_cascades(&state.cascades_to_save());
         }
     }
 
@@ -618,7 +611,7 @@ impl Loop<'_> {
         }
         let lease = self.election.map(|election| &election.lease);
         let held = state.take_held_cascades(REPORTED_WAITS_MAX);
-        self.context.leadership.save_cascades(cascades::to_annotation(&state.cascades_to_save()));
+        self.context.leadership.save_cascades(&state.cascades_to_save());
         drop(state);
         self.apply_output();
         for cascade in held {
@@ -643,10 +636,10 @@ impl Loop<'_> {
     /// Makes readiness depend on the watches of the other controllers. Used only if the garbage collector is disabled.
     fn update_readiness(&mut self) {
         let is_ready = self.health.state().not_ready.is_none();
-        match (is_ready, self.controllers.are_watched()) {
-            (false, true) => self.health.set_ready(),
-            (true, false) => self.health.set_not_ready("the resources cannot be watched"),
-            _ => {}
+        if self.controllers.are_watched() {
+            self.health.set_ready();
+        } else if is_ready {
+            self.health.set_not_ready("the resources cannot be watched");
         }
     }
 
@@ -707,21 +700,7 @@ impl Loop<'_> {
         // Save the held cascades in the Lease, unless it still has cascades from the previous leader that this instance
         // has not loaded. Saving would overwrite those.
         if leadership.inherited_cascades().is_empty() {
-            leadership.save_cascades(cascades::to_annotation(&self.shared.state().cascades_to_save()));
+            leadership.save_cascades(&self.shared.state().cascades_to_save());
         }
-    }
-}
-
-/// Tells `lag` which objects in `event` are deleted or terminating, so that it can measure the watch lag.
-fn record_deletions(lag: &WatchLag, event: &WatchEvent<MetaBatch>, now: Instant) {
-    match event {
-        WatchEvent::Deleted(objects) => objects.for_each(|meta| lag.deletion_observed(meta.uid, now)),
-        WatchEvent::Listed(objects) | WatchEvent::Applied(objects) if objects.any_being_deleted() => objects
-            .for_each(|meta| {
-                if meta.being_deleted {
-                    lag.deletion_observed(meta.uid, now);
-                }
-            }),
-        _ => {}
     }
 }
