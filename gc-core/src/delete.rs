@@ -204,9 +204,11 @@ impl DeleteAttempt {
     pub fn next_owner_reads(&self, state: &mut State, max: usize) -> Vec<Target> {
         let Stage::ReadOwner(decision) = &self.stage else { return Vec::new() };
         let unclassified = decision.live.owner_references.iter().skip(decision.classes.len());
-        let reads = unclassified.take(OWNERS_AHEAD_MAX).filter_map(|it| match decision.classify(state, it) {
-            Known::NeedsRead(target) => Some(target),
-            _ => None,
+        let reads = unclassified.take(OWNERS_AHEAD_MAX).filter_map(|it| {
+            match decision.classify_reference(state, it) {
+                Known::NeedsRead(target) => Some(target),
+                _ => None,
+            }
         });
         reads.take(max).collect()
     }
@@ -237,8 +239,8 @@ impl DeleteAttempt {
             (Stage::ReadOwner(decision), None) => self.classify(state, decision),
             (Stage::ReadItem(item), Some(reply)) => self.item_read(state, item, reply),
             (Stage::ReadOwner(decision), Some(reply)) => self.owner_read(state, decision, reply),
-            (Stage::ConfirmOwner(decision, i), Some(reply)) => {
-                self.owner_confirmed(state, decision, i, reply)
+            (Stage::ConfirmOwner(decision, index), Some(reply)) => {
+                self.owner_confirmed(state, decision, index, reply)
             }
             (Stage::PatchReferences(decision), Some(reply)) => {
                 self.references_patched(state, decision, reply)
@@ -433,7 +435,7 @@ impl DeleteAttempt {
     /// state does not know enough about an owner.
     fn classify(&mut self, state: &mut State, mut decision: Decision) -> Step {
         while let Some(reference) = decision.live.owner_references.get(decision.classes.len()) {
-            match decision.classify(state, reference) {
+            match decision.classify_reference(state, reference) {
                 Known::Class(class) => decision.add(class, FactSource::Watch, state.now()),
                 Known::Absent(proved_at) => {
                     self.evidence.include(proved_at);
@@ -560,7 +562,7 @@ impl DeleteAttempt {
                 self.delete(state, decision, policy)
             }
             _ if decision.source == Source::Graph => self.read_item(decision.item),
-            _ => self.confirm_owner(state, decision),
+            _ => self.confirm_then_patch(state, decision),
         }
     }
 
@@ -570,7 +572,7 @@ impl DeleteAttempt {
     ///
     /// Patches at once if no owner needs this read, or if the owner cannot be read, for example because its name is too
     /// long. The reference to such an owner keeps the item alive.
-    fn confirm_owner(&mut self, state: &State, decision: Decision) -> Step {
+    fn confirm_then_patch(&mut self, state: &State, decision: Decision) -> Step {
         if let Some(index) = decision.owner_to_confirm()
             && let Some(reference) = decision.live.owner_references.get(index)
             && let Some(target) = state.owner_target(reference, decision.namespace())
@@ -581,8 +583,14 @@ impl DeleteAttempt {
         self.patch_references(state, decision)
     }
 
-    fn owner_confirmed(&mut self, state: &mut State, mut decision: Decision, i: usize, reply: Reply) -> Step {
-        let reference = decision.live.owner_references.get(i);
+    fn owner_confirmed(
+        &mut self,
+        state: &mut State,
+        mut decision: Decision,
+        index: usize,
+        reply: Reply,
+    ) -> Step {
+        let reference = decision.live.owner_references.get(index);
         if reference.is_some_and(|it| state.is_orphaned(it, decision.namespace())) {
             // This owner is now orphaning its dependents, so its reference will be removed too. Decide again.
             return self.read_item(decision.item);
@@ -598,15 +606,16 @@ impl DeleteAttempt {
             return retry(format!("the owners of {} keep changing", decision.item.target));
         }
         // The read did not confirm the owner. Classify it from the reply, then classify the owners after it again.
-        decision.classes.truncate(i);
-        decision.facts.truncate(i);
+        decision.classes.truncate(index);
+        decision.facts.truncate(index);
         self.owner_read(state, Decision { is_graph_stale: true, ..decision }, reply)
     }
 
     /// Removes references (D8), or makes all of them non-blocking (D9). The patch has a resourceVersion precondition,
     /// so it cannot remove a reference that was corrected after the decision.
     fn patch_references(&mut self, state: &State, decision: Decision) -> Step {
-        let solid = decision.owners().find(|(_, class, _)| self.is_before_release && *class == Class::Solid);
+        let solid =
+            decision.classified().find(|(_, class, _)| self.is_before_release && *class == Class::Solid);
         self.solid_owner = solid.map(|(reference, ..)| reference.uid.clone());
         let references = decision.live.owner_references.iter().enumerate();
         let edits = references.map(|(i, reference)| match &decision.verdict {
@@ -623,7 +632,9 @@ impl DeleteAttempt {
     fn references_patched(&mut self, state: &mut State, decision: Decision, reply: Reply) -> Step {
         let item = decision.item;
         match (reply, decision.verdict) {
-            (Reply::Object(_), Verdict::RemoveReferences(it)) => forget(Why::ReferencesRemoved(it.len())),
+            (Reply::Object(_), Verdict::RemoveReferences(indexes)) => {
+                forget(Why::ReferencesRemoved(indexes.len()))
+            }
             // The references are non-blocking now. Decide again, because the owners may have changed since they were
             // classified.
             (Reply::Object(live), _) => {
@@ -702,13 +713,13 @@ impl Decision {
     }
 
     /// The owner references that were classified so far.
-    fn owners(&self) -> impl Iterator<Item = (&OwnerReference, Class, &OwnerFact)> {
+    fn classified(&self) -> impl Iterator<Item = (&OwnerReference, Class, &OwnerFact)> {
         let classified = self.live.owner_references.iter().zip(&self.classes).zip(&self.facts);
         classified.map(|((reference, class), fact)| (reference, *class, fact))
     }
 
     /// What is known about the owner in a reference without another request.
-    fn classify(&self, state: &State, reference: &OwnerReference) -> Known {
+    fn classify_reference(&self, state: &State, reference: &OwnerReference) -> Known {
         let (namespace, references) = (self.namespace(), &self.live.owner_references);
         let checked = if references.len() <= CHECKED_OWNERS_MAX { &references[..] } else { &[] };
         // Orphaning removes every reference with the owner's UID, even one with a wrong name or kind. So classify all
@@ -744,7 +755,7 @@ impl Decision {
 
     /// Whether an owner was found absent or waiting so far. A restore from a backup can make such a fact wrong (S7).
     fn has_expiring_facts(&self) -> bool {
-        self.owners().any(|(_, class, fact)| match class {
+        self.classified().any(|(_, class, fact)| match class {
             Class::Solid => false,
             // With any other source, the owner was found absent or waiting (see `owner_read` and
             // `keep_orphaned_dependents`).
@@ -765,7 +776,7 @@ impl Decision {
     /// instead of deleting the item, so that the next attempt has fewer owners to read.
     fn dangling_after_slow_reads(&self, now: Duration) -> Option<Vec<usize>> {
         let is_old = |fact: &OwnerFact| fact.since + WAITING_DELAY_MAX < now;
-        self.owners().find(|(_, class, fact)| *class == Class::Waiting && is_old(fact))?;
+        self.classified().find(|(_, class, fact)| *class == Class::Waiting && is_old(fact))?;
         let is_dangling = |i: &usize| self.classes[*i] == Class::Dangling;
         let dangling: Vec<usize> = (0..self.classes.len()).filter(is_dangling).collect();
         (!dangling.is_empty()).then_some(dangling)
@@ -776,7 +787,7 @@ impl Decision {
     fn has_stopped_waiting(&self, state: &State) -> bool {
         let has_other_policy =
             |it: Node<'_>| !it.is_virtual() && it.is_being_deleted() && !it.is_in_foreground_deletion();
-        self.owners().any(|(reference, class, fact)| {
+        self.classified().any(|(reference, class, fact)| {
             class == Class::Waiting
                 && WAITING_AGE_MAX < state.now().saturating_sub(fact.since)
                 && state.graph().get(&Uid::new(&reference.uid)).is_some_and(has_other_policy)

@@ -525,6 +525,7 @@ impl Store {
 
     /// Stores a resourceVersion as a number. Stores 0 unless the number would be printed as the same string.
     pub(crate) fn set_version(&mut self, index: u32, version: &str) {
+        // `parse` accepts leading zeros and a leading plus sign, which would not be printed again.
         let number: u64 = if version.starts_with(['0', '+']) { 0 } else { version.parse().unwrap_or(0) };
         #[expect(clippy::cast_possible_truncation, reason = "the halves of the number are what is wanted")]
         let halves = [number as u32, (number >> 32) as u32];

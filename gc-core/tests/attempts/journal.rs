@@ -15,7 +15,7 @@ use super::world::{World, check_from_graph};
 /// Runs the lines of a script. Lists of owners must be separated by commas.
 fn run(world: &mut World, script: &str) {
     for line in script.lines() {
-        world.line(&line.split_whitespace().map(Into::into).collect::<Vec<_>>());
+        world.line(line);
     }
 }
 

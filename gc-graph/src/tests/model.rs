@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::fixture::{Change, Object};
-use crate::{Coordinate, Effect, InvalidOwnerReference, OwnerReference, SourceId, Uid, group_of};
+use crate::{Coordinate, Effect, InvalidOwnerReference, OwnerReference, SourceId, Uid};
 
 #[derive(Default)]
 pub(super) struct Model {
@@ -63,7 +63,12 @@ fn is_in_foreground_deletion(object: &Object) -> bool {
 }
 
 fn is_another_kind(one: &Coordinate, other: &Coordinate) -> bool {
-    one.kind != other.kind || group_of(&one.api_version) != group_of(&other.api_version)
+    let group = |it: &Coordinate| it.api_version.split_once('/').map(|(group, _)| group.to_owned());
+    one.kind != other.kind || group(one) != group(other)
+}
+
+fn is_same_object(one: &Coordinate, other: &Coordinate) -> bool {
+    !is_another_kind(one, other) && one.namespace == other.namespace && one.name == other.name
 }
 
 /// Whether `reference`, in a dependent in `namespace`, points to `coordinate`.
@@ -103,7 +108,9 @@ impl Model {
             Change::BeginList(source) => {
                 self.listing.insert(*source);
                 for observed in self.nodes.values_mut().filter_map(|node| node.observed.as_mut()) {
-                    observed.seen &= observed.object.source != *source;
+                    if observed.object.source == *source {
+                        observed.seen = false;
+                    }
                 }
             }
             Change::EndList(source) => self.end_list(*source, &mut effects),
@@ -190,7 +197,7 @@ impl Model {
                 // The node stays with the watch that reported it first.
                 seen = before.as_ref().and_then(|node| node.observed.as_ref()).is_some_and(|it| it.seen);
                 (object.coordinate, object.source) = (known.coordinate.clone(), known.source);
-            } else if !known.coordinate.is_same_object(&object.coordinate) {
+            } else if !is_same_object(&known.coordinate, &object.coordinate) {
                 self.check_dependents(&object.coordinate, effects);
             }
         } else if before.is_some() || was_absent {
@@ -287,7 +294,7 @@ impl Model {
         let Some(node) = self.nodes.get(&new.uid) else { return };
         let is_known = node.object().is_some_and(|known| {
             let has_two_kinds = known.source != object.source && is_another_kind(&known.coordinate, new);
-            has_two_kinds || known.coordinate.is_same_object(new)
+            has_two_kinds || is_same_object(&known.coordinate, new)
         });
         if !is_known {
             self.check_dependents(new, effects);
