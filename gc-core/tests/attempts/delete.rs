@@ -1177,6 +1177,9 @@ fn d7_g9_unserved_kind_is_awaited_if_alternative_disappears() {
 fn d7_g9_unserved_kind_is_awaited_if_alternatives_are_absent() {
     let (mut world, late) = owner_with_unserved_and_served_kind();
     world.state.apply(&Finding::Impossible(late.clone()), &mut world.effects);
+    world.effects();
+    world.state.apply(&Finding::Impossible(late.clone()), &mut world.effects);
+    assert_eq!(world.effects(), "", "the node has another coordinate now, so the finding is stale");
     let Outcome::Found(Finding::Absent(absent, evidence)) = world.attempt("o") else {
         panic!("it is absent")
     };

@@ -1,10 +1,15 @@
 //! The checks before each write, and the handling of unexpected answers.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::world::{World, check, check_from_graph};
 use expect_test::expect;
-use gc_core::{DeleteAttempt, Finding, Kinds, Options, Outcome, PatchedField, Reply, Request, Step, Why};
+use gc_core::api::Error;
+use gc_core::{
+    ApiResource, DeleteAttempt, Finding, Kinds, Options, OrphanAttempt, OrphanStep, Outcome, PatchedField,
+    Reply, Request, Step, Target, Why,
+};
 use gc_graph::{SourceId, Uid};
 
 #[test]
@@ -788,4 +793,144 @@ fn s7_owner_in_another_version_is_read_again() {
         > read widgets.example.com ns/owner -> o v1
         > = will be tried again: its owner exists, but no watch has shown it yet
     "#]]);
+}
+
+/// The owner was deleted while its kind was cluster-scoped. The kind is namespaced now, and has another version.
+#[test]
+fn d7_expired_proof_for_another_scope_deletes_nothing() {
+    check_from_graph(expect![[r#"
+        graph v0/owner uid=o
+        gone v0/owner uid=o
+        later 6
+        both cm/child @ns uid=c owners=[v0/owner#o]
+        attempt c
+        > = waits until the kind Widget of example.com/v0 is served
+    "#]]);
+}
+
+#[test]
+fn d5_orphan_policy_of_another_object_is_ignored() {
+    check_from_graph(expect![[r#"
+        graph w/other @ns uid=o finalizers=[orphan] deleting
+        gone w/other @ns uid=o
+        both cm/owner @ns uid=o finalizers=[hold] deleting
+        both cm/child @ns uid=c owners=[cm/owner#o]
+        attempt c
+        > = has an existing owner
+    "#]]);
+}
+
+#[test]
+fn s7_evidence_expires_only_between_two_responses() {
+    check(expect![[r#"
+        // The reads take eight seconds in total, but no restore fits between two of them.
+        both cm/c @ns uid=c owners=[cm/x#x cm/y#y cm/z#z]
+        slow 2
+        attempt c
+        > read ns/c -> c v1; read ns/x -> 404; read ns/y -> 404; read ns/z -> 404; delete ns/c c v1 Background -> ok
+        > = deleted (Background)
+        ---
+        // The server may be restored during the read that confirms `s`.
+        both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
+        both cm/s @ns uid=s
+        both cm/c @ns uid=c owners=[cm/o#o cm/s#s]
+        after #3 later 6
+        attempt c
+        > read ns/c -> c v1; read ns/o -> o v1; read ns/s -> s v1
+        > = will be tried again: the server answers so slowly that earlier reads have expired
+    "#]]);
+}
+
+#[test]
+fn s7_g9_finding_from_before_a_restore_is_discarded() {
+    check_from_graph(expect![[r#"
+        both cm/child @ns uid=c owners=[cm/owner#o]
+        attempt o
+        > read ns/owner -> 404; = ConfigMap.v1 ns/owner (o) does not exist
+        restored
+        live cm/owner @ns uid=o
+        apply
+        effects
+        > AttemptToDelete(Uid("o"))
+        attempt c
+        > read ns/child -> c v1; read ns/owner -> o v1; = has an existing owner
+    "#]]);
+}
+
+/// The exhaustive search in tests/src/simulation skips states that print the same.
+#[test]
+fn s7_printed_state_shows_a_restore() {
+    assert_ne!(World::new("").state.print_memory(), World::new("restored").state.print_memory());
+}
+
+/// New objects of a resource that is listed by namespace are missing from the graph, and may be dependents of `c`.
+#[test]
+fn s11_d9_unseen_dependents_need_foreground_deletion() {
+    for (finalizers, end) in [("", "deleted (Foreground)"), ("orphan", "deleted (Orphan)")] {
+        let mut world = World::new(&format!(
+            "both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
+             both cm/c @ns uid=c owners=[cm/o#o!] finalizers=[{finalizers}]
+             closed w"
+        ));
+        world.state.begin_list(SourceId(1));
+        world.state.end_list_by_namespace(SourceId(1), &BTreeSet::from(["ns".into()]), &mut world.effects);
+        assert_eq!(world.attempt("c").to_string(), end);
+    }
+}
+
+#[test]
+fn r4_dry_run_and_missing_reply_end_the_attempt() {
+    let mut world = World::new("both cm/c @ns uid=c owners=[cm/gone#g]");
+    let mut attempt = DeleteAttempt::new(Uid::new("c"));
+    attempt.step(&mut world.state, world.now, None);
+    for (reply, end) in
+        [(Some(Reply::DryRun), Outcome::Forget(Why::DryRun)), (None, Outcome::Retry("no answer".into()))]
+    {
+        assert_eq!(attempt.clone().step(&mut world.state, world.now, reply), Step::Done(end));
+    }
+}
+
+/// A refused read lets an owner count as existing (O1). For a stored object, the next answer may be decodable.
+#[test]
+fn o1_undecodable_answer_is_final_for_unwatchable_kinds() {
+    let error = Error::Decode { request: "GET /".into(), cause: "no UID".into() };
+    let replies = [true, false].map(|can_watch| {
+        let resource = ApiResource { can_watch, ..crate::resource("", "things", "Thing") }.into();
+        Reply::from_error(&Target { resource, namespace: "ns".into(), name: "a".into() }, &error)
+    });
+    assert!(matches!(replies, [Reply::Failed(_), Reply::Refused(_)]), "{replies:?}");
+}
+
+/// gc-daemon limits reads of virtual items and of many owners, and decodes owner references only if they are needed.
+#[test]
+fn f2_f3_attempts_describe_the_request_in_flight() {
+    let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
+                   live cm/s @ns uid=s
+                   both cm/d @ns uid=d owners=[cm/o#o cm/s#s]";
+    let describe = |uid: &str| {
+        let (mut world, mut attempt) = (World::new(objects), DeleteAttempt::new(Uid::new(uid)));
+        let (mut requests, mut reply) = (Vec::new(), None);
+        while let Step::Call(request) = attempt.step(&mut world.state, world.now, reply) {
+            requests.push((
+                attempt.reads_virtual_item(),
+                attempt.needs_owner_references(),
+                attempt.owners_len(),
+            ));
+            reply = Some(world.call(&request));
+        }
+        requests
+    };
+    assert_eq!(describe("s"), [(true, false, None)]);
+    // The attempt reads `d`, reads `s`, confirms `s`, and patches `d`.
+    let (item, owner, confirmation) = ((false, true, None), (false, false, Some(2)), (false, false, None));
+    assert_eq!(describe("d"), [item, owner, confirmation, item]);
+
+    let mut world = World::new(objects);
+    let step = OrphanAttempt::new(Uid::new("o")).step(&mut world.state, world.now, None);
+    let OrphanStep::Release(mut releases) = step else { panic!("{step:?}") };
+    let mut reply = None;
+    while let Step::Call(request) = releases[0].step(&mut world.state, world.now, reply) {
+        assert_eq!(releases[0].needs_owner_references(), request.target().name == "d");
+        reply = Some(world.call(&request));
+    }
 }

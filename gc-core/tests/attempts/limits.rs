@@ -1,11 +1,14 @@
 //! The limits of an attempt, and dependents that have many owners or change while they are orphaned.
 
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use super::world::{World, check};
 use expect_test::expect;
-use gc_core::{DeleteAttempt, Finding, OrphanAttempt, OrphanStep, Outcome, Step, Why};
-use gc_graph::Uid;
+use gc_core::{
+    DeleteAttempt, Finding, FoundDependents, Options, OrphanAttempt, OrphanStep, Outcome, Step, Why,
+};
+use gc_graph::{Coordinate, Uid};
 
 fn answering(world: &str, reply: &str, requests: impl Iterator<Item = usize>) -> World {
     let mut script = world.to_owned();
@@ -23,7 +26,7 @@ fn patches(mut world: World, end: &Outcome) -> usize {
 
 #[test]
 fn d13_finalizer_patch_is_retried_ten_times() {
-    for conflict in ["conflict", "422"] {
+    for conflict in ["conflict", "422", "415"] {
         let owner = "both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting";
         let mut world = answering(owner, conflict, (2..100).step_by(2));
         let end = world.attempt("o");
@@ -63,7 +66,10 @@ fn o1_f2_new_dependents_keep_the_owner_for_a_few_rounds() {
     }
     let mut world = World::new(&script);
     assert_eq!(world.orphan("o").to_string(), "finalizer orphan removed");
-    assert!(8 <= world.transcript().matches("owner references removed").count());
+    let transcript = world.transcript();
+    assert!(8 <= transcript.matches("owner references removed").count());
+    let (before_search, _) = transcript.split_once("search ->").unwrap();
+    assert_eq!(before_search.matches("patch ").count(), 5);
 }
 
 /// Each search returns only one of the 30 dependents. The owner must keep its finalizer, because a truncated search may
@@ -78,6 +84,7 @@ fn o3_incomplete_searches_keep_the_owner() {
     world.search_shows_one = true;
     let end = world.orphan("o");
     assert!(matches!(&end, Outcome::Retry(reason) if reason.starts_with("new dependents")), "{end}");
+    assert_eq!(patches(world, &end), 10);
 }
 
 #[test]
@@ -465,8 +472,15 @@ fn f3_long_names_are_orphaned_in_smaller_batches() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
     (0..100).for_each(|i| write!(script, "\nboth cm/{i:04096} @ns uid={i} owners=[cm/o#o]").unwrap());
     let mut world = World::new(&script);
-    let step = OrphanAttempt::new(Uid::new("o")).step(&mut world.state, world.now, None);
-    assert!(matches!(step, OrphanStep::Release(releases) if releases.len() == 64));
+    let mut attempt = OrphanAttempt::new(Uid::new("o"));
+    for at_once in [64, 36] {
+        let step = attempt.step(&mut world.state, world.now, None);
+        let OrphanStep::Release(releases) = step else {
+            panic!("a failure must not end the round: {step:?}")
+        };
+        assert_eq!(releases.len(), at_once);
+        attempt.released(releases[0].uid(), Outcome::Retry("503".into()));
+    }
 }
 
 /// The attempt reads `p` to confirm that `d` will still have an owner. During this read, `p` is deleted with Orphan.
@@ -613,12 +627,16 @@ fn o1_read_before_the_orphaning_confirms_no_owner() {
 /// references (D9).
 #[test]
 fn d9_old_read_of_a_waiting_owner_deletes_nothing() {
-    let mut world = World::new(
-        "both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
-         both cm/d @ns uid=d owners=[cm/o#o cm/x#x cm/y#y]
-         slow 1",
-    );
-    assert_eq!(world.attempt("d"), Outcome::Forget(Why::ReferencesRemoved(2)));
+    let attempt = |absent: &str| {
+        let mut world = World::new(&format!(
+            "both cm/o @ns uid=o finalizers=[foregroundDeletion] deleting
+             both cm/d @ns uid=d owners=[cm/o#o {absent}]
+             slow 1"
+        ));
+        world.attempt("d")
+    };
+    assert_eq!(attempt("cm/x#x cm/y#y"), Outcome::Forget(Why::ReferencesRemoved(2)));
+    assert_eq!(attempt("cm/x#x").to_string(), "deleted (Background)", "two seconds are not too old");
 }
 
 /// The last reference of `d` has an unserved kind. The `OrphanAttempt` looks up only the first 1,000 references, so it
@@ -798,5 +816,139 @@ fn d13_duplicate_finalizers_are_removed_in_one_operation() {
     let finalizers = "foregroundDeletion ".repeat(1_001);
     let mut world = World::new(&format!("both cm/o @ns uid=o finalizers=[{finalizers}hold] deleting"));
     assert_eq!(world.attempt("o"), Outcome::Forget(Why::FinalizerRemoved("foregroundDeletion")));
-    assert!(world.transcript().contains("patch ns/o o v1 replace finalizers"), "{}", world.transcript());
+    let transcript = world.transcript();
+    assert!(transcript.contains(r#"patch ns/o o v1 replace finalizers=["hold"]"#), "{transcript}");
+}
+
+/// The cycle is `a`, `b`, `c`. References that do not block count towards the limit too.
+#[test]
+fn d3_cycle_search_visits_ten_thousand_references() {
+    for (others, end) in [(9_998, Why::ReferencesUnblocked(1)), (9_999, Why::WaitsForDependents)] {
+        let mut world = World::new(&format!(
+            "both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting owners=[cm/b#b!]
+             graph cm/b @ns uid=b finalizers=[foregroundDeletion] deleting owners=[cm/c#c! {}]
+             graph cm/c @ns uid=c finalizers=[foregroundDeletion] deleting owners=[cm/a#a!]",
+            "cm/x#x ".repeat(others)
+        ));
+        assert_eq!(world.attempt("a"), Outcome::Forget(end));
+    }
+}
+
+#[test]
+fn d3_d12_one_patch_unblocks_thousands_of_references() {
+    for (references, replaces_list) in [(1_000, false), (1_001, true)] {
+        let owners = "cm/a#a! ".repeat(references);
+        let mut world = World::new(&format!(
+            "both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting owners=[{owners}]"
+        ));
+        world.attempt("a");
+        let transcript = world.transcript();
+        assert_eq!(transcript.matches("false").count(), references);
+        assert_eq!(transcript.contains("replace ownerReferences="), replaces_list);
+    }
+}
+
+/// Each owner enters foreground deletion just before the read that should confirm it.
+#[test]
+fn d8_ten_failed_confirmations_end_the_attempt() {
+    let attempt = |failures: usize| {
+        let references: String = (0..=failures).map(|i| format!(" cm/s{i}#s{i}")).collect();
+        let mut world = World::new("both cm/o @ns uid=o finalizers=[orphan] deleting");
+        (0..=failures).for_each(|i| world.line(&format!("both cm/s{i} @ns uid=s{i}")));
+        world.line(&format!("both cm/d @ns uid=d owners=[cm/o#o{references}]"));
+        for i in 0..failures {
+            let read = 2 * i + 1;
+            world.line(&format!(
+                "after #{read} live cm/s{i} @ns uid=s{i} finalizers=[foregroundDeletion] deleting"
+            ));
+        }
+        world.attempt("d")
+    };
+    assert_eq!(attempt(9), Outcome::Forget(Why::ReferencesRemoved(10)));
+    assert_eq!(attempt(10), Outcome::Retry("the owners of configmaps ns/d keep changing".into()));
+}
+
+/// With up to 16 references, the release checks each owner. With more, it leaves the dependent to a `DeleteAttempt`,
+/// unless the reference to a kind that is not served in any version keeps the dependent alive.
+#[test]
+fn o1_release_checks_at_most_sixteen_owners() {
+    for (last, release) in [
+        ("", "- d: stays; 16 owner references removed"),
+        ("late/unserved#u", "- d: stays; 1 owner references removed"),
+        ("v0/unseen#v", "must first lose its references"),
+    ] {
+        let mut world = World::new(&format!(
+            "both cm/o @ns uid=o finalizers=[orphan] deleting
+             both cm/d @ns uid=d owners=[cm/o#o {} {last}]",
+            "cm/absent#x ".repeat(15)
+        ));
+        world.orphan("o");
+        let transcript = world.transcript();
+        assert!(transcript.contains(release), "{transcript}");
+    }
+}
+
+/// An owner that changes during every search must still lose its finalizer. Only failed searches appear in the
+/// transcript, so one kind cannot be listed, and the owner does not wait for that kind.
+#[test]
+fn o3_search_is_repeated_for_five_conflicts() {
+    let owner = "both cm/o @ns uid=o finalizers=[orphan] deleting\nunlisted w";
+    let mut world = answering(owner, "conflict", (2..=14).step_by(2));
+    world.state.set_options(Options { orphan_wait_limit: Some(Duration::ZERO), ..Options::default() });
+    assert_eq!(world.orphan("o"), Outcome::Forget(Why::FinalizerRemoved("orphan")));
+    assert_eq!(world.transcript().matches("search ->").count(), 5);
+}
+
+#[test]
+fn o3_search_result_holds_1000_distinct_dependents() {
+    let mut found = FoundDependents::default();
+    let mut add = |name: &str| {
+        let (api_version, kind, namespace) = ("v1".into(), "ConfigMap".into(), "ns".into());
+        found.add(Coordinate { api_version, kind, namespace, name: name.into(), uid: Uid::new(name) }, false);
+        (found.dependents.len(), found.has_more)
+    };
+    assert_eq!(["0", "0", ".."].map(&mut add), [(1, false); 3]);
+    (1..999).for_each(|i| _ = add(&i.to_string()));
+    assert_eq!(["last", "last", ".."].map(&mut add), [(1_000, false); 3]);
+    assert_eq!(add("more"), (1_000, true));
+}
+
+/// gc-daemon uses the estimate to limit the memory of the owners that wait for a search.
+#[test]
+fn f3_waiting_orphan_attempt_estimates_its_memory() {
+    let finalizers = "example.com/some-long-finalizer ".repeat(200);
+    let mut world = World::new(&format!("both cm/o @ns uid=o finalizers=[{finalizers}orphan] deleting"));
+    for i in 0..200 {
+        world.line(&format!("graph cm/{i} @ns uid=00000000-0000-4000-8000-{i:012} owners=[cm/o#o]"));
+    }
+    let (mut attempt, mut reply) = (OrphanAttempt::new(Uid::new("o")), None);
+    loop {
+        match attempt.step(&mut world.state, world.now, reply.take()) {
+            OrphanStep::Release(_) => {}
+            OrphanStep::Call(request) => reply = Some(world.call(&request)),
+            OrphanStep::Search(_) => break,
+            OrphanStep::Done(outcome) => panic!("{outcome}"),
+        }
+    }
+    let allocated = allocation_counter::measure(|| drop(Box::new(attempt.clone()))).bytes_total;
+    let percent = 100 * attempt.memory_bytes() as u64 / allocated;
+    assert!((80..120).contains(&percent), "{percent} % of {allocated} bytes");
+
+    let found = FoundDependents { has_more: true, ..FoundDependents::default() };
+    attempt.searched(found.clone());
+    assert_eq!(attempt.found(), Some(&found), "a recording needs the result");
+}
+
+/// Skipping coordinates holds the state lock. After 64 of them, the owner is queued for another read instead.
+#[test]
+fn f2_g9_at_most_64_absent_coordinates_are_skipped() {
+    for (names, virtual_nodes) in [(64, 0), (65, 1)] {
+        let references: String = (0..names).map(|i| format!(" cm/{i}#o")).collect();
+        let mut world = World::new(&format!("graph cm/d @ns uid=d owners=[{references}]"));
+        for _ in 0..names {
+            world.attempt("o");
+            world.apply();
+        }
+        assert_eq!(world.state.graph().virtual_len(), virtual_nodes);
+    }
 }

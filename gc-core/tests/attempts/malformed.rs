@@ -18,6 +18,11 @@ fn s9_a_malformed_object_is_never_deleted() {
         attempt b
         > read ns/bad -> b malformed
         > = will be tried again: configmaps ns/bad is malformed, and its watch has not shown that yet
+        // A malformed object with another UID shows that the item is gone.
+        live cm/bad @ns uid=other malformed
+        attempt b
+        > read ns/bad -> other malformed
+        > = will be tried again in 2000 ms: a read did not find configmaps ns/bad, but no watch has shown its deletion
     "#]]);
 }
 
@@ -121,6 +126,8 @@ fn d18_object_is_read_through_its_listed_resource() {
 fn f2_orphaning_tries_only_one_malformed_dependent() {
     check(expect![[r#"
         both cm/o @ns uid=o finalizers=[orphan] deleting
+        // A dependent with an impossible name does not block the owner, so it must not be the one that is tried.
+        both cm/.. @ns uid=0 owners=[cm/o#o] malformed
         both cm/1 @ns uid=1 owners=[cm/o#o] malformed
         both cm/2 @ns uid=2 owners=[cm/o#o] malformed
         both cm/3 @ns uid=3 owners=[cm/o#o]

@@ -322,20 +322,20 @@ fn o2_owner_ignores_kinds_without_remaining_dependents() {
     "#]]);
 }
 
-/// The kind of dependent `2` is not served. During the attempt, `2` is deleted, and a new dependent appears whose kind
-/// is served. The owner must be retried, because no remaining dependent has the unserved kind.
+/// The version of dependent `2` is not served. During the attempt, `2` is deleted, and a dependent appears in a served
+/// version of the same kind. The owner must be retried, because no remaining dependent has the unserved version.
 #[test]
 fn o2_owner_waits_for_no_unserved_version_without_dependents() {
     check(expect![[r#"
         both cm/o @ns uid=o rv=5 finalizers=[orphan] deleting
         both cm/1 @ns uid=1 owners=[cm/o#o]
-        graph old/2 @ns uid=2 owners=[cm/o#o]
-        after #1 gone old/2 @ns uid=2
+        graph v0/2 @ns uid=2 owners=[cm/o#o]
+        after #1 gone v0/2 @ns uid=2
         after #1 both w/3 @ns uid=3 owners=[cm/o#o]
         orphan o
         > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
-        > - 1: stays; 1 owner references removed; - 2: waits until the kind Old of old.example.com/v0 is served
-        > = will be tried again: a dependent was not orphaned: it waits until the kind Old of old.example.com/v0 is served
+        > - 1: stays; 1 owner references removed; - 2: waits until the kind Widget of example.com/v0 is served
+        > = will be tried again: a dependent was not orphaned: it waits until the kind Widget of example.com/v0 is served
     "#]]);
 }
 
@@ -513,4 +513,119 @@ fn o2_owner_that_left_the_graph_gets_no_patch() {
         orphan o
         > read ns/o -> o v1; = has left the graph
     "#]]);
+}
+
+#[test]
+fn o2_retry_after_outranks_other_failures() {
+    for replies in ["#1 503\n#2 429", "#1 429\n#2 503"] {
+        let mut world = World::new(&format!(
+            "both cm/o @ns uid=o finalizers=[orphan] deleting
+             both cm/1 @ns uid=1 owners=[cm/o#o]
+             both cm/2 @ns uid=2 owners=[cm/o#o]
+             {replies}"
+        ));
+        assert_eq!(world.orphan("o").to_string(), "will be tried again in 7000 ms: the server answered 429");
+    }
+}
+
+#[test]
+fn o3_finished_owner_is_not_reported_as_waiting() {
+    let mut world = World::new("both cm/o @ns uid=o finalizers=[orphan] deleting");
+    for (line, waiting) in [("unlisted w", 1), ("listed w", 0)] {
+        world.line(line);
+        world.orphan("o");
+        assert_eq!(world.state.waiting_orphaning(9).len(), waiting);
+    }
+}
+
+#[test]
+fn o3_policy_change_during_the_search_releases_nothing() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        live cm/d @ns uid=d owners=[cm/o#o]
+        after #1 both cm/o @ns uid=o rv=2 finalizers=[foregroundDeletion] deleting
+        orphan o
+        > read ns/o -> o v1; search -> ConfigMap.v1 ns/d (d); = is already being deleted
+    "#]]);
+}
+
+#[test]
+fn o1_reference_that_is_already_removed_blocks_nothing() {
+    check(expect![[r#"
+        // The watch shows the removal while `2` waits for its turn, so `2` needs no request.
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/1 @ns uid=1 owners=[cm/o#o]
+        both cm/2 @ns uid=2 owners=[cm/o#o]
+        after #1 both cm/2 @ns uid=2 rv=2
+        orphan o
+        > patch ns/1 {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"1"}} -> 1 v1'
+        > - 1: stays; 1 owner references removed; - 2: stays; 0 owner references removed; read ns/o -> o v1
+        > patch ns/o o v1 remove finalizers/0 -> o v1'; = finalizer orphan removed
+        ---
+        // Only a read shows the removal. The owner must not wait for the kind of the remaining reference.
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        graph cm/d @ns uid=d owners=[cm/o#o late/x#x]
+        live cm/d @ns uid=d rv=2 owners=[late/x#x]
+        orphan o
+        > read ns/d -> d v2
+        > patch ns/d {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"uid":"d"}} -> d v2'
+        > - d: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > = finalizer orphan removed
+    "#]]);
+}
+
+#[test]
+fn o1_patch_after_a_reread_keeps_other_references() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/d @ns uid=d owners=[cm/o#o cm/p#p] finalizers=[hold] deleting
+        #1 404
+        orphan o
+        > patch ns/d {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"d"}} -> 404
+        > read ns/d -> d v1
+        > patch ns/d {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"d"}} -> d v1'
+        > - d: stays; 1 owner references removed; read ns/o -> o v1; patch ns/o o v1 remove finalizers/0 -> o v1'
+        > = finalizer orphan removed
+    "#]]);
+}
+
+/// The patch removes all references with the UID of `o`, so the one with an unserved kind cannot keep `d` alive.
+#[test]
+fn o1_references_with_an_orphaned_uid_are_all_removed() {
+    check(expect![[r#"
+        graph cm/o @ns uid=o finalizers=[orphan] deleting
+        gone cm/o @ns uid=o
+        both cm/d @ns uid=d owners=[late/o#o cm/o#o]
+        attempt d
+        > read ns/d -> d v1
+        > patch ns/d {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"o"}],"resourceVersion":"1","uid":"d"}} -> d v1'
+        > = stays; 2 owner references removed
+    "#]]);
+}
+
+/// A 404 in another version is enough to remove a reference from an orphaned dependent. It is no proof of absence, so
+/// `e` must stay (D7).
+#[test]
+fn o1_d7_404_in_another_version_deletes_nothing() {
+    check(expect![[r#"
+        both cm/o @ns uid=o finalizers=[orphan] deleting
+        both cm/d @ns uid=d owners=[cm/o#o v0/unseen#v]
+        both cm/e @ns uid=e owners=[v0/unseen#v]
+        attempt d
+        > read ns/d -> d v1; read widgets.example.com ns/unseen -> 404
+        > patch ns/d {"metadata":{"ownerReferences":[{"$patch":"delete","uid":"o"},{"$patch":"delete","uid":"v"}],"resourceVersion":"1","uid":"d"}} -> d v1'
+        > = stays; 2 owner references removed
+        attempt e
+        > read ns/e -> e v1; = waits until the kind Widget of example.com/v0 is served
+    "#]]);
+}
+
+#[test]
+fn o1_s7_other_owners_are_checked_after_a_restore() {
+    let mut world = World::new(
+        "restored
+         both cm/o @ns uid=o finalizers=[orphan] deleting
+         both cm/d @ns uid=d owners=[cm/o#o cm/absent#x]",
+    );
+    assert_eq!(world.orphan("o").to_string(), "finalizer orphan removed");
 }
