@@ -133,7 +133,7 @@ fn add_group(discovery: &mut Discovery, get: Get<'_>, mut group: Group, requests
     let mut preferred_versions: HashMap<String, usize> = HashMap::new();
     for mut version in group.versions.take().into_iter().flatten() {
         let is_preferred = group.preferred_version.as_ref().is_some_and(|it| it.name == version.name);
-        let api_version = shorten(&ApiResource::new(&group.name, &version.name, "", "").api_version());
+        let api_version = shorten(&group_version(&group.name, &version.name));
         let entries = match take_resources(get, &group, &mut version, requests) {
             Ok(entries) => entries,
             Err(why) => {
@@ -199,6 +199,10 @@ fn fetch_resources(get: Get<'_>, group: &str, version: &str) -> Result<Vec<Resou
     let path = if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{group}/{version}") };
     let document = read(&path, &require_success(get(&path, ACCEPT_JSON)?)?, "APIResourceList")?;
     Ok(document.resources.into_iter().flatten().filter(|entry| !entry.resource.contains('/')).collect())
+}
+
+fn group_version(group: &str, version: &str) -> String {
+    if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
 
 /// A discovery document of any kind. `kind` determines which of the lists is set. Even that list can be `None`, because

@@ -503,10 +503,14 @@ enum ReleaseStage {
     /// A nested attempt checks the other owners. In one patch, it removes the references to owners that are absent, in
     /// foreground deletion or orphaning. Its DELETE requests are never sent.
     CheckOwners(Box<DeleteAttempt>),
-    /// Reads one of the dependent's other owners, because there are too many to check them all. Holds that owner's UID,
-    /// and the patch attempt with its first request, which is sent if the owner exists. The request is built before the
-    /// read, so it cannot remove the reference to an owner that starts orphaning in the meantime.
-    ConfirmOwner(String, Box<PatchAttempt>, Box<Request>),
+    /// Reads one of the dependent's other owners, because there are too many to check them all.
+    ConfirmOwner {
+        owner_uid: String,
+        patch: Box<PatchAttempt>,
+        /// The first request of `patch`, which is sent if the owner exists. It is built before the read, so it cannot
+        /// remove the reference to an owner that starts orphaning in the meantime.
+        request: Box<Request>,
+    },
     Patch(Box<PatchAttempt>),
 }
 
@@ -525,7 +529,7 @@ impl ReleaseAttempt {
     pub fn needs_owner_references(&self) -> bool {
         match &self.stage {
             ReleaseStage::CheckOwners(attempt) => attempt.needs_owner_references(),
-            ReleaseStage::ConfirmOwner(..) => false,
+            ReleaseStage::ConfirmOwner { .. } => false,
             ReleaseStage::Start | ReleaseStage::Patch(_) => true,
         }
     }
@@ -555,8 +559,8 @@ impl ReleaseAttempt {
         match std::mem::replace(&mut self.stage, ReleaseStage::Start) {
             ReleaseStage::Start => self.start(state),
             ReleaseStage::CheckOwners(attempt) => self.check_owners(state, attempt, reply),
-            ReleaseStage::ConfirmOwner(uid, patch, request) => {
-                if !reply.is_some_and(|reply| is_solid_owner(&reply, &uid)) {
+            ReleaseStage::ConfirmOwner { owner_uid, patch, request } => {
+                if !reply.is_some_and(|reply| is_solid_owner(&reply, &owner_uid)) {
                     return retry("a read has not confirmed that its other owner exists");
                 }
                 self.stage = ReleaseStage::Patch(patch);
@@ -632,7 +636,7 @@ impl ReleaseAttempt {
     }
 
     fn orphaning_owners(&self, state: &State) -> OrphaningOwners {
-        OrphaningOwners::all(state, self.owner.clone(), self.uid())
+        OrphaningOwners::all(state, self.owner.clone(), &self.dependent)
     }
 
     /// Begins to remove the references to `owners`. `version` is an optional resourceVersion precondition.
@@ -652,11 +656,12 @@ impl ReleaseAttempt {
             return Step::Done(Outcome::Enqueue(vec![self.uid().clone()]));
         }
         patch.graph_version = version;
-        let Some((uid, target)) = unchecked.and_then(|node| solid_one_of_many_owners(state, node)) else {
+        let Some((owner_uid, target)) = unchecked.and_then(|node| solid_one_of_many_owners(state, node))
+        else {
             return self.patch(state, Box::new(patch), None);
         };
         let request = Box::new(patch.first_request(state));
-        self.stage = ReleaseStage::ConfirmOwner(uid, Box::new(patch), request);
+        self.stage = ReleaseStage::ConfirmOwner { owner_uid, patch: Box::new(patch), request };
         Step::Call(Request::Read(target))
     }
 

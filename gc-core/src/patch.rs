@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_graph::{Node, OwnerState, Uid};
+use gc_graph::{Coordinate, Node, OwnerState, Uid};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -42,8 +42,10 @@ impl OrphaningOwners {
     }
 
     /// `releasing`, and all other owners that are orphaning the dependent according to the graph (F2).
-    pub(crate) fn all(state: &State, releasing: Uid, dependent: &Uid) -> OrphaningOwners {
-        let Some(dependent) = state.graph().get(dependent) else { return OrphaningOwners::only(releasing) };
+    pub(crate) fn all(state: &State, releasing: Uid, dependent: &Coordinate) -> OrphaningOwners {
+        let Some(dependent) = state.graph().get(&dependent.uid) else {
+            return OrphaningOwners::only(releasing);
+        };
         let orphaning = dependent.owners().filter(|owner| is_orphaning_in(*owner, dependent.namespace()));
         let mut others: Vec<Uid> = orphaning.map(Node::uid).filter(|uid| *uid != releasing).collect();
         others.sort_unstable();

@@ -383,9 +383,12 @@ impl WatchProgress {
     /// Up to `max` owners that were deleted with the Orphan policy and have waited at least `LONG_WAIT`. Each owner is
     /// returned once.
     pub(crate) fn take_long_waits(&mut self, max: usize) -> Vec<Uid> {
-        let is_new = |it: &Waiting| it.is_orphaning && !it.is_reported && LONG_WAIT <= it.waited;
+        let is_unreported_long_wait =
+            |it: &Waiting| it.is_orphaning && !it.is_reported && LONG_WAIT <= it.waited;
         let mut owners = Vec::new();
-        for (owner, waiting) in self.owners.iter_mut().filter(|(_, waiting)| is_new(waiting)).take(max) {
+        for (owner, waiting) in
+            self.owners.iter_mut().filter(|(_, waiting)| is_unreported_long_wait(waiting)).take(max)
+        {
             waiting.is_reported = true;
             owners.push(owner.clone());
         }

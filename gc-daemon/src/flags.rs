@@ -23,7 +23,7 @@ use hashbrown::HashSet;
 use jiff::SignedDuration;
 
 use crate::config_file::{self, Contents};
-use crate::text::is_dns_subdomain;
+use crate::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
 
 /// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
 /// nothing.
@@ -952,7 +952,8 @@ fn group_resource(text: &str) -> Result<String, String> {
     let text = text.trim();
     let group = text.split_once('.').map(|(_, group)| group);
     // The core group has no name, so reject `pods.core` and `pods.v1`.
-    let is_valid_group = group.is_none_or(|group| group.len() <= 253 && !matches!(group, "core" | "v1"));
+    let is_valid_group =
+        group.is_none_or(|group| group.len() <= DNS_SUBDOMAIN_BYTES_MAX && !matches!(group, "core" | "v1"));
     if !text.split('.').all(is_dns_label) || !is_valid_group {
         return Err(
             "is not a resource; write the plural and the group, such as deployments.apps or pods".to_owned()

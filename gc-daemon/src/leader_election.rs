@@ -87,9 +87,10 @@ impl Leadership {
 
     /// Makes the next renewal store the held cascades in the Lease. Does nothing on a standby.
     pub fn save_cascades(&self, held: &[HeldCascade]) {
+        let annotation = cascades::to_annotation(held);
         let mut state = lock(&self.state);
         if state.leader_until.is_some() {
-            state.held_to_save = Some(cascades::to_annotation(held));
+            state.held_to_save = Some(annotation);
         }
     }
 

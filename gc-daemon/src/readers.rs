@@ -275,6 +275,7 @@ mod tests {
 
     use super::*;
 
+    /// Builds the ID from JSON, because its field `run` is private to gc-core.
     fn monitor() -> MonitorId {
         serde_json::from_str(r#"{"source": 0, "run": 0}"#).unwrap()
     }

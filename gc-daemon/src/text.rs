@@ -1,10 +1,13 @@
 //! Helpers that validate names, and that shorten lists and strings for messages.
 
+/// The maximum length of a DNS subdomain (RFC 1123).
+pub const DNS_SUBDOMAIN_BYTES_MAX: usize = 253;
+
 /// Checks for a DNS subdomain (RFC 1123), which the names of most objects must be.
 pub fn is_dns_subdomain(text: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     let is_label = |it: &str| !it.is_empty() && it.trim_matches('-') == it && it.chars().all(is_allowed);
-    text.len() <= 253 && text.split('.').all(is_label)
+    text.len() <= DNS_SUBDOMAIN_BYTES_MAX && text.split('.').all(is_label)
 }
 
 /// Joins at most `max` of the `count` names with commas, and appends "and N more" for the rest.

@@ -237,7 +237,7 @@ impl Shared {
     fn begin_long_or_brief(&self, object: &Uid) -> Result<LongAttempt<'_>, Duration> {
         let (long, brief) = (&self.long_attempts, &self.brief_attempts);
         let (flow, now) = (self.flow(object), self.now());
-        // A namespace that has a brief slot gets no second slot, so this call only computes the retry delay.
+        // A namespace that has a brief slot must not also take a long one.
         if brief.is_running(flow) {
             return brief.begin(flow, now);
         }
@@ -543,6 +543,7 @@ fn prefetch<'s>(
     if shared.state().graph().get(attempt.uid()).is_none() {
         return Err(Outcome::Forget(Why::LeftGraph));
     }
+    // Only brief slots expire. Move to a long slot, or yield if another namespace waits.
     if slot.is_expired(shared.now()) {
         match shared.begin_long(&shared.long_attempts, attempt.uid()) {
             Ok(unlimited) => *slot = unlimited,

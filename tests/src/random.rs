@@ -48,7 +48,7 @@ impl Random {
     }
 
     /// Like [`Random::pick`], for an array, which must not be empty.
-    pub(crate) fn choose<T: Copy, const N: usize>(&mut self, of: &[T; N]) -> T {
+    pub(crate) fn one_of<T: Copy, const N: usize>(&mut self, of: &[T; N]) -> T {
         of[self.below(N)]
     }
 

@@ -80,9 +80,9 @@ impl Api {
     pub fn create_protobuf(&self, path: &str, object: &[u8]) -> Result<Value> {
         let protobuf = "application/vnd.kubernetes.protobuf";
         let response = self.send(Method::POST, path, "application/json", protobuf, object)?;
-        let start = String::from_utf8_lossy(response.body.get(..500).unwrap_or(&response.body));
-        ensure(response.code == 201, || format!("POST {path}: {}: {start}", response.code))?;
-        serde_json::from_slice(&response.body).doing(|| format!("POST {path}: {start}"))
+        let body_start = String::from_utf8_lossy(response.body.get(..500).unwrap_or(&response.body));
+        ensure(response.code == 201, || format!("POST {path}: {}: {body_start}", response.code))?;
+        serde_json::from_slice(&response.body).doing(|| format!("POST {path}: {body_start}"))
     }
 
     /// Sends a JSON merge patch and returns the changed object, or `None` if it does not exist.
@@ -91,7 +91,7 @@ impl Api {
     }
 
     /// Sends a JSON merge patch. Fails if the object does not exist.
-    pub fn change(&self, path: &str, patch: &Value) -> Result<()> {
+    pub fn patch_existing(&self, path: &str, patch: &Value) -> Result<()> {
         ensure(self.merge_patch(path, patch)?.is_some(), || format!("{path} was gone before it was changed"))
     }
 

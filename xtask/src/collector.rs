@@ -164,6 +164,11 @@ impl Launcher {
         Ok(collector)
     }
 
+    /// Like [`Launcher::start`], but does not wait until the collector is ready.
+    pub fn spawn(&mut self) -> Result<Collector> {
+        self.spawn_with(|_| {})
+    }
+
     /// Like [`Launcher::start_with`], but does not wait until the collector is ready.
     pub fn spawn_with(&mut self, change: impl FnOnce(&mut Settings)) -> Result<Collector> {
         let mut settings = self.settings.clone();
@@ -288,7 +293,7 @@ impl Supervisor {
     /// Kills the collector and starts a new one. Does not wait until it is ready, because its API server may be down.
     pub fn respawn(&mut self) -> Result<()> {
         self.kill();
-        self.collector = Some(self.launcher.spawn_with(|_| {})?);
+        self.collector = Some(self.launcher.spawn()?);
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Accessors that treat a missing field as empty.
-pub trait Fields {
+pub trait ValueExt {
     /// The value as a string.
     fn text(&self) -> &str;
 
@@ -14,7 +14,7 @@ pub trait Fields {
     fn meta(&self, field: &str) -> &str;
 }
 
-impl Fields for Value {
+impl ValueExt for Value {
     fn text(&self) -> &str {
         self.as_str().unwrap_or_default()
     }

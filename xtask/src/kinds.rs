@@ -1,9 +1,9 @@
 //! The Kubernetes resources that xtask uses, and builders for owner references and CustomResourceDefinitions.
 
-use crate::json::Fields;
-
 use gc_client::ApiResource;
 use serde_json::{Value, json};
+
+use crate::json::ValueExt;
 
 /// Defines one function per row, which returns an `ApiResource` with the version `v1`. A row contains the function's
 /// name, and the resource's scope, group, plural name and kind. `ALL` lists the functions.

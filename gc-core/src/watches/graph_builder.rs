@@ -270,7 +270,8 @@ impl GraphBuilder {
         let were_all_lost = self.monitors.are_all_lost();
         let Some(monitor) = self.monitors.get_mut(id) else { return };
         let is_first = !monitor.is_synced();
-        if monitor.listed(version, state.now(), &mut out.notices) {
+        let is_restore = monitor.record_list(version, state.now(), &mut out.notices);
+        if is_restore {
             return self.start_again(state, id, version, out);
         }
         out.notices.push(Notice::Listed(id, is_first));

@@ -136,7 +136,7 @@ impl Monitor {
     }
 
     /// Records that a list is complete, with its resourceVersion. Returns whether the list reveals a restore (S7).
-    pub(crate) fn listed(&mut self, version: &str, now: Duration, notices: &mut Vec<Notice>) -> bool {
+    pub(crate) fn record_list(&mut self, version: &str, now: Duration, notices: &mut Vec<Notice>) -> bool {
         self.resumed();
         self.is_synced = true;
         self.needs_new_reader = false;
@@ -570,8 +570,9 @@ mod tests {
         let (mut monitors, _) = one_watch();
         let (mut restores, mut notices) = (0, Vec::new());
         for _ in 0..10 {
-            only(&mut monitors).listed("20", NOW, &mut notices);
-            if only(&mut monitors).listed("10", NOW, &mut notices) {
+            only(&mut monitors).record_list("20", NOW, &mut notices);
+            let is_restore = only(&mut monitors).record_list("10", NOW, &mut notices);
+            if is_restore {
                 restores += 1;
                 monitors.restart(|_| true, &mut Vec::new());
             }
@@ -586,14 +587,14 @@ mod tests {
         let (mut monitors, _) = one_watch();
         let (monitor, mut notices) = (only(&mut monitors), Vec::new());
         assert!(!monitor.is_synced());
-        assert!(!monitor.listed("10", NOW, &mut notices) && monitor.is_synced());
+        assert!(!monitor.record_list("10", NOW, &mut notices) && monitor.is_synced());
         monitor.record_version("20");
         monitor.record_version("19");
         monitor.record_version("not a number");
-        assert!(!monitor.listed("20", NOW, &mut notices));
+        assert!(!monitor.record_list("20", NOW, &mut notices));
         monitor.record_version("30");
-        assert!(monitor.listed("25", NOW, &mut notices));
-        assert!(!monitor.listed("25", NOW, &mut notices));
+        assert!(monitor.record_list("25", NOW, &mut notices));
+        assert!(!monitor.record_list("25", NOW, &mut notices));
     }
 
     #[test]
@@ -603,7 +604,7 @@ mod tests {
         only(&mut monitors).failed(&refused);
         only(&mut monitors).failed(&refused);
         assert!(!monitors.are_all_lost(), "it has never been listed");
-        only(&mut monitors).listed("5", NOW, &mut Vec::new());
+        only(&mut monitors).record_list("5", NOW, &mut Vec::new());
         let fail = |monitors: &mut Monitors| {
             let (_, is_newly_lost) = only(monitors).failed(&refused);
             (is_newly_lost, monitors.are_all_lost())

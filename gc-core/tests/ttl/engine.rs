@@ -305,6 +305,7 @@ fn t2_jobs_due_together_come_in_bounded_batches() {
     for n in 0..1_000 {
         world.run(&format!("both job/j{n} @ns uid=u{n} Complete=12:00:00 ttl=10"));
     }
+    assert_eq!(world.engine().next_due_ms(), time_ms("12:00:10"));
     world.run("12:00:10");
     for _ in 0..10 {
         assert_eq!(world.engine().next_due_ms(), time_ms("12:00:10"));

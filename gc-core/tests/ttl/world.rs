@@ -34,7 +34,10 @@ use std::time::Duration;
 
 use expect_test::Expect;
 use gc_core::api::{Field, ObjectFields, ObjectMeta, OwnerReference, Status};
-use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, ProfileSpec, Report, SecondsSpec, Stage};
+use gc_core::ttl::{
+    Attempt, Engine, FinishedSpec, Job, Limits, Outcome, Profile, ProfileSpec, Report, SecondsSpec, Stage,
+    TtlSpec,
+};
 use gc_core::{ApiResource, Reply, Request, Step, Target};
 use gc_graph::Uid;
 use serde_json::{Value, json};
@@ -428,12 +431,24 @@ fn with_clocks(text: &str) -> String {
 
 /// The profile of the invented kind `build`: its TTL is an hour after a success, and a day after a failure.
 fn build() -> Profile {
-    let mut spec = ProfileSpec::volcano_job();
-    (spec.group, spec.version, spec.resource) = ("example.com".into(), "v1".into(), "builds".into());
-    (spec.finished.success, spec.finished.failure) = (vec!["Done".into()], vec!["Broken".into()]);
-    spec.ttl.path = None;
-    spec.ttl.seconds = Some(SecondsSpec { success: Some(3_600), failure: Some(86_400) });
-    spec.propagation = Some("Background".into());
+    let spec = ProfileSpec {
+        group: "example.com".into(),
+        version: "v1".into(),
+        resource: "builds".into(),
+        finished: FinishedSpec {
+            phase: Some("status.state.phase".into()),
+            success: vec!["Done".into()],
+            failure: vec!["Broken".into()],
+            time: Some("status.state.lastTransitionTime".into()),
+            ..FinishedSpec::default()
+        },
+        ttl: TtlSpec {
+            seconds: Some(SecondsSpec { success: Some(3_600), failure: Some(86_400) }),
+            path: None,
+        },
+        propagation: Some("Background".into()),
+        ..ProfileSpec::default()
+    };
     Profile::new(&spec).unwrap()
 }
 

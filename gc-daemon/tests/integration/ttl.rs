@@ -35,10 +35,11 @@ pub fn define_volcano(server: &mut ApiServer) {
     define(server, "Namespaced", "batch.volcano.sh/v1alpha1", "Job");
 }
 
-/// Starts a daemon with [`REPORT_PROFILE`], and a server that serves Reports with this `scope`.
-fn with_reports(scope: &str, prepare: impl FnOnce(&mut ApiServer)) -> World {
+/// Starts a daemon with [`REPORT_PROFILE`] and `extra_flags`, and a server that serves Reports with this `scope`.
+fn with_reports(scope: &str, extra_flags: &[&str], prepare: impl FnOnce(&mut ApiServer)) -> World {
     let file = TempFile::new(REPORT_PROFILE);
-    let flags = ["--controllers=ttl-after-finished-controller", "--ttl-config", &file.path, "-v", "4"];
+    let mut flags = vec!["--controllers=ttl-after-finished-controller", "--ttl-config", &file.path];
+    flags.extend(extra_flags);
     World::with("ns/ns", &flags, |server| {
         define(server, scope, "jobs.example.org/v1", "Report");
         prepare(server);
@@ -178,7 +179,7 @@ fn r6_sigterm_ends_running_ttl_deletions_in_time() {
 
 #[test]
 fn t1_a_custom_profile_from_a_file() {
-    let world = with_reports("Namespaced", |server| {
+    let world = with_reports("Namespaced", &["-v", "4"], |server| {
         job(server, REPORTS, "due", &json!(1), &complete(100));
         let keep = json!({"apiVersion": "jobs.example.org/v1", "kind": "Report",
             "metadata": {"name": "kept", "annotations": {"example.com/keep": "true"}},
@@ -195,7 +196,7 @@ fn t1_a_custom_profile_from_a_file() {
 
 #[test]
 fn f1_expired_jobs_do_not_wait_for_another_kind() {
-    let world = with_reports("Namespaced", |server| {
+    let world = with_reports("Namespaced", &[], |server| {
         (0..20).for_each(|n| job(server, REPORTS, &format!("due-{n}"), &json!(0), &complete(100)));
         let hangs = FaultRule::new(&format!("{REPORTS}/*"), Effect::Delay(Duration::from_secs(60)));
         server.faults.push(for_daemon(hangs.for_method(Method::Get)));
@@ -228,7 +229,7 @@ fn f2_hanging_reads_free_their_workers() {
 #[test]
 fn t7_cluster_scoped_objects_are_never_deleted() {
     let reports = "/apis/jobs.example.org/v1/reports";
-    let world = with_reports("Cluster", |server| {
+    let world = with_reports("Cluster", &[], |server| {
         job(server, reports, "due", &json!(1), &complete(100));
     });
     let warning = "reports.jobs.example.org are not deleted: they are cluster-scoped";

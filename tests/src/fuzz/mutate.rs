@@ -38,10 +38,10 @@ fn damage(random: &mut Random, bytes: &mut Vec<u8>, corpus: &[Vec<u8>], words: &
     match random.below(14) {
         0 | 1 => {
             let bit = random.below(8);
-            change(bytes, at, |byte| byte ^ 1 << bit);
+            change(bytes, at, |byte| byte ^ (1 << bit));
         }
         2 => {
-            let odd = random.choose(ODD_BYTES);
+            let odd = random.one_of(ODD_BYTES);
             change(bytes, at, |_| odd);
         }
         3 => {

@@ -174,15 +174,17 @@ fn check_preconditions(
 /// policy in the request overrides an existing `orphan` or `foregroundDeletion` finalizer.
 fn finalizers_for_deletion(resource: &Resource, old: &Value, options: &DeleteOptions) -> Vec<String> {
     let before = object::finalizers(old);
-    let (ours, mut after): (Vec<String>, Vec<String>) =
+    let (gc_finalizers, mut after): (Vec<String>, Vec<String>) =
         before.iter().cloned().partition(|f| f == ORPHAN || f == FOREGROUND);
     let wanted = match (options.orphan_dependents, options.propagation.as_deref()) {
         _ if resource.default_policy == DefaultPolicy::Unsupported => None,
         (Some(true), _) | (None, Some("Orphan")) => Some(ORPHAN),
         (None, Some("Foreground")) => Some(FOREGROUND),
         (Some(false), _) | (None, Some(_)) => None,
-        (None, None) if ours.is_empty() && resource.default_policy == DefaultPolicy::Orphan => Some(ORPHAN),
-        (None, None) => ours.first().map(String::as_str),
+        (None, None) if gc_finalizers.is_empty() && resource.default_policy == DefaultPolicy::Orphan => {
+            Some(ORPHAN)
+        }
+        (None, None) => gc_finalizers.first().map(String::as_str),
     };
     after.extend(wanted.map(String::from));
     let same = before.len() == after.len() && before.iter().all(|f| after.contains(f));

@@ -66,7 +66,7 @@ pub(crate) fn list(
     let more = wanted.len() - take;
     let page = &wanted[..take];
     let continue_token = match page.last() {
-        Some((last, _)) if more > 0 => token(&json!(resource_version), last),
+        Some((last, _)) if more > 0 => encode_token(&json!(resource_version), last),
         _ => String::new(),
     };
     let page = List {
@@ -99,7 +99,7 @@ fn past(
     let mut error =
         ApiError::expired("The continue token is too old. The one in this response gives the other objects.");
     if let ErrorBody::Status(status) = &mut error.body {
-        status["metadata"] = json!({"continue": self::token(&json!(-1), &token.after)});
+        status["metadata"] = json!({"continue": inconsistent_token(&token.after)});
     }
     Err(error)
 }
@@ -178,11 +178,15 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
         .with_decode_padding_mode(base64::engine::DecodePaddingMode::RequireNone),
 );
 
-/// Encodes a continue token like `pkg/storage/continue.go` in k8s.io/apiserver. With the version -1, the list continues
-/// from the current state.
-fn token(version: &Value, after: &str) -> String {
+/// Encodes a continue token like `pkg/storage/continue.go` in k8s.io/apiserver.
+fn encode_token(version: &Value, after: &str) -> String {
     let token = json!({"v": "meta.k8s.io/v1", "rv": version, "start": format!("{after}\0")});
     BASE64.encode(token.to_string())
+}
+
+/// A token that continues the list from the current state.
+fn inconsistent_token(after: &str) -> String {
+    encode_token(&json!(-1), after)
 }
 
 fn parse_token(text: &str) -> Option<Token> {

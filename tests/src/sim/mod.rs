@@ -322,7 +322,8 @@ impl ApiServer {
         let state = &self.registry.state;
         let segments = route::segments(request.path());
         let route = Route::parse(&segments);
-        if let Route::Group(group) | Route::Resources(group, _) | Route::Objects(Target { group, .. }) = route
+        if let Route::Group(group) | Route::Resources { group, .. } | Route::Objects(Target { group, .. }) =
+            route
             && self.switches.is_starting
             && state.is_custom(group)
         {
@@ -335,11 +336,11 @@ impl ApiServer {
             Route::Health => Ok(Response::text(200, "ok")),
             Route::Version => Ok(discovery::version()),
             Route::OpenApiIndex => Ok(openapi::index(state)),
-            Route::OpenApi(group, version) => openapi::document(state, group, version),
+            Route::OpenApi { group, version } => openapi::document(state, group, version),
             Route::Api => Ok(discovery::root(state, &self.switches, true, &request.accept)),
             Route::Apis => Ok(discovery::root(state, &self.switches, false, &request.accept)),
             Route::Group(group) => discovery::group(state, &self.switches, group),
-            Route::Resources(group, version) => {
+            Route::Resources { group, version } => {
                 self.check_group(group, version)?;
                 discovery::resources(state, group, version)
             }

@@ -192,7 +192,7 @@ impl Registry {
     /// Five random characters to append to `generateName`. There are no vowels, so they cannot form a word.
     fn random_suffix(&mut self) -> String {
         const ALPHABET: &[u8; 27] = b"bcdfghjklmnpqrstvwxz2456789";
-        (0..5).map(|_| char::from(self.random.choose(ALPHABET))).collect()
+        (0..5).map(|_| char::from(self.random.one_of(ALPHABET))).collect()
     }
 
     /// Like the admission plug-in NamespaceLifecycle: refuses new objects in a namespace that is absent or being

@@ -25,10 +25,16 @@ pub(crate) enum Route<'p> {
     Apis,
     Group(&'p str),
     /// Discovery of a group and version.
-    Resources(&'p str, &'p str),
+    Resources {
+        group: &'p str,
+        version: &'p str,
+    },
     OpenApiIndex,
     /// The OpenAPI document of a group and version.
-    OpenApi(&'p str, &'p str),
+    OpenApi {
+        group: &'p str,
+        version: &'p str,
+    },
     Objects(Target<'p>),
     Unknown,
 }
@@ -55,13 +61,13 @@ impl Route<'_> {
             ["healthz" | "livez" | "readyz", ..] => Route::Health,
             ["version"] => Route::Version,
             ["openapi", "v3"] => Route::OpenApiIndex,
-            ["openapi", "v3", "api", version] => Route::OpenApi("", version),
-            ["openapi", "v3", "apis", group, version] => Route::OpenApi(group, version),
+            ["openapi", "v3", "api", version] => Route::OpenApi { group: "", version },
+            ["openapi", "v3", "apis", group, version] => Route::OpenApi { group, version },
             ["api"] => Route::Api,
             ["apis"] => Route::Apis,
             ["apis", group] => Route::Group(group),
-            ["api", version] => Route::Resources("", version),
-            ["apis", group, version] => Route::Resources(group, version),
+            ["api", version] => Route::Resources { group: "", version },
+            ["apis", group, version] => Route::Resources { group, version },
             ["api", version, ref rest @ ..] => objects("", version, rest),
             ["apis", group, version, ref rest @ ..] => objects(group, version, rest),
             _ => Route::Unknown,

@@ -123,12 +123,14 @@ impl Watch {
 
     /// Returns the events since the last poll.
     pub fn poll(&mut self, state: &State, switches: &Switches, now: Timestamp) -> WatchPoll {
-        let mut poll = WatchPoll { ended: true, ..WatchPoll::default() };
+        let mut poll = WatchPoll::default();
         if let Some(error) = self.initial_error.take().or_else(|| self.expired(state)) {
             poll.events.push(WatchEvent { kind: "ERROR", object: Arc::new(error.status_object()) });
+            poll.ended = true;
             return poll;
         }
         if self.deadline <= now && switches.drops_events_at_end {
+            poll.ended = true;
             return poll;
         }
         let latest = switches.cache_at.unwrap_or(u64::MAX).min(state.resource_version);

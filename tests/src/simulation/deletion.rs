@@ -55,9 +55,9 @@ impl Deletion {
         world.settle()?;
         users::release_held_objects(&mut world.link)?;
         world.settle()?;
-        let policy = chance.choose(&["Background", "Foreground", "Orphan"]);
+        let policy = chance.one_of(&["Background", "Foreground", "Orphan"]);
         if chance.permille(100) {
-            let name = chance.choose(&NAMESPACES).to_owned();
+            let name = chance.one_of(&NAMESPACES).to_owned();
             let path = format!("/api/v1/namespaces/{name}");
             let (resource, namespace) = ("namespaces".into(), String::new());
             return Ok(Some(Deletion { world, path, resource, namespace, name, policy: "Background" }));

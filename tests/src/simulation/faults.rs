@@ -67,7 +67,7 @@ pub(super) fn cause_fault(world: &mut World<'_>, chance: &mut Random) -> Result<
         4 | 5 => Ok(compact(world, chance)),
         6 | 7 => Ok(stall(world, chance)),
         8 | 9 => {
-            let group = chance.choose(&["example.com/v1", "example.com/v1beta1", "apps/v1"]);
+            let group = chance.one_of(&["example.com/v1", "example.com/v1beta1", "apps/v1"]);
             Ok(toggle("groups down", &mut world.link.server.switches.groups_down, group))
         }
         10 => {
@@ -76,7 +76,7 @@ pub(super) fn cause_fault(world: &mut World<'_>, chance: &mut Random) -> Result<
             Ok(format!("discovery is empty: {switch}"))
         }
         11 => {
-            let resource = chance.choose(&["widgets.example.com", "gadgets.example.com"]);
+            let resource = chance.one_of(&["widgets.example.com", "gadgets.example.com"]);
             Ok(toggle("broken resources", &mut world.link.server.switches.broken_resources, resource))
         }
         12 | 13 => definition(world, chance),
@@ -151,7 +151,7 @@ fn toggle(what: &str, set: &mut BTreeSet<String>, name: &str) -> String {
 }
 
 fn starts_for(chance: &mut Random) -> Duration {
-    let max = chance.choose(&STARTING_MS_MAX);
+    let max = chance.one_of(&STARTING_MS_MAX);
     chance.millis(0, max)
 }
 
@@ -192,14 +192,14 @@ fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
     }
     if let Some(collector) = &mut world.collector {
         for job in collector.workers.iter_mut().filter_map(|worker| worker.job.as_mut()) {
-            job.all_traffic().for_each(|traffic| traffic.cut(link.keeps_reads));
+            job.all_traffic().for_each(|traffic| traffic.fail_in_flight(link.keeps_reads));
         }
         collector.expirer.iter_mut().for_each(TtlController::fail_requests);
     }
 }
 
 fn restart_server(world: &mut World<'_>, chance: &mut Random) -> String {
-    let away_max = chance.choose(&[500, 2_000, 20_000]);
+    let away_max = chance.one_of(&[500, 2_000, 20_000]);
     let away = chance.millis(0, away_max);
     if world.link.replicas.len() > 1 && chance.permille(700) {
         return restart_replica(world, chance, away);

@@ -107,15 +107,15 @@ pub(super) fn act(link: &mut Link, chance: &mut Random) -> Result<String, Violat
         16 => create_again(link, chance),
         17 => label(link, chance),
         _ => {
-            link.clock_ahead_ms = chance.choose(&SKEWS_MS);
+            link.clock_ahead_ms = chance.one_of(&SKEWS_MS);
             Ok(format!("the collector's clock is {} ms ahead", link.clock_ahead_ms))
         }
     }
 }
 
 pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
-    let namespace = chance.choose(&NAMESPACES);
-    let name = chance.choose(&NAMES);
+    let namespace = chance.one_of(&NAMESPACES);
+    let name = chance.one_of(&NAMES);
     create_named(link, chance, namespace, name)
 }
 
@@ -127,7 +127,7 @@ fn create_named(
 ) -> Result<String, Violation> {
     let finalizers: Vec<&str> = if chance.permille(150) { vec![HOLDS[0]] } else { Vec::new() };
     let spec = if chance.permille(800) {
-        json!({"ttlSecondsAfterFinished": chance.choose(&TTLS)})
+        json!({"ttlSecondsAfterFinished": chance.one_of(&TTLS)})
     } else {
         json!({})
     };
@@ -162,7 +162,7 @@ fn change_ttl(link: &mut Link, chance: &mut Random) -> Result<String, Violation>
     let ttl = match chance.below(8) {
         0 | 1 => Value::Null,
         2 => json!(-1),
-        _ => json!(chance.choose(&TTLS)),
+        _ => json!(chance.one_of(&TTLS)),
     };
     let body = json!({"spec": {"ttlSecondsAfterFinished": ttl}});
     let code = link.ask(Request::merge_patch(&path, &body))?;

@@ -57,7 +57,7 @@ pub(super) fn repair(link: &mut Link) -> Result<(), Violation> {
 pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let kinds: Vec<&Kind> = link.truth.kinds_served().collect();
     let Some(kind) = chance.pick(&kinds) else { return Ok(String::new()) };
-    let namespace = if kind.namespaced { chance.choose(&NAMESPACES) } else { "" };
+    let namespace = if kind.namespaced { chance.one_of(&NAMESPACES) } else { "" };
     let mut owner = reference(link, chance, namespace);
     let mut finalizers = Vec::new();
     // An object with this many finalizers makes listing its resource a hundred times slower, so keep this case rare.

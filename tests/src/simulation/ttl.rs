@@ -125,7 +125,8 @@ impl TtlController {
 
     /// Fails all in-flight requests, because no server is running.
     pub(super) fn fail_requests(&mut self) {
-        self.workers.iter_mut().flatten().for_each(|job| job.traffic.cut(false));
+        let reads_hang = false;
+        self.workers.iter_mut().flatten().for_each(|job| job.traffic.fail_in_flight(reads_hang));
     }
 
     /// Runs the next step of a worker.

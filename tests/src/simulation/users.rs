@@ -52,8 +52,8 @@ pub(super) fn act(link: &mut Link, chance: &mut Random) -> Result<String, Violat
 pub(super) fn create(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
     let kinds: Vec<&Kind> = link.truth.kinds_served().collect();
     let Some(kind) = chance.pick(&kinds) else { return Ok(String::new()) };
-    let namespace = if kind.namespaced { chance.choose(&NAMESPACES) } else { "" };
-    let name = chance.choose(&NAMES);
+    let namespace = if kind.namespaced { chance.one_of(&NAMESPACES) } else { "" };
+    let name = chance.one_of(&NAMES);
     let owners = references(link, chance, namespace);
     let mut finalizers: Vec<&str> = Vec::new();
     if chance.permille(200) {
@@ -85,7 +85,7 @@ fn delete(link: &mut Link, chance: &mut Random) -> Result<String, Violation> {
         return Ok("finds nothing to delete".into());
     };
     let policies = ["", "Background", "Foreground", "Foreground", "Orphan", "Orphan"];
-    delete_with(link, &object, chance.choose(&policies))
+    delete_with(link, &object, chance.one_of(&policies))
 }
 
 pub(super) fn delete_with(link: &mut Link, object: &Object, policy: &str) -> Result<String, Violation> {
@@ -101,7 +101,7 @@ fn change_finalizers(link: &mut Link, chance: &mut Random) -> Result<String, Vio
     let mut finalizers = object.meta.finalizers.clone();
     match chance.below(4) {
         0 => {
-            let hold = chance.choose(&HOLDS);
+            let hold = chance.one_of(&HOLDS);
             if !object.has(hold) {
                 finalizers.insert(chance.below(finalizers.len() + 1), hold.into());
             }
@@ -158,7 +158,7 @@ fn any_owner(link: &Link, chance: &mut Random) -> Option<Object> {
 }
 
 pub(super) fn references(link: &Link, chance: &mut Random, namespace: &str) -> Vec<Value> {
-    let count = chance.choose(&[0, 0, 1, 1, 1, 1, 2, 2, 3]);
+    let count = chance.one_of(&[0, 0, 1, 1, 1, 1, 2, 2, 3]);
     (0..count).map(|_| reference(link, chance, namespace)).collect()
 }
 
@@ -172,7 +172,7 @@ pub(super) fn reference(link: &Link, chance: &mut Random, namespace: &str) -> Va
         Some(target) => (target.kind, target.meta.name.clone(), target.meta.uid.clone()),
         None => {
             let kind = &KINDS[chance.below(KINDS.len())];
-            let name = chance.choose(&NAMES);
+            let name = chance.one_of(&NAMES);
             // Draw from only three UIDs, so that dependents share absent owners, possibly under different kinds or
             // names.
             (kind, name.into(), format!("00000000-0000-4000-8000-00000000000{}", chance.below(3)))
@@ -197,7 +197,7 @@ fn add_mistake(reference: &mut Value, chance: &mut Random, kind: &Kind) {
         return;
     }
     match chance.below(6) {
-        0 | 1 => reference["name"] = chance.choose(&NAMES).into(),
+        0 | 1 => reference["name"] = chance.one_of(&NAMES).into(),
         2 => {
             let other = &KINDS[chance.below(KINDS.len())];
             reference["kind"] = other.kind.into();
@@ -205,7 +205,7 @@ fn add_mistake(reference: &mut Value, chance: &mut Random, kind: &Kind) {
         }
         3 => reference["kind"] = "Nothing".into(),
         4 => reference["apiVersion"] = "v9".into(),
-        _ => reference["name"] = chance.choose(&["..", "a/b", "x%2Fy"]).into(),
+        _ => reference["name"] = chance.one_of(&["..", "a/b", "x%2Fy"]).into(),
     }
 }
 

@@ -105,7 +105,7 @@ impl Traffic {
     }
 
     /// Fails the request that is on its way, because no server is running. If `reads_hang` is set, reads go on.
-    pub(super) fn cut(&mut self, reads_hang: bool) {
+    pub(super) fn fail_in_flight(&mut self, reads_hang: bool) {
         if self.sent().is_some_and(|request| !(reads_hang && matches!(request, Request::Read(_)))) {
             *self = Traffic::Back(Reply::Failed(CUT.into()));
         }

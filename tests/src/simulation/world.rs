@@ -93,7 +93,7 @@ enum Move {
 impl<'t> World<'t> {
     pub(super) fn new(seed: u64, options: &Options, trace: Option<Trace<'t>>) -> World<'t> {
         let mut chance = Random::new(seed);
-        let fault_permille = chance.choose(&[0, 0, 10, 50, 150, 400]);
+        let fault_permille = chance.one_of(&[0, 0, 10, 50, 150, 400]);
         let setup = Setup {
             seed,
             delete_workers: chance.within(1, 4),
@@ -109,7 +109,7 @@ impl<'t> World<'t> {
         link.mistake = options.mistake;
         link.is_traced = trace.is_some();
         link.has_malformed = has_malformed(seed);
-        let replicas = chance.choose(&[1, 1, 2]);
+        let replicas = chance.one_of(&[1, 1, 2]);
         link.replicas = vec![Replica::default(); replicas];
         let mut world = World {
             link,
@@ -117,8 +117,8 @@ impl<'t> World<'t> {
             seed,
             setup,
             options: options.clone(),
-            disturbance_permille: chance.choose(&[20, 60, 150, 300]),
-            faults_permille: chance.choose(&[0, 50, 150, 400]),
+            disturbance_permille: chance.one_of(&[20, 60, 150, 300]),
+            faults_permille: chance.one_of(&[0, 50, 150, 400]),
             usual_faults: faults::usual_faults(&mut chance),
             chance,
             disturbances: 0,

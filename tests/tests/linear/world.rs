@@ -8,7 +8,7 @@ use gc_core::{
     DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, Kinds, ORPHAN_FINALIZER, ObjectMeta,
     Options, OrphanAttempt, OrphanStep, Outcome, OwnerReference, Propagation, Reply, Request, State, Step,
 };
-use gc_graph::{Effect, SourceId, Uid};
+use gc_graph::{Effect, Observation, OwnerReferenceRef, SourceId, Uid};
 use gc_queue::WorkQueue;
 use gc_tests::experiment::config_maps;
 use serde_json::Value;
@@ -230,14 +230,39 @@ impl World {
     }
 
     fn show(&mut self, number: usize) {
-        self.live(number).lend(&[], |meta| {
-            let seen = meta.observation(SourceId(0), "v1", "ConfigMap");
-            if self.objects[number].is_gone {
-                self.state.delete(&seen, &mut self.effects);
-            } else {
-                self.state.observe(&seen, &mut self.effects);
-            }
-        });
+        let object = &self.objects[number];
+        let owners: Vec<(String, String, bool)> =
+            object.owners.iter().map(|&(owner, blocks)| (uid(owner), name(owner), blocks)).collect();
+        let references: Vec<OwnerReferenceRef<'_>> = owners
+            .iter()
+            .map(|(uid, name, blocks)| OwnerReferenceRef {
+                api_version: "v1",
+                kind: "ConfigMap",
+                name,
+                uid,
+                controller: None,
+                block_owner_deletion: Some(*blocks),
+            })
+            .collect();
+        let seen = Observation {
+            source: SourceId(0),
+            api_version: "v1",
+            kind: "ConfigMap",
+            namespace: "ns",
+            name: &name(number),
+            uid: &uid(number),
+            resource_version: &object.version.to_string(),
+            being_deleted: object.being_deleted,
+            has_foreground_finalizer: object.finalizers.contains(&FOREGROUND_FINALIZER),
+            has_orphan_finalizer: object.finalizers.contains(&ORPHAN_FINALIZER),
+            owner_references: &references,
+            is_malformed: false,
+        };
+        if object.is_gone {
+            self.state.delete(&seen, &mut self.effects);
+        } else {
+            self.state.observe(&seen, &mut self.effects);
+        }
         self.apply();
     }
 

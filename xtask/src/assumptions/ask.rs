@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::api::{Api, Policy};
 use crate::assumptions::servers::object;
 use crate::failure::{Failure, Result};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::poll::{Poll, eventually};
 
 /// The maximum number of tries for a write request that the server answers with 504 (timeout).

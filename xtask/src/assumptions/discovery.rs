@@ -14,7 +14,7 @@ use crate::assumptions::servers::{
     object,
 };
 use crate::failure::{Result, ensure};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 

@@ -8,7 +8,7 @@ use crate::api::{Api, Policy};
 use crate::assumptions::ask::{self, Reply, delete, get, put};
 use crate::assumptions::servers::{NAMESPACE, Servers, ensure_refused, object};
 use crate::failure::{Failure, Result, ensure};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 
 /// How many instances claim a Lease at the same moment. Each server gets half of the requests.

@@ -14,7 +14,7 @@ use crate::api::{Api, Policy};
 use crate::assumptions::ask::{self, Reply, delete, get, patch, version_of};
 use crate::assumptions::servers::{NAMESPACE, Servers, ensure_refused, object, thing, widgets};
 use crate::failure::{Doing, Failure, Result, ensure};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::threads;
 

@@ -10,7 +10,7 @@ use crate::assumptions::ask::{self, Reply, delete, get, version_of};
 use crate::assumptions::servers::{DEADLINE, NAMESPACE, ensure_refused};
 use crate::failure::{Doing, Result, ensure};
 use crate::flags::Storage;
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;

@@ -14,7 +14,7 @@ use crate::assumptions::etcd_proxy::EtcdProxy;
 use crate::failure::{Result, ensure};
 use crate::flags::Storage;
 use crate::interrupt;
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::{Replica, Rig};
@@ -178,7 +178,6 @@ pub fn thing(number: usize) -> ApiResource {
 /// Creates the namespace and all definitions, and waits until the server serves them.
 pub fn prepare(api: &Api) -> Result<()> {
     api.create_namespace(NAMESPACE)?;
-
     for resource in (0..DEFINITIONS).map(thing).chain([widgets()]) {
         interrupt::check()?;
         api.create_definition(&kinds::simple_definition(&resource))?;

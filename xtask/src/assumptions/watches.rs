@@ -13,7 +13,7 @@ use crate::assumptions::ask::{self, Next, Watch, delete, get, patch, version_of}
 use crate::assumptions::servers::{DEADLINE, FINALIZER, NAMESPACE, Servers, thing, widgets};
 use crate::failure::{Failure, Result, ensure};
 use crate::flags::Storage;
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::threads;

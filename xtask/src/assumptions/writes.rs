@@ -14,7 +14,7 @@ use crate::assumptions::servers::{
     CreatedObject, DEADLINE, DISCOVERY, FINALIZER, NAMESPACE, Servers, ensure_refused, object, widgets,
 };
 use crate::failure::{Failure, Result, ensure};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 
@@ -217,7 +217,6 @@ fn refuses_patches(servers: &Servers, made: &CreatedObject, current: &Value) -> 
 
 pub fn uids(servers: &Servers) -> Result<String> {
     // Include Leases, because a PUT can create them, which might let a client choose the UID.
-
     for resource in [kinds::config_map(), widgets(), kinds::lease()] {
         let made = servers.create(&resource, json!({ "uid": OTHER_UID }))?;
         ensure(made.value.meta("uid") != OTHER_UID, || format!("{} has a chosen UID", made.path))?;

@@ -160,8 +160,10 @@ impl Cascade {
             if left == 0 {
                 return Ok((took, peak));
             }
-            ensure(took <= DEADLINE, || format!("{}: {left} objects left after {took:?}", self.row))
-                .map_err(|failure| failure.with_log(&running.collector.process.log_tail()))?;
+            if DEADLINE < took {
+                let failure = Failure::new(format!("{}: {left} objects left after {took:?}", self.row));
+                return Err(failure.with_log(&running.collector.process.log_tail()));
+            }
             running.rest(POLL_INTERVAL)?;
         }
     }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::api::{Api, Policy};
 use crate::failure::{Doing, Failure, Result};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::threads::in_parallel;
 

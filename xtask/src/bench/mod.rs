@@ -35,6 +35,8 @@ use crate::failure::{Doing, Failure, Result};
 use crate::flags;
 use crate::rig::{self, Binaries};
 
+/// Whether this program was built with optimization. Only the unoptimized `dev` profile has debug assertions.
+const IS_OPTIMIZED: bool = !cfg!(debug_assertions);
 /// The two programs that most benchmarks compare.
 pub const CONTENDERS: [Contender; 2] = [Contender::Ours, Contender::Reference];
 const OBJECTS: usize = 105_000;
@@ -141,7 +143,7 @@ pub fn run(flags: &flags::Bench) -> Result<bool> {
     let plan = Plan::new(flags)?;
     // Rebuild with optimization. An unoptimized load generator would take CPU time from the measured programs, and
     // could not saturate the server.
-    if cfg!(debug_assertions) {
+    if !IS_OPTIMIZED {
         return Err(run_optimized());
     }
     let dir = RunDir::new("gc-bench")?;

@@ -15,7 +15,7 @@ use crate::bench::request_counts::RequestCounts;
 use crate::bench::testbed::{Contender, Running, Testbed};
 use crate::bench::{Plan, Results};
 use crate::failure::{Doing, Failure, Result};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Audit;

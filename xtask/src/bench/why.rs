@@ -16,7 +16,7 @@ use crate::bench::testbed::{Contender, Testbed};
 use crate::cargo::{build_release_cli, build_release_daemon};
 use crate::dirs::RunDir;
 use crate::failure::{Doing, Failure, Result};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::threads::in_parallel;
 use crate::{flags, kinds, rig};
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::chaos::plan::{KINDS, Member};
 use crate::chaos::users::Users;
 use crate::failure::Result;
-use crate::json::Fields;
+use crate::json::ValueExt;
 
 /// How many example objects a message lists for each category.
 const EXAMPLES_MAX: usize = 5;

@@ -17,7 +17,7 @@ use crate::chaos::scenario_run::{Figures, Setup};
 use crate::collector::{Collector, sum_of_samples};
 use crate::failure::{Failure, Result, ensure};
 use crate::interrupt::sleep;
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::net;
 use crate::poll::{Poll, eventually, eventually_to};

@@ -52,7 +52,7 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures> {
         kubeconfig::write(&config, &format!("http://{address}"), None, None)?;
         let mut launcher = Launcher::new(Program::Daemon(setup.daemon.into()), config, &dir);
         let start = Instant::now();
-        let mut collector = launcher.spawn_with(|_| {})?;
+        let mut collector = launcher.spawn()?;
         eventually("the list has been sent", DEADLINE, || {
             collector.process.check_alive()?;
             let sent = server.sent.load(Ordering::Relaxed);

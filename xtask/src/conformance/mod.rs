@@ -174,8 +174,8 @@ fn create_ready_node(api: &Api) -> Result<()> {
         "capacity": resources,
         "allocatable": resources,
     } });
-    api.change("/api/v1/nodes/conformance/status", &status)?;
-    api.change("/api/v1/nodes/conformance", &json!({ "spec": { "taints": null } }))
+    api.patch_existing("/api/v1/nodes/conformance/status", &status)?;
+    api.patch_existing("/api/v1/nodes/conformance", &json!({ "spec": { "taints": null } }))
 }
 
 /// Starts kube-controller-manager, and waits until one of its controllers has created an object.

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::failure::{Doing, Failure, Result};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::suite::Tally;
 
 /// The results of a run.

@@ -504,7 +504,7 @@ impl Generator {
     }
 
     fn gone_owner(&mut self, burst: &Burst, place: Place) -> Option<Reference> {
-        self.former_owner(|number, identity| {
+        self.known_owner(|number, identity| {
             !burst.objects.contains_key(&number)
                 && (identity.place != Place::Two || place == Place::Two)
                 && (place != Place::Cluster || identity.place == Place::Cluster)
@@ -512,11 +512,11 @@ impl Generator {
     }
 
     fn gone_widget(&mut self, place: Place) -> Option<Reference> {
-        self.former_owner(|_, identity| identity.kind == Kind::Widget && identity.place == place)
+        self.known_owner(|_, identity| identity.kind == Kind::Widget && identity.place == place)
     }
 
     /// A reference to a random object that has existed at some time, fits, and was not deleted with the Orphan policy.
-    fn former_owner(&mut self, fits: impl Fn(u32, &Identity) -> bool) -> Option<Reference> {
+    fn known_owner(&mut self, fits: impl Fn(u32, &Identity) -> bool) -> Option<Reference> {
         let (number, identity) = any(&mut self.random, &self.identities, |number, identity| {
             fits(number, identity) && !self.orphaned.contains(&number)
         })?;

@@ -8,7 +8,7 @@ use gc_client::ApiResource;
 use serde_json::{Value, json};
 
 use crate::api::Policy;
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 
 /// The API group of the custom resources in histories.

@@ -16,7 +16,7 @@ use crate::differential::model::{
 };
 use crate::e2e::State;
 use crate::failure::{Doing, Failure, Result};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::{Poll, eventually};
 use crate::rig::Rig;

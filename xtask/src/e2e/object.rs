@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::api::Api;
 use crate::e2e::world::HOLD;
 use crate::failure::Result;
-use crate::json::Fields;
+use crate::json::ValueExt;
 
 /// Identifies an object. The object need not exist on the server.
 #[derive(Clone, Debug)]

@@ -138,7 +138,7 @@ impl World<'_> {
     /// Replaces the owner references of an object.
     pub fn set_owners(&self, object: &Object, references: &[Value]) -> Result<()> {
         let patch = json!({ "metadata": { "uid": object.uid, "ownerReferences": references } });
-        self.api().change(&object.path, &patch)
+        self.api().patch_existing(&object.path, &patch)
     }
 }
 
@@ -266,7 +266,7 @@ impl World<'_> {
     }
 
     /// Waits until the response of an additional collector for `path` contains `text`. Fails if a request fails.
-    pub fn wait_for_instance(&mut self, instance: &Collector, path: &str, text: &str) -> Result<()> {
+    pub fn wait_for_instance_page(&mut self, instance: &Collector, path: &str, text: &str) -> Result<()> {
         self.eventually(&format!("{path} says {text:?}"), |_| {
             let page = instance.page(path)?;
             Ok(if page.contains(text) { Poll::Done(()) } else { Poll::NotYet(page) })

@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::dirs;
 use crate::failure::{Doing, Failure, Result, ensure};
 use crate::flags::{Servers, Storage};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::poll::eventually;
 use crate::process::{Process, is_installed, output, tied};
 

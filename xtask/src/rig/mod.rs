@@ -62,11 +62,11 @@ pub struct Rig {
     pub apiserver: Process,
     /// The process of etcd, or of kine where it replaces etcd.
     pub etcd: Process,
-    site: Site,
+    config: ServerConfig,
 }
 
 /// The programs, ports and files with which the servers start.
-struct Site {
+struct ServerConfig {
     binaries: Binaries,
     extras: Extras,
     etcd: SocketAddr,
@@ -85,12 +85,12 @@ impl Rig {
     pub fn start_with(binaries: Binaries, extras: Extras) -> Result<Rig> {
         let (dir, [etcd_port, etcd_peer_port, apiserver_port]) = (RunDir::new("gc-rig")?, net::free_ports()?);
         let etcd = SocketAddr::from(([127, 0, 0, 1], etcd_port));
-        let site = Site { binaries, extras, etcd, etcd_peer_port, apiserver_port, dir };
-        let (api, apiserver, etcd) = site.start_servers().map_err(|failure| {
+        let config = ServerConfig { binaries, extras, etcd, etcd_peer_port, apiserver_port, dir };
+        let (api, apiserver, etcd) = config.start_servers().map_err(|failure| {
             dirs::keep();
             failure.context("the API server did not start")
         })?;
-        Ok(Rig { api, apiserver, etcd, site })
+        Ok(Rig { api, apiserver, etcd, config })
     }
 
     /// A client with the permissions of an administrator.
@@ -101,7 +101,7 @@ impl Rig {
     /// Kills kube-apiserver if it runs, and starts it again. Does not wait until it is ready.
     pub fn restart_apiserver(&mut self) -> Result<()> {
         self.apiserver.kill();
-        self.apiserver = self.site.start_first_apiserver()?;
+        self.apiserver = self.config.start_first_apiserver()?;
         Ok(())
     }
 
@@ -117,57 +117,57 @@ impl Rig {
     /// `etcd`, pass [`Rig::etcd_address`] or the address of a proxy in front of etcd.
     pub fn start_replica(&self, etcd: SocketAddr) -> Result<Replica> {
         let [port] = net::free_ports()?;
-        let process = self.site.start_apiserver("replica", "replica-audit.log", etcd, port)?;
-        let api = Api::load(&self.site.write_kubeconfig("replica-admin.kubeconfig", "admin", port)?)?;
+        let process = self.config.start_apiserver("replica", "replica-audit.log", etcd, port)?;
+        let api = Api::load(&self.config.write_kubeconfig("replica-admin.kubeconfig", "admin", port)?)?;
         Ok(Replica { process, api })
     }
 
     /// The address on which etcd listens for clients.
     pub fn etcd_address(&self) -> SocketAddr {
-        self.site.etcd
+        self.config.etcd
     }
 
     /// Starts etcd or kine again after it was killed, with the existing data. Does not wait until it is ready.
     pub fn restart_etcd(&mut self) -> Result<()> {
-        self.etcd = self.site.start_storage()?;
+        self.etcd = self.config.start_storage()?;
         Ok(())
     }
 
     /// The address that kube-apiserver listens on.
     pub fn address(&self) -> SocketAddr {
-        SocketAddr::from(([127, 0, 0, 1], self.site.apiserver_port))
+        SocketAddr::from(([127, 0, 0, 1], self.config.apiserver_port))
     }
 
     /// The kubeconfig of an administrator.
     pub fn admin_kubeconfig(&self) -> PathBuf {
-        self.site.dir.file("admin.kubeconfig")
+        self.config.dir.file("admin.kubeconfig")
     }
 
     /// The kubeconfig of gc-daemon, which has only the permissions in `deploy/rbac.yaml`.
     pub fn daemon_kubeconfig(&self) -> PathBuf {
-        self.site.dir.file("daemon.kubeconfig")
+        self.config.dir.file("daemon.kubeconfig")
     }
 
     /// The Kubernetes release and the storage backend that this rig runs.
     pub fn binaries(&self) -> &Binaries {
-        &self.site.binaries
+        &self.config.binaries
     }
 
     /// The directory with logs, data and kubeconfigs.
     pub fn dir(&self) -> &Path {
-        self.site.dir.path()
+        self.config.dir.path()
     }
 
     /// The path of kube-apiserver's audit log, which [`Audit`] reads.
     pub fn audit_log(&self) -> PathBuf {
-        self.site.dir.file("audit.log")
+        self.config.dir.file("audit.log")
     }
 
     /// The files that kube-controller-manager needs to run with this server.
     pub fn reference(&self) -> Reference {
-        let certificates = self.site.dir.file("certificates");
+        let certificates = self.config.dir.file("certificates");
         Reference {
-            binary: self.site.binaries.path(Program::KubeControllerManager),
+            binary: self.config.binaries.path(Program::KubeControllerManager),
             certificate: certificates.join("apiserver.crt"),
             private_key: certificates.join("apiserver.key"),
             admin_kubeconfig: self.admin_kubeconfig(),
@@ -176,7 +176,7 @@ impl Rig {
 
     /// The PEM file with the key that signs service account tokens. kube-controller-manager needs it to issue tokens.
     pub fn service_account_key(&self) -> PathBuf {
-        self.site.dir.file("service-account.key")
+        self.config.dir.file("service-account.key")
     }
 }
 
@@ -187,7 +187,7 @@ pub struct Replica {
     pub api: Api,
 }
 
-impl Site {
+impl ServerConfig {
     /// Returns an administrator's client, kube-apiserver and the storage.
     fn start_servers(&self) -> Result<(Api, Process, Process)> {
         self.write_files()?;

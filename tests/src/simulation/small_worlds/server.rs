@@ -28,6 +28,8 @@ pub(super) const GONE: u8 = u8::MAX;
 /// A resourceVersion that no object has on the simulated server. It replaces a stale precondition in a request, so that
 /// the server rejects the request.
 const STALE: &str = "1";
+const CONFIG_MAP: &Kind = &KINDS[0];
+const WIDGET: &Kind = &KINDS[4];
 
 /// For each object, the number that identifies its current `Content`, or `GONE`.
 pub(super) type Contents = [u8; OBJECTS_MAX];
@@ -80,8 +82,7 @@ pub(super) struct Server {
 impl Server {
     /// Creates a server with the objects of a world, and returns it with their initial contents.
     pub(super) fn new(world: &World, is_custom: bool) -> Result<(Server, Contents), Violation> {
-        // Widgets or ConfigMaps.
-        let kind = if is_custom { &KINDS[4] } else { &KINDS[0] };
+        let kind = if is_custom { WIDGET } else { CONFIG_MAP };
         let mut server = Server {
             kind,
             uids: Vec::new(),

@@ -113,7 +113,7 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<()> {
     // The test removes the owners' finalizers only after gc-daemon has observed that the CRD is being deleted.
     // Otherwise the owners could disappear first.
     world.api().delete(&kinds::definition_path(&widgets), Policy::Background)?;
-    world.wait_for_instance(&instance, &format!("/debug/journal?name={widgets}"), "observedDeletion")?;
+    world.wait_for_instance_page(&instance, &format!("/debug/journal?name={widgets}"), "observedDeletion")?;
     owners.iter().try_for_each(|owner| world.release(owner))?;
     let release = release_in_log(world, &instance)?;
     world.all_stay(&dependents)?;
@@ -130,7 +130,7 @@ pub fn limit_is_reloaded(world: &mut World<'_>) -> Result<()> {
     let file = dir.write("config.yaml", "cascade-limit: 100")?;
     let instance = world.start_instance(&[&format!("--config={}", file.display())])?;
     dir.write("config.yaml", "cascade-limit: 3")?;
-    world.wait_for_instance(&instance, "/flagz", "cascade-limit=3")?;
+    world.wait_for_instance_page(&instance, "/flagz", "cascade-limit=3")?;
     world.delete(&owner, Policy::Background)?;
     one_is_held(world, &instance)?;
     world.all_stay(&dependents)?;

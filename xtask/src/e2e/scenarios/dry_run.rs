@@ -9,7 +9,7 @@ pub fn changes_nothing(world: &mut World<'_>) -> Result<()> {
     let child = world.config_map("child").owner(&owner).create()?;
     let instance = world.start_dry_run()?;
     world.delete(&owner, Policy::Background)?;
-    world.wait_for_instance(&instance, &format!("/debug/journal?uid={}", child.uid), "wouldDelete")?;
+    world.wait_for_instance_page(&instance, &format!("/debug/journal?uid={}", child.uid), "wouldDelete")?;
     instance.terminate(DEADLINE)?;
     world.exist(&[&child])?;
     world.start_collector()?;

@@ -6,7 +6,7 @@ use crate::api::Policy;
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::world::World;
 use crate::failure::{Doing, Failure, Result, ensure};
-use crate::json::Fields;
+use crate::json::ValueExt;
 
 /// The audit ID links a journal entry with the API server's audit log, in both directions.
 pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<()> {

@@ -40,14 +40,14 @@ pub fn takes_over(world: &mut World<'_>) -> Result<()> {
 
     let fourth = start(world, ON_STANDBY)?;
     third.process.signal("STOP")?;
-    world.wait_for_instance(&fourth, ROLE, LEADS)?;
+    world.wait_for_instance_page(&fourth, ROLE, LEADS)?;
     let fifth = start(world, ON_STANDBY)?;
     // Pause the new leader too, so that no instance may write. When the former leader resumes, it must not delete the
     // garbage.
     fourth.process.signal("STOP")?;
     let garbage = world.garbage(&kinds::config_map(), "after-pause").create()?;
     third.process.signal("CONT")?;
-    world.wait_for_instance(&third, ROLE, ON_STANDBY)?;
+    world.wait_for_instance_page(&third, ROLE, ON_STANDBY)?;
     sleep(Duration::from_secs(2))?;
     if garbage.state(world.api())?.is_none() {
         return Err(Failure::new("the former leader has deleted an object after its pause"));
@@ -60,7 +60,7 @@ pub fn takes_over(world: &mut World<'_>) -> Result<()> {
 
 fn start(world: &mut World<'_>, role: &str) -> Result<Collector> {
     let instance = world.start_instance(&ELECTION)?;
-    world.wait_for_instance(&instance, ROLE, role)?;
+    world.wait_for_instance_page(&instance, ROLE, role)?;
     Ok(instance)
 }
 

@@ -8,7 +8,7 @@ use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::world::World;
 use crate::failure::{Result, ensure};
-use crate::json::Fields;
+use crate::json::ValueExt;
 use crate::kinds;
 use crate::poll::Poll;
 

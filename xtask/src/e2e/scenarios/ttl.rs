@@ -38,11 +38,13 @@ pub fn custom_kind(world: &mut World<'_>) -> Result<()> {
     let tasks = TtlKind::custom_kind();
     world.define(&tasks.resource, &tasks.definition())?;
     let protected = finished(world, &tasks, "protected", Some(HOUR_S), End::Success)?;
-    world.api().change(&protected.path, &json!({ "metadata": { "annotations": { PROTECT: "yes" } } }))?;
-    world.api().change(&protected.path, &tasks.ttl(0))?;
+    world
+        .api()
+        .patch_existing(&protected.path, &json!({ "metadata": { "annotations": { PROTECT: "yes" } } }))?;
+    world.api().patch_existing(&protected.path, &tasks.ttl(0))?;
     let owner = finished(world, &tasks, "owner", Some(HOUR_S), End::Success)?;
     let child = world.config_map("child").blocking_owner(&owner).held().create()?;
-    world.api().change(&owner.path, &tasks.ttl(0))?;
+    world.api().patch_existing(&owner.path, &tasks.ttl(0))?;
     // This object has no TTL and has failed, so it gets the default TTL of its profile.
     let broken = finished(world, &tasks, "broken", None, End::Failure)?;
     // The profile uses the Background policy, so the owner must disappear although its blocking dependent still exists.
@@ -50,7 +52,9 @@ pub fn custom_kind(world: &mut World<'_>) -> Result<()> {
     world.release(&child)?;
     world.all_gone(&[&child])?;
     world.all_stay(&[&protected])?;
-    world.api().change(&protected.path, &json!({ "metadata": { "annotations": { PROTECT: null } } }))?;
+    world
+        .api()
+        .patch_existing(&protected.path, &json!({ "metadata": { "annotations": { PROTECT: null } } }))?;
     world.all_gone(&[&protected])?;
     world.api().undefine(&tasks.resource)
 }
@@ -100,5 +104,7 @@ fn finished(
 
 /// Marks `object` as finished by patching its status, because no controller for its kind is running.
 fn finish(world: &World<'_>, kind: &TtlKind, object: &Object, end: End) -> Result<()> {
-    world.api().change(&format!("{}/status", object.path), &kind.status(end, Timestamp::now().as_second())?)
+    world
+        .api()
+        .patch_existing(&format!("{}/status", object.path), &kind.status(end, Timestamp::now().as_second())?)
 }
