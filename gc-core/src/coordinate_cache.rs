@@ -208,6 +208,7 @@ mod tests {
         assert!(cache.get(&at("a", "u")).is_some());
         assert!(cache.get(&at("b", "u")).is_none(), "kubernetes/kubernetes#65200");
         assert!(cache.get(&at("", "u")).is_none() && cache.contains_uid(&Uid::new("u")));
+        assert!(!cache.contains_uid(&Uid::new("other")));
     }
 
     #[test]
@@ -248,6 +249,26 @@ mod tests {
         (0..35).for_each(|i| cache.insert(at("busy", &i.to_string()), ()));
         (35..10_000).for_each(|i| cache.insert(at("hostile", &i.to_string()), ()));
         assert!((0..35).all(|i| cache.contains_uid(&Uid::new(&i.to_string()))));
+    }
+
+    #[test]
+    fn g10_large_namespaces_lose_only_their_older_half() {
+        let mut cache = cache(80, &[]);
+        (0..4).for_each(|i| cache.insert(at("large", &i.to_string()), ()));
+        (4..11).for_each(|i| cache.insert(at("largest", &i.to_string()), ()));
+        (11..81).for_each(|i| cache.insert(at(&format!("small-{i}"), &i.to_string()), ()));
+        assert!((0..81).filter(|i| !cache.contains_uid(&Uid::new(&i.to_string()))).eq(0..6));
+    }
+
+    #[test]
+    fn f3_usual_names_do_not_count_as_long() {
+        let mut cache = cache(5_000, &[]);
+        let (usual, long) = (USUAL_NAME_BYTES_MAX, LONG_NAMES_BYTES_MAX);
+        let lens = [usual, long, usual + 1, usual, usual + 1].map(|bytes| {
+            cache.insert(Coordinate { name: "n".repeat(bytes), ..at("a", &cache.len().to_string()) }, ());
+            cache.len()
+        });
+        assert_eq!(lens, [1, 2, 3, 4, 3], "only the last name evicts the two long ones");
     }
 
     #[test]

@@ -132,6 +132,14 @@ mod tests {
         assert_eq!(queue.len(), (0, 0));
     }
 
+    /// Pruning scans all items. If it ran more often, a tenant's waiting objects would take quadratic time.
+    #[test]
+    fn f2_large_queue_is_pruned_only_after_doubling() {
+        let (mut queue, graph) = (KindQueue { kept: ITEMS_KEPT, ..KindQueue::default() }, Graph::new());
+        (0..2 * ITEMS_KEPT).for_each(|i| queue.add(&graph, &Uid::new(&i.to_string()), "v1", "Kind"));
+        assert_eq!(queue.len(), (2 * ITEMS_KEPT, 1));
+    }
+
     #[test]
     fn r2b_names_of_awaited_kinds_are_shortened() {
         let (mut queue, graph) = (KindQueue::default(), Graph::new());

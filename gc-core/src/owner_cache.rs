@@ -247,6 +247,7 @@ mod tests {
     fn kubernetes_131307_only_a_newer_policy_replaces_orphaning() {
         let mut cache = OwnerCache::new(&Options::default());
         cache.record_orphaned(owner("o"), "10");
+        cache.record_orphaned(owner("o"), "8");
         let mut is_orphaned_after = |version| {
             let seen = Observation {
                 resource_version: version,

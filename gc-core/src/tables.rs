@@ -26,4 +26,12 @@ mod tests {
         }
         assert_eq!(table.allocation_size(), bytes);
     }
+
+    #[test]
+    fn r12_shrunk_table_keeps_spare_capacity() {
+        let mut table: HashMap<u32, ()> = (0..4_000).map(|key| (key, ())).collect();
+        table.retain(|key, ()| *key < 800);
+        shrink(&mut table);
+        assert!((1_000..2_000).contains(&table.capacity()), "{}", table.capacity());
+    }
 }

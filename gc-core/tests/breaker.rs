@@ -100,7 +100,7 @@ fn f1_only_slow_resources_have_long_timeouts() {
     }
     assert_eq!(timeouts, [2, 8, 32]);
     assert_eq!(breaker.response_timeout(&pods.resource, now), ms(40_000));
-    assert_eq!(breaker.response_timeout(&pods.resource, now + ms(60_000)), ms(2_000));
+    assert_eq!(breaker.response_timeout(&pods.resource, now + ms(59_000)), ms(2_000));
 }
 
 #[test]
@@ -110,6 +110,7 @@ fn f1_one_request_probes_after_a_timeout() {
     breaker.finish(&pods, ms(0), ms(10_000), RequestEnd::Failed);
     assert_eq!(delay(breaker.admit(&pods, ms(10_000))), ms(1_000));
     assert_eq!(delay(breaker.admit(&pods, ms(10_000))), ms(1_001), "they come back one by one");
+    assert_eq!(breaker.postpone(&pods.resource, ms(10_000)), (ms(1_002), false));
     assert_eq!(send_all(&mut breaker, &pods, ms(11_000)), 1);
     answer(&mut breaker, &pods, ms(11_000), ms(11_001));
     assert_eq!(send_all(&mut breaker, &pods, ms(11_001)), WORKERS);
@@ -151,7 +152,9 @@ fn f1_only_many_consecutive_errors_stop_a_resource() {
     assert_eq!(delay(breaker.admit(&pods, ms(60))), ms(990));
     assert_eq!(send_all(&mut breaker, &pods, ms(1_050)), 1);
     breaker.finish(&pods, ms(1_050), ms(1_051), RequestEnd::Failed);
-    assert!(delay(breaker.admit(&pods, ms(1_052))) > ms(900), "the probe has failed");
+    assert_eq!(delay(breaker.admit(&pods, ms(1_052))), ms(999), "the probe has failed");
+    answer(&mut breaker, &pods, ms(1_000), ms(1_053));
+    assert_eq!(delay(breaker.admit(&pods, ms(1_053))), ms(999), "an answer from before changes nothing");
 }
 
 /// API servers answer 500 if an object is too large to be marked as deleted. A tenant can create such objects, so these
@@ -199,7 +202,7 @@ fn f2_failing_namespace_does_not_postpone_others() {
     assert!(last.is_some_and(|last| ms(9_000) < last), "{last:?}");
     assert_eq!(breaker.admit(&other, ms(1)), Admission::Send);
     assert_eq!(delay(breaker.admit(&other, ms(2))), ms(200));
-    assert!(ms(9_000) < delay(breaker.admit(&other, ms(502))), "its own request is late now");
+    assert!(ms(9_000) < delay(breaker.admit(&other, ms(501))), "its own request is late now");
 }
 
 #[test]
@@ -288,7 +291,7 @@ fn f2_retry_delay_is_limited_for_many_objects() {
     breaker.admit(&pods, ms(0));
     breaker.finish(&pods, ms(0), ms(1), RequestEnd::Busy(ms(1_000)));
     let longest = (0..100_000).map(|_| delay(breaker.admit(&pods, ms(2)))).max();
-    assert!(longest.is_some_and(|longest| longest <= ms(11_000)), "{longest:?}");
+    assert!(longest.is_some_and(|longest| longest < ms(999 + 10_000)), "{longest:?}");
 }
 
 #[test]
@@ -346,6 +349,8 @@ fn f2_slow_objects_are_read_one_by_one() {
     assert_eq!(delay(breaker.admit_read(&b, ms(2_003))), ms(200));
     breaker.finish_read(&a, ms(2_000), ms(2_004), RequestEnd::Answered);
     assert_eq!([&b, &a].map(|it| breaker.admit_read(it, ms(2_005))), [Admission::Send; 2], "`a` is fast now");
+    breaker.finish_read(&foreign, ms(2_002), ms(62_000), RequestEnd::Answered);
+    assert_eq!(breaker.admit_read(&b, ms(62_000)), Admission::Send, "`b` was slow a minute ago");
 }
 
 #[test]
@@ -378,4 +383,55 @@ fn f2_free_place_goes_to_the_waiting_namespace() {
     answer(&mut breaker, &tenant, ms(0), ms(4));
     assert_eq!(breaker.admit(&tenant, ms(202)), Admission::Wait);
     assert_eq!(breaker.admit(&tenant, ms(203)), Admission::Send);
+    answer(&mut breaker, &first, ms(3), ms(203));
+    assert!(!breaker.is_contended(&tenant.resource));
+}
+
+#[test]
+fn f1_timeout_breaks_only_a_silent_resource() {
+    for (answered_at, broken) in [(9, 1), (10, 1), (11, 0)] {
+        let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
+        for sent_at in [0, 10] {
+            breaker.admit(&pods, ms(sent_at));
+        }
+        answer(&mut breaker, &pods, ms(0), ms(answered_at));
+        breaker.finish(&pods, ms(10), ms(2_010), RequestEnd::Failed);
+        assert_eq!(breaker.broken_len(ms(2_010)), broken, "answered at {answered_at}");
+    }
+}
+
+#[test]
+fn f1_request_counts_until_its_own_end() {
+    let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
+    breaker.admit(&pods, ms(0));
+    breaker.admit(&pods, ms(400));
+    breaker.reset();
+    breaker.finish(&pods, ms(400), ms(400), RequestEnd::NotSent);
+    assert_eq!(breaker.broken_len(ms(500)), 1, "the first request is late");
+    breaker.finish(&pods, ms(0), ms(1_000), RequestEnd::NotSent);
+    assert_eq!(breaker.broken_len(ms(1_000)), 0);
+    assert_eq!(breaker.response_timeout(&pods.resource, ms(1_000)), ms(2_000), "the server was not slow");
+}
+
+#[test]
+fn f2_slow_namespaces_leave_a_quarter_of_workers() {
+    let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
+    let slow = ["a", "b", "c"].map(|it| in_namespace(&pods, it));
+    breaker.admit(&slow[0], ms(0));
+    slow.iter().cycle().take(24).for_each(|it| answer(&mut breaker, it, ms(0), ms(2_000)));
+    answer(&mut breaker, &pods, ms(61_998), ms(61_999));
+    assert_eq!(send_all(&mut breaker.clone(), &slow[0], ms(62_000)), WORKERS, "it was slow a minute ago");
+    assert_eq!(slow.map(|it| send_all(&mut breaker, &it, ms(61_999))), [10, 5, 0]);
+}
+
+#[test]
+fn f3_full_breaker_forgets_only_idle_resources() {
+    let (mut breaker, hanging, busy) = (CircuitBreaker::new(WORKERS), resource("hanging"), resource("busy"));
+    breaker.admit(&hanging, ms(0));
+    breaker.admit(&busy, ms(0));
+    breaker.finish(&busy, ms(0), ms(1), RequestEnd::Busy(ms(30_000)));
+    (2..10_000).for_each(|kind| _ = breaker.postpone(&resource(&kind.to_string()).resource, ms(1)));
+    assert_eq!(breaker.postpone(&busy.resource, ms(1_001)), (ms(29_000), true));
+    breaker.postpone(&resource("new").resource, ms(1_001));
+    assert_eq!((breaker.admit(&busy, ms(1_001)), breaker.broken_len(ms(1_001))), (Admission::Send, 1));
 }

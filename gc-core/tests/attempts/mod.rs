@@ -10,4 +10,5 @@ mod journal;
 mod limits;
 mod malformed;
 mod orphan;
+mod state;
 mod world;
