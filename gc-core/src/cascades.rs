@@ -429,8 +429,7 @@ impl State {
                 Some(RESTORED) | None => size.objects,
                 Some(resource) => size.by_resource.get(resource).copied().unwrap_or_default(),
             };
-            count <= limit.objects
-                || (0 < limit.percent && 100 * count <= limit.percent * self.population(limit))
+            count <= limit.objects || 100 * count <= limit.percent * self.population(limit)
         };
         size.objects <= CASCADE_LIMIT_MAX && self.options.cascade_limits.iter().all(is_within)
     }
@@ -691,5 +690,40 @@ mod tests {
         state.cascades = cascades;
         let saved = state.cascades_to_save();
         assert!(saved.len() == SAVED_MAX && saved.iter().any(|it| it.namespace == "other"));
+    }
+
+    #[test]
+    fn r5_f3_held_cascade_shortens_the_owner_reference() {
+        let long = "x".repeat(1_000);
+        let [api_version, kind, name] = [&long; 3].map(String::clone);
+        let owner = Coordinate { api_version, kind, name, namespace: "ns".into(), uid: "o".into() };
+        let (state, root) = (State::new(crate::Options::default()), Root::Owner("o".into(), "ns".into()));
+        let held = state.new_held_cascade(&"1".into(), &root, owner, "ns", CascadeSize::default());
+        assert!(!serde_json::to_string(&held).unwrap().contains(&long));
+    }
+
+    #[test]
+    fn r5_f3_derived_releases_are_evicted_first() {
+        for (are_in_lease, kept) in [(false, vec!["first", "new"]), (true, vec!["new"])] {
+            let mut cascades = Cascades::default();
+            cascades.release("first".into(), 1, true);
+            (1..RELEASED_MAX).for_each(|n| cascades.release(n.to_string(), 1, are_in_lease));
+            cascades.release("first".into(), 1, true);
+            assert_eq!(cascades.released.len(), RELEASED_MAX, "a known release evicts nothing");
+            cascades.release("new".into(), 1, true);
+            assert_eq!(
+                cascades.released.keys().map(String::as_str).collect::<HashSet<_>>(),
+                HashSet::from_iter(kept)
+            );
+        }
+    }
+
+    #[test]
+    fn r5e_f3_further_namespaces_wait_for_a_free_entry() {
+        let entry = |n: usize| (n.to_string(), Restored { since: Duration::ZERO, checks: 1 });
+        let mut cascades =
+            Cascades { restored: (0..RESTORED_MAX).map(entry).collect(), ..Cascades::default() };
+        assert_eq!(cascades.check_restored("new", 0, RESTORE_LASTS), (RESTORE_LASTS, false));
+        assert_eq!(cascades.check_restored("0", 0, RESTORE_LASTS), (Duration::ZERO, true));
     }
 }

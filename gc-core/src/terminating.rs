@@ -172,6 +172,7 @@ mod tests {
             ("ConfigMap", "settings", &["example.com/hold"]),
             ("Namespace", "shop", &[]),
             ("Pod", "web", &[]),
+            ("Pod", "worker", &["example.com/hold"]),
             ("ConfigMap", "gone-in-a-moment", &[]),
         ]);
         let line = |it: &Holder| {
@@ -180,7 +181,7 @@ mod tests {
         };
         expect![[r#"
             "" the kubelet, which stops the containers: 1 web
-            "example.com/hold" : 2 data settings
+            "example.com/hold" : 3 data settings worker
             "kubernetes" the namespace controller: 1 shop
             "kubernetes.io/pvc-protection" kube-controller-manager: 1 data
         "#]]

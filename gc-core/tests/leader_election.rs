@@ -92,6 +92,8 @@ impl Cluster {
 fn r3_first_instance_leads_at_once() {
     let mut cluster = Cluster::new(&["a", "b", "c"]);
     assert_eq!(cluster.run(60 * SECOND, &[]), "a 0.0-60.0");
+    let views: Vec<_> = cluster.instances.iter().map(|it| (it.holder(), it.leader_until())).collect();
+    assert_eq!(views, [(Some("a"), Some(68 * SECOND)), (Some("a"), None), (Some("a"), None)]);
     let lease = cluster.server.lease.unwrap();
     assert_eq!((lease.holder.as_str(), lease.transitions), ("a", 0));
 }
@@ -118,6 +120,25 @@ fn r3_released_lease_is_taken_over_at_once() {
     let now = cluster.now;
     cluster.instances[1].notify(now);
     assert_eq!(cluster.run(2 * SECOND, &[0]), "b 3.0-5.0");
+}
+
+#[test]
+fn r3_leader_recreates_a_deleted_lease_at_once() {
+    let mut cluster = Cluster::new(&["a", "b"]);
+    cluster.run(10 * SECOND, &[]);
+    cluster.server.lease = None;
+    assert_eq!(cluster.run(30 * SECOND, &[]), "a 10.0-40.0");
+}
+
+#[test]
+fn r3_conflicts_and_notifications_cause_no_busy_loop() {
+    for reply in [LeaseReply::Conflict, LeaseReply::Failed] {
+        let mut elector = LeaderElector::new("a", Timing::default());
+        elector.next(SECOND);
+        elector.handle(SECOND, reply);
+        elector.notify(SECOND);
+        assert_eq!(elector.next(SECOND), Next::Wait(SECOND + SECOND / 10));
+    }
 }
 
 #[test]

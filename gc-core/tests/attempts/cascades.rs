@@ -5,8 +5,11 @@ use std::collections::{BTreeSet, VecDeque};
 use expect_test::expect;
 use gc_core::api::MetaRef;
 use gc_core::explain::Inventory;
-use gc_core::{CascadeLimit, FOREGROUND_FINALIZER, Kinds, Options, Outcome, Propagation, Why};
-use gc_graph::{Effect, Node, OwnerReferenceRef, Uid};
+use gc_core::{
+    CASCADE_LIMIT_MAX, CascadeLimit, FOREGROUND_FINALIZER, Kinds, Options, Outcome, Propagation, RESTORED,
+    Why,
+};
+use gc_graph::{Effect, Node, OwnerReferenceRef, SourceId, Uid};
 use proptest::prelude::*;
 
 use super::world::{World, check_with_cascade_limits, check_with_restore_limit};
@@ -112,7 +115,15 @@ fn r5_a_held_cascade_stays_held_when_it_shrinks() {
         gone cm/owner @ns uid=o
         attempt 1
         > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
+        held
+        > ConfigMap.v1 ns/owner (o): CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        // It is recounted once per minute, and reported again only if its size has changed.
+        later 60
+        release
         both cm/4 @ns uid=4
+        release
+        held
+        > 1 in total
         later 60
         release
         effects
@@ -185,6 +196,9 @@ fn r5_allowed_cascade_is_counted_again_after_its_deletions() {
         gone cm/owner @ns uid=o
         attempt 1
         > delete ns/1 1 v1 Background -> ok; = deleted (Background)
+        both cm/other @ns uid=other owners=[cm/absent#a]
+        attempt other
+        > read ns/absent -> 404; delete ns/other other v1 Background -> ok; = deleted (Background)
         both cm/3 @ns uid=3 owners=[cm/owner#o]
         both cm/4 @ns uid=4 owners=[cm/owner#o]
         attempt 2
@@ -501,6 +515,11 @@ fn r5g_group_stays_held_after_a_restart() {
         > = will be tried again in 300000 ms: it is held: Widget b (b) was deleted with others of its kind
         held
         > Widget.example.com, first Kind/1: CascadeSize { objects: 4, by_resource: {"configmaps": 4} }; 1 in total
+        // A slow list shows another dependent after the restart.
+        both cm/5 @ns uid=5 owners=[w/c#c]
+        attempt 5
+        > read widgets.example.com ns/c -> 404
+        > = will be tried again in 300000 ms: it is held: Widget c (c) was deleted with others of its kind
     "#]]);
 }
 
@@ -729,6 +748,7 @@ fn r5_deletions_use_up_a_release() {
         > read ns/owner -> 404
         > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
         release ns/o:4
+        effects
         attempt 5
         > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
         release ns/o:5
@@ -883,4 +903,188 @@ fn r5_slow_reads_remove_no_held_reference() {
         > read ns/waits -> w v1
         > = will be tried again in 300000 ms: the cascade of ConfigMap owner (o) is held: it is too large
     "#]]);
+}
+
+/// Runs script lines that are separated by `;`. A list in brackets must not contain spaces.
+fn play(world: &mut World, script: &str) {
+    for line in script.split(';') {
+        world.line(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
+    }
+}
+
+/// The script lines that create a ConfigMap in `ns` for each of the `uids`.
+fn dependents(owners: &str, uids: std::ops::RangeInclusive<usize>) -> String {
+    uids.map(|uid| format!("both cm/{uid} @ns uid={uid} owners=[{owners}];")).collect()
+}
+
+fn limit(resource: Option<&str>, objects: usize) -> CascadeLimit {
+    CascadeLimit { resource: resource.map(Into::into), objects, percent: 0 }
+}
+
+fn options(cascade_limits: &[CascadeLimit]) -> Options {
+    Options { cascade_limits: cascade_limits.into(), ..Options::default() }
+}
+
+fn is_deleted(world: &mut World, uid: &str) -> bool {
+    matches!(world.attempt(uid), Outcome::Forget(Why::Deleted(_)))
+}
+
+#[test]
+fn r5_suggested_release_works_after_a_refused_one() {
+    let mut world = World::with_cascade_limits("");
+    let suggested = |world: &World| world.state.held_cascades(1)[0].release().unwrap();
+    play(&mut world, &(dependents("cm/o#o", 1..=4) + "release ns/o:3; attempt 1"));
+    assert_eq!(suggested(&world), "ns/o:4");
+    play(&mut world, "both cm/4 @ns uid=4; later 60; release ns/o:3");
+    assert_eq!(suggested(&world), "ns/o:4", "three objects are left, but `ns/o:3` is void");
+    play(&mut world, "release ns/o:4");
+    assert!(is_deleted(&mut world, "1"));
+    play(&mut world, &(dependents("cm/o#$(reboot)", 5..=8) + "attempt 5"));
+    assert_eq!(world.state.held_cascades(1)[0].release(), None, "users paste the release into a shell");
+}
+
+/// Only a cluster-scoped owner that has existed makes a cascade cluster-wide, because a tenant can invent owners.
+#[test]
+fn r5g_cluster_wide_cascades_are_saved_first() {
+    let mut world = World::with_cascade_limits("");
+    play(&mut world, "graph node/a uid=a; graph cm/b @ns uid=b");
+    play(&mut world, &(dependents("node/a#a", 1..=4) + &dependents("cm/b#b", 11..=16)));
+    play(&mut world, &dependents("node/invented#c", 21..=25));
+    play(&mut world, "gone node/a uid=a; gone cm/b @ns uid=b; attempt 1; attempt 11; attempt 21");
+    let saved = world.state.cascades_to_save();
+    let keys: Vec<_> = saved.iter().map(|it| (&*it.key, &*it.namespace, it.size.objects)).collect();
+    assert_eq!(keys, [("/a", "", 4), ("ns/b", "ns", 6), ("/c", "ns", 5)]);
+    assert!(saved.iter().all(|it| it.size.by_resource.is_empty()), "the Lease must stay small");
+}
+
+#[test]
+fn r5_too_many_references_exceed_every_limit() {
+    let mut world = World::build("", options(&[limit(None, CASCADE_LIMIT_MAX)]));
+    let owners: String = (0..=CASCADE_LIMIT_MAX / 100).map(|it| format!("cm/o{it}#o{it},")).collect();
+    play(&mut world, &(dependents("cm/o0#o0", 0..=0) + &dependents(&owners, 1..=100)));
+    assert!(!is_deleted(&mut world, "0"));
+    assert!(CASCADE_LIMIT_MAX < world.state.held_cascades(1)[0].size.objects);
+}
+
+#[test]
+fn r5_r1b_time_or_new_limits_end_an_allowance() {
+    for (seconds, objects, is_allowed) in [(4, 3, true), (5, 3, false), (0, 2, false)] {
+        let mut world = World::build("", options(&[limit(None, 3)]));
+        play(&mut world, &(dependents("cm/o#o", 1..=2) + "attempt 1;" + &dependents("cm/o#o", 3..=5)));
+        play(&mut world, &format!("later {seconds}"));
+        world.state.set_options(options(&[limit(None, objects)]));
+        assert_eq!(is_deleted(&mut world, "2"), is_allowed, "{seconds} s, limit {objects}");
+    }
+}
+
+/// gc-daemon calls `recheck_cascades` only if `has_cascades_to_recheck`, so that must be true until nothing is left to
+/// recount or to free.
+#[test]
+fn r5_f3_cascades_are_rechecked_until_forgotten() {
+    let mut world = World::build("", options(&[limit(None, 2), limit(Some(RESTORED), 2)]));
+    let mut check = |script: &str, expected: (bool, usize)| {
+        play(&mut world, script);
+        let entries = world.state.cache_entries();
+        let (_, objects) = entries.iter().find(|(name, _)| *name == "cascade_objects").unwrap();
+        assert_eq!((world.state.has_cascades_to_recheck(), *objects), expected, "{script}");
+    };
+    let gone = "gone cm/1 @ns uid=1; gone cm/2 @ns uid=2; gone cm/3 @ns uid=3; later 60; release";
+    // The cascade of one owner.
+    check(&dependents("cm/a#a", 1..=3), (false, 0));
+    check("both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting; attempt 1", (true, 0));
+    check("release ns/a:3", (false, 0));
+    check(gone, (false, 0));
+    // Restored objects.
+    check(&(dependents("cm/b#b", 1..=3) + "attempt 1"), (true, 1));
+    check("attempt b; apply; attempt 2; attempt 3; release 3:3; later 60; release", (true, 3));
+    check(gone, (false, 0));
+    // Owners that are deleted together.
+    check(&(dependents("w/c#c", 1..=1) + &dependents("w/d#d", 2..=3)), (false, 0));
+    check("live w/c @ns uid=c; live w/d @ns uid=d; unserve w", (true, 2));
+    check(gone, (false, 0));
+    // A single owner is not a group.
+    check(&(dependents("node/e#e", 1..=1) + "live node/e uid=e; unserve node"), (false, 0));
+}
+
+#[test]
+fn r5e_one_release_is_enough_for_restored_objects() {
+    let mut world = World::build("", options(&[limit(None, 2), limit(Some(RESTORED), 0)]));
+    play(&mut world, &dependents("cm/a#a", 1..=3));
+    assert!(!is_deleted(&mut world, "1"));
+    play(&mut world, "release 1:3");
+    assert!(is_deleted(&mut world, "1"));
+}
+
+/// Each count reads the whole graph, so namespaces are counted one after another.
+#[test]
+fn r5e_counts_are_spaced_and_old_waits_expire() {
+    check_with_restore_limit(expect![[r#"
+        both cm/1 @a uid=1 owners=[cm/a#a]
+        both cm/2 @b uid=2 owners=[cm/b#b]
+        attempt 1
+        > read a/a -> 404
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
+        attempt 2
+        > read b/b -> 404
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap b (b) was gone before it
+        later 60
+        attempt 1
+        > read a/a -> 404; delete a/1 1 v1 Background -> ok; = deleted (Background)
+        attempt 2
+        > read b/b -> 404
+        > = will be tried again in 200 ms: it waits with other restored objects: ConfigMap b (b) was gone before it
+        later 0.2
+        attempt 2
+        > delete b/2 2 v1 Background -> ok; = deleted (Background)
+        ---
+        both cm/1 @ns uid=1 owners=[cm/a#a]
+        attempt 1
+        > read ns/a -> 404
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap a (a) was gone before it
+        gone cm/1 @ns uid=1
+        later 120
+        both cm/2 @ns uid=2 owners=[cm/b#b]
+        attempt 2
+        > read ns/b -> 404
+        > = will be tried again in 60000 ms: it waits with other restored objects: ConfigMap b (b) was gone before it
+    "#]]);
+}
+
+/// A world in which the Widgets `a` and `b` have two dependents each.
+fn two_widgets() -> World {
+    let mut world = World::with_cascade_limits("both w/a @ns uid=a\nboth w/b @ns uid=b");
+    play(&mut world, &(dependents("w/a#a", 1..=2) + &dependents("w/b#b", 3..=4)));
+    world
+}
+
+#[test]
+fn r5f_gone_definition_is_remembered_for_ten_minutes() {
+    for (verb, seconds, is_held) in [("gone", 599, true), ("gone", 600, false), ("graph", 600, true)] {
+        let mut world = two_widgets();
+        play(&mut world, &format!("{verb} crd/widgets.example.com uid=d deleting; later {seconds}"));
+        play(&mut world, "gone crd/others.example.com uid=e; gone w/a @ns uid=a");
+        assert_eq!(!is_deleted(&mut world, "1"), is_held, "{verb}, {seconds} s");
+    }
+}
+
+#[test]
+fn r5f_other_kinds_cannot_pose_as_a_definition() {
+    let mut world = two_widgets();
+    let meta = MetaRef { name: "widgets.example.com", uid: "d", being_deleted: true, ..MetaRef::default() };
+    let seen = meta.observation(SourceId(0), "hostile.example.com/v1", "CustomResourceDefinition");
+    world.state.observe(&seen, &mut world.effects);
+    play(&mut world, "gone w/a @ns uid=a");
+    assert!(is_deleted(&mut world, "1"));
+}
+
+/// A watch shows `b` and `c` after the first search. Each search reads the whole graph, so the next one waits.
+#[test]
+fn r5f_late_owners_are_searched_every_five_seconds() {
+    for (seconds, is_held) in [(4, false), (5, true)] {
+        let mut world = World::with_cascade_limits("graph crd/widgets.example.com uid=d deleting");
+        play(&mut world, &(dependents("w/a#a", 1..=1) + "attempt 1; both w/c @ns uid=c"));
+        play(&mut world, &(dependents("w/b#b", 2..=2) + &dependents("w/c#c", 3..=5)));
+        play(&mut world, &format!("later {seconds}"));
+        assert_eq!(!is_deleted(&mut world, "2"), is_held, "{seconds} s");
+    }
 }

@@ -130,12 +130,16 @@ fn n3_an_object_that_changes_is_listed_again() {
 #[test]
 fn n3_namespace_is_read_again_during_long_deletions() {
     let text: Vec<String> = (0..500).map(|n| format!("cm/a{n}")).collect();
-    let mut world = World::new(&text.join("\n"));
-    world.latency = Duration::from_secs(1);
-    let log = world.attempt().replace("; ", "\n");
-    let steps: Vec<&str> = log.lines().map(|line| line.split(' ').nth(1).unwrap_or_default()).collect();
+    let steps = |latency| {
+        let mut world = World::new(&text.join("\n"));
+        world.latency = latency;
+        let log = world.attempt().replace("; ", "\n");
+        log.lines().map(|line| line.split(' ').nth(1).unwrap_or_default()).collect::<Vec<_>>().join(" ")
+    };
+    expect!["read find list list read delete delete delete list read status finalize, Finalized"]
+        .assert_eq(&steps(Duration::ZERO));
     expect!["read find list list read delete read delete read delete list read status finalize, Finalized"]
-        .assert_eq(&steps.join(" "));
+        .assert_eq(&steps(Duration::from_secs(1)));
 }
 
 #[test]
@@ -147,6 +151,53 @@ fn n3_nothing_is_deleted_after_a_slow_read() {
         = wait 3s: the API server answers too slowly
     "#]]
     .assert_eq(&world.attempt());
+}
+
+#[test]
+fn n3_object_without_a_version_is_not_deleted() {
+    let mut world = World::new("cm/a");
+    world.objects[0].resource_version.clear();
+    let log = world.attempt();
+    assert!(log.ends_with("configmaps a has no UID or no resourceVersion, so it is not deleted\n"), "{log}");
+}
+
+/// An object that changes constantly must not keep the worker from other namespaces.
+#[test]
+fn n1_an_attempt_ends_after_ten_rounds() {
+    let mut world = (1..1_000).fold(World::new("cm/a"), |world, step| {
+        world.before(step, move |world| world.objects[0].resource_version = step.to_string())
+    });
+    let log = world.attempt();
+    assert_eq!(log.matches(" delete ").count(), 10, "{log}");
+    assert!(log.ends_with("1 configmaps remain\n"), "{log}");
+}
+
+#[test]
+fn n5_s7_nothing_is_finalized_after_a_slow_answer() {
+    let mut world = World::new("");
+    world.latency = Duration::from_secs(5);
+    let log = world.attempt();
+    assert!(log.ends_with("the API server answers too slowly\n"), "{log}");
+}
+
+#[test]
+fn n4_f3_conditions_name_at_most_fifty_finalizers() {
+    let finalizers: Vec<String> = (0..60).map(|n| format!("f{n}")).collect();
+    let log = World::new(&format!("cm/a finalizers=[{}]", finalizers.join(", "))).attempt();
+    assert_eq!(log.matches(" in 1 resource instances").count(), 50, "{log}");
+}
+
+#[test]
+fn n4_edited_conditions_are_corrected() {
+    let mut world = World::new("");
+    world.failing.push("pods".into());
+    world.attempt();
+    let status = world.namespace["status"].clone();
+    for field in ["status", "reason", "message"] {
+        world.namespace["status"]["conditions"][0][field] = "Edited".into();
+        world.attempt();
+        assert_eq!(world.namespace["status"], status, "{field}");
+    }
 }
 
 #[test]
@@ -173,6 +224,7 @@ fn n4_other_conditions_stay() {
     world.namespace["status"] = json!({"phase": "Terminating", "conditions": [own]});
     world.attempt();
     assert_eq!(world.namespace["status"]["conditions"][0], own);
+    assert_eq!(world.namespace["status"]["phase"], "Terminating");
     assert_eq!(world.namespace["status"]["conditions"][1]["lastTransitionTime"], "2026-01-01T12:00:00Z");
 }
 
@@ -194,6 +246,7 @@ fn n4_conditions_follow_the_finalizers() {
 fn n5_an_empty_namespace_is_finalized_after_the_delay() {
     let mut world = World::new("");
     world.termination = Termination::new("ns", Uid::new("n"), Duration::from_secs(5));
+    assert_eq!(world.termination.name(), "ns");
     expect![[r#"
         1 read; 2 find kinds; 3 list pods; 4 list configmaps widgets.example.com; 5 read; 6 status 5
         = wait 4.995s: other API servers may not have seen its deletion yet
