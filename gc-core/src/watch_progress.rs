@@ -502,6 +502,9 @@ mod tests {
         let is_undefined =
             ["linkerd.io", "tap.linkerd.io", "example.com"].map(|group| progress.is_undefined(group, s(100)));
         assert_eq!(is_undefined, [true, false, false]);
+        assert_eq!(progress.missing_kinds_len(), 2);
+        progress.set_missing_kinds(&["all kinds of aggregated APIs".into()]);
+        assert!(!progress.is_undefined("linkerd.io", s(100)), "any group may be aggregated");
     }
 
     #[test]
@@ -539,7 +542,7 @@ mod tests {
         let mut progress = open();
         let limit = Some(s(60));
         let ends = (100..1_000).find(|n| search_fails(&mut progress, s(*n), limit).is_none());
-        assert!((160..=161).contains(&ends.unwrap_or_default()), "{ends:?}");
+        assert_eq!(ends, Some(160));
         assert_eq!(search_fails(&mut progress, s(162), limit), None, "the next attempt does not wait again");
     }
 
@@ -711,8 +714,65 @@ mod tests {
         progress.close(PODS, false, s(100));
         assert_eq!(foreground(&mut progress, "o", s(100)), None, "everything until then had come");
         progress.begin_epoch();
+        assert!(!progress.has_listed_all());
         progress.begin_list(PODS, s(90), s(101));
         progress.end_list(PODS);
         assert_eq!(foreground(&mut progress, "o", s(101)), Some(1_000));
+    }
+
+    #[test]
+    fn o3_only_prompt_reopening_after_normal_end_skips_replay() {
+        for (is_normal, opened_at, deleted_at, wait) in [
+            (true, 100_200, 100_300, None),
+            (true, 100_200, 100_200, Some(1_000)),
+            (true, 101_000, 101_300, Some(700)),
+            (false, 100_200, 100_300, Some(900)),
+        ] {
+            let mut progress = open();
+            progress.close(PODS, is_normal, s(100));
+            progress.open(PODS, ms(opened_at));
+            assert_eq!(foreground(&mut progress, "o", ms(deleted_at)), wait, "{is_normal} {opened_at}");
+        }
+    }
+
+    #[test]
+    fn o3_search_starts_with_the_kind_that_failed() {
+        let mut progress = open();
+        search_fails(&mut progress, s(100), None);
+        progress.check_orphaning(&Uid::new("other"), s(101), None, None);
+        assert_eq!(progress.resources()[0].resource, "widgets");
+    }
+
+    #[test]
+    fn o3_messages_count_the_kinds_that_they_omit() {
+        let mut progress = open();
+        progress.set_missing_kinds(&["a", "b", "c", "d", "e", "f", "g"].map(String::from));
+        let wait = progress.check_orphaning(&Uid::new("o"), s(100), None, None).unwrap();
+        assert!(wait.reason.ends_with(": a and 6 more"), "{}", wait.reason);
+        assert_eq!(progress.waited_for(), ["a", "b", "c", "d", "e", "2 more"]);
+    }
+
+    #[test]
+    fn s2_nobody_waits_for_an_unserved_resource() {
+        let mut progress = open();
+        progress.close(WIDGETS, false, s(100));
+        assert_eq!(progress.caught_up(s(100)), [(PODS, "pods".to_owned())].into());
+        assert_eq!(progress.source_of("widgets.example.com"), Some(WIDGETS));
+        progress.end(WIDGETS);
+        assert_eq!(foreground(&mut progress, "o", s(100)), None);
+    }
+
+    #[test]
+    fn s11_owners_wait_only_for_fast_namespace_lists() {
+        for (seconds, wait) in [(5, Some(1_000)), (6, None)] {
+            let mut progress = open();
+            progress.begin_list(WIDGETS, s(100), s(100));
+            progress.end_list_by_namespace(WIDGETS, &["ns".to_owned()].into(), s(100 + seconds));
+            assert_eq!(foreground(&mut progress, "o", s(110)), wait);
+            assert!(progress.is_any_listed_by_namespace());
+            progress.begin_list(WIDGETS, s(120), s(120));
+            progress.end_list(WIDGETS);
+            assert!(!progress.is_any_listed_by_namespace());
+        }
     }
 }

@@ -573,11 +573,13 @@ mod tests {
             only(&mut monitors).listed("20", NOW, &mut notices);
             if only(&mut monitors).listed("10", NOW, &mut notices) {
                 restores += 1;
+                assert!(notices.is_empty(), "this decrease still counts as a restore");
                 monitors.restart(|_| true, &mut Vec::new());
             }
         }
         assert_eq!(restores, RESTORES_MAX);
         assert!(matches!(notices[..], [Notice::VersionsKeepDecreasing(_)]), "told once: {notices:?}");
+        assert!(!only(&mut monitors).version_decreased("6", NOW, &mut notices));
         assert!(only(&mut monitors).version_decreased("5", RESTORES_FORGOTTEN_AFTER, &mut notices));
     }
 
@@ -620,6 +622,7 @@ mod tests {
         let (mut monitors, mut discovery) = one_watch();
         let partial = ApiResource::new("example.com", "v1", "processedwidgets", "Widget");
         discovery.resources.insert(0, ApiResource { namespaced: true, preferred: true, ..partial });
+        discovery.resources.push(ApiResource::new("example.com", "v1", "gadgets", "Gadget"));
         let updated = monitors.update(&discovery, NOW, &mut Vec::new());
         for kinds in [updated.unwrap(), Kinds::new(discovery.resources)] {
             assert_eq!(kinds.resolve("example.com/v1", "Widget").unwrap().resource, "widgets");

@@ -151,4 +151,16 @@ mod tests {
         assert_eq!(schedule.next(DiscoveryResult::Complete), INTERVAL);
         assert_eq!(schedule.next(DiscoveryResult::Failed), AFTER_FAILURE);
     }
+
+    #[test]
+    fn s2_schedule_is_quiet_without_failures_or_changes() {
+        let partial = Discovery { failed: vec![("apps/v1".into(), "503".into())], ..Discovery::default() };
+        let mut schedule = Schedule::default();
+        for (answer, is_quiet) in [(partial, false), (Discovery::default(), true)] {
+            schedule.next(DiscoveryResult::of(Ok(&answer)));
+            assert_eq!(schedule.is_quiet(), is_quiet);
+        }
+        schedule.triggered(DiscoveryTrigger::Changed);
+        assert!(!schedule.is_quiet());
+    }
 }

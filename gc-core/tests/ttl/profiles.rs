@@ -178,3 +178,13 @@ fn t1_names_have_the_length_limits_of_kubernetes() {
     check_longest("protectAnnotation", 317, |spec, key| spec.protect_annotation = Some(key));
     check_longest("ttl.path", 317, |spec, key| spec.ttl.path = Some(format!("metadata.annotations.{key}")));
 }
+
+#[test]
+fn t1_recorded_profile_keeps_defaults_of_its_namespace() {
+    let profile = |defaults: &str| {
+        let defaults = serde_json::from_str(defaults).unwrap();
+        Profile::new(&ProfileSpec { defaults, ..ProfileSpec::batch_job() }).unwrap()
+    };
+    let all = profile(r#"[{"seconds":1},{"namespace":"a","seconds":2},{"namespace":"b","seconds":3}]"#);
+    assert_eq!(all.for_namespace("a"), profile(r#"[{"seconds":1},{"namespace":"a","seconds":2}]"#));
+}

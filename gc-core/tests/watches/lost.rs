@@ -51,7 +51,11 @@ fn s7_silent_watch_does_not_resume_collection() {
         at 100; configmaps fails; configmaps fails
         > held: no server
         secrets fails; secrets fails; widgets sends-a-bookmark
-        at 130; at 160; at 170; secrets resumes
+        show status
+        > paused; due at 130
+        at 130; secrets fails; at 160; show status
+        > paused; due at 190
+        at 170; secrets resumes
         at 190; at 195; configmaps goes-back
         > held: restored; watches configmaps; watches secrets; watches widgets
     "#]]);

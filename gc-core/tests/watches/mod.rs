@@ -2,5 +2,6 @@
 //! start.
 
 mod allocations;
+mod discovery;
 mod lost;
 mod view;

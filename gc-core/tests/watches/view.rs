@@ -2,13 +2,14 @@
 //!
 //! Each script line has entries separated by `; `. An entry sets the time in seconds, delivers a discovery response or
 //! a watch event, or runs an attempt. Only the last entry of a line may produce output.
+//! `show status` prints the state of the builder. `show notices` prints the minor notices of the previous entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
 use expect_test::{Expect, expect};
-use gc_core::api::{ApiResource, Discovery, Error, MetaBatch, MetaRef, Status, WatchEvent};
+use gc_core::api::{ApiResource, Discovery, Error, Malformed, MetaBatch, MetaRef, Status, WatchEvent};
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
 use gc_core::{
     DeleteAttempt, FoundDependents, Options, OrphanAttempt, OrphanStep, Outcome, Reply, Request, State, Step,
@@ -27,6 +28,8 @@ struct World {
     watches: BTreeMap<String, MonitorId>,
     now: Duration,
     log: String,
+    /// The output of `show notices`.
+    minor_notices: String,
     /// The resources that a search for dependents can list. The script command `lists` adds a resource to this set, and
     /// the command `fails` removes it.
     listed: BTreeSet<String>,
@@ -41,27 +44,54 @@ impl World {
             watches: BTreeMap::new(),
             now: Duration::ZERO,
             log: String::new(),
+            minor_notices: String::new(),
             listed: BTreeSet::new(),
         }
     }
 
     fn log_notices(&mut self) {
+        let minor = &mut self.minor_notices;
+        minor.clear();
         for notice in self.out.notices.drain(..) {
             match notice {
                 Notice::Start(id, resource) => {
                     writeln!(self.log, "watches {resource}").unwrap();
+                    writeln!(minor, "starts {}", resource.api_version()).unwrap();
                     self.watches.insert(resource.to_string(), id);
                 }
                 Notice::End(_, resource) => writeln!(self.log, "ends {resource}").unwrap(),
-                Notice::ReadDefinition(_, name) => writeln!(self.log, "reads definition {name}").unwrap(),
+                Notice::ReadDefinition(resource, name) => {
+                    assert_eq!(resource.to_string(), DEFINITIONS);
+                    writeln!(self.log, "reads definition {name}").unwrap();
+                }
                 Notice::ListApiServices(_) => self.log.push_str("lists API services\n"),
                 Notice::PausedWithoutServer => self.log.push_str("held: no server\n"),
                 Notice::PausedAfterRestore(..) => self.log.push_str("held: restored\n"),
                 Notice::ListingAgain(..) => self.log.push_str("lists the API again\n"),
                 Notice::Collecting(why) => writeln!(self.log, "collecting: {why}").unwrap(),
+                Notice::NothingListed(why) => writeln!(minor, "nothing is listed: {why}").unwrap(),
+                Notice::Malformed(object, why) => writeln!(self.log, "{object}: {why}").unwrap(),
+                Notice::Discover(trigger) => writeln!(minor, "discovers: {trigger:?}").unwrap(),
+                Notice::Listed(_, is_first) => writeln!(minor, "first list: {is_first}").unwrap(),
+                Notice::Failed(_, _, is_new) => writeln!(minor, "new error: {is_new}").unwrap(),
                 _ => {}
             }
         }
+    }
+
+    fn log_status(&mut self) {
+        self.log += if self.builder.is_collecting() { "collecting\n" } else { "paused\n" };
+        if let Some(due) = self.builder.due() {
+            writeln!(self.log, "due at {}", due.as_secs()).unwrap();
+        }
+        for kind in self.builder.monitors().missing() {
+            writeln!(self.log, "expects {kind}").unwrap();
+        }
+    }
+
+    fn answers(&mut self, kind: &str, code: u16, message: String) {
+        let status = Status { code, message, is_status: true, ..Status::default() };
+        self.shows(kind, &WatchEvent::Failed(status.into()));
     }
 
     fn shows(&mut self, kind: &str, event: &WatchEvent<MetaBatch>) {
@@ -74,6 +104,7 @@ impl World {
     }
 
     /// Delivers a discovery response. `!apps/v1` is a version that failed, and `apps/v1` is one without resources.
+    /// `~pods` is a resource in a version that is not preferred.
     fn discover(&mut self, names: &str) {
         let mut discovery = Discovery::default();
         for name in names.split_whitespace() {
@@ -94,6 +125,8 @@ impl World {
                 self.now = Duration::from_secs(seconds.parse().unwrap());
                 self.builder.first_lists_due(self.now, &mut self.out);
             }
+            ("show", "status") => self.log_status(),
+            ("show", "notices") => self.log += &self.minor_notices,
             ("discovery", "names") => self.discover(objects),
             ("API", "services") => {
                 let parse = |name: &str| (name.trim_end_matches('*').to_owned(), name.ends_with('*'));
@@ -131,10 +164,17 @@ impl World {
             }
             (kind, "resumes") => self.shows(kind, &WatchEvent::Resumed),
             (kind, "sends-a-bookmark") => self.shows(kind, &WatchEvent::Bookmark("51".into())),
-            (kind, "refuses") => {
-                let status = Status { code: 403, is_status: true, ..Status::default() };
-                self.shows(kind, &WatchEvent::Failed(status.into()));
+            (kind, "refuses") => self.answers(kind, 403, String::new()),
+            (kind, "answers-500") => self.answers(kind, 500, String::new()),
+            (kind, "cannot-convert") => {
+                self.answers(kind, 500, format!("conversion webhook for {objects}, Kind=Widget failed"));
             }
+            (kind, "has-malformed") => {
+                self.applies(kind, &MetaRef { malformed: Some(Malformed::InvalidUtf8), ..object(objects) });
+            }
+            (kind, "reaches") => self.applies(kind, &MetaRef { resource_version: objects, ..object("a") }),
+            ("workers", "cannot-start") => self.builder.could_not_collect(self.now),
+            (kind, "cannot-start") => self.builder.could_not_start(self.watches[kind]),
             (kind, "goes-back") => self.shows(kind, &WatchEvent::VersionDecreased("5".into())),
             (owner, "orphans") => {
                 let is_released = self.try_to_orphan(owner);
@@ -198,10 +238,11 @@ impl World {
 
 /// Parses `resource.group@version`. The version defaults to `v1`.
 fn resource_of(name: &str) -> ApiResource {
+    let (preferred, name) = (!name.starts_with('~'), name.trim_start_matches('~'));
     let (name, version) = name.split_once('@').unwrap_or((name, "v1"));
     let (name, group) = name.split_once('.').unwrap_or((name, ""));
     let kind = if name == "configmaps" { "ConfigMap" } else { name };
-    ApiResource { version: version.into(), ..resource(group, name, kind) }
+    ApiResource { version: version.into(), preferred, ..resource(group, name, kind) }
 }
 
 /// An object in the namespace `ns`, whose UID is its name.
@@ -307,6 +348,8 @@ fn s2_version_of_another_server_proves_no_deletion() {
         API services v1. v1beta1.example.org*; things.example.org lists a
         > collecting: everything is listed
         c names-the-thing a; API_SERVICES deletes v1beta1.example.org
+        things.example.org cannot-start; discovery names configmaps API_SERVICES things.example.org@v1beta1
+        > watches things.example.org
         at 100; discovery names configmaps API_SERVICES things.example.org
         > ends things.example.org; watches things.example.org
         things.example.org lists; c is-checked
@@ -397,7 +440,8 @@ fn s8_an_aggregated_api_without_resources_keeps_its_watches() {
         > lists API services
         API services v1. v1.example.org*; things.example.org lists
         > collecting: everything is listed
-        at 100; discovery names configmaps API_SERVICES example.org/v1
+        at 100; discovery names configmaps API_SERVICES example.org/v1; show status
+        > collecting
         at 200; discovery names configmaps API_SERVICES example.org/v1; API_SERVICES deletes v1.example.org
         discovery names configmaps API_SERVICES example.org/v1
         > ends things.example.org
@@ -491,5 +535,57 @@ fn s11_owner_skips_a_namespace_that_keeps_failing() {
         > will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents that no watch has shown yet: widgets.example.com
         at 3; widgets.example.com lists-by-namespace other; o is-checked
         > will be tried again in 2000 ms: a read did not find configmaps ns/o, but no watch has shown its deletion
+    "#]]);
+}
+
+#[test]
+fn s4_collection_needs_a_list_and_a_worker() {
+    check(expect![[r#"
+        discovery names configmaps
+        > watches configmaps
+        configmaps fails; show notices
+        > new error: true
+        configmaps fails; show notices
+        > new error: false
+        at 30; show notices
+        > nothing is listed: GET: refused
+        show status
+        > paused; due at 60
+        at 40; configmaps lists
+        > collecting: everything is listed
+        show notices
+        > first list: true
+        workers cannot-start; show status
+        > paused; due at 41
+    "#]]);
+}
+
+/// The second list has resourceVersion 50, like the first one. Only the event between them reveals the restore.
+#[test]
+fn s7_restore_pauses_collection_until_everything_is_relisted() {
+    check(expect![[r#"
+        discovery names configmaps
+        > watches configmaps
+        configmaps lists
+        > collecting: everything is listed
+        configmaps reaches 60; configmaps lists
+        > held: restored; watches configmaps
+        show status
+        > paused; due at 30
+        configmaps lists
+        > collecting: everything is listed
+    "#]]);
+}
+
+#[test]
+fn s9_malformed_object_is_reported_once() {
+    check(expect![[r#"
+        discovery names configmaps
+        > watches configmaps
+        configmaps has-malformed a
+        > ConfigMap.v1 ns/a (a): its metadata has text that is not valid UTF-8
+        configmaps has-malformed a
+        // An object without a UID is not in the graph, so each relist would report it again.
+        configmaps has-malformed
     "#]]);
 }
