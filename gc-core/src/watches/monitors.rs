@@ -574,11 +574,13 @@ mod tests {
             let is_restore = only(&mut monitors).record_list("10", NOW, &mut notices);
             if is_restore {
                 restores += 1;
+                assert!(notices.is_empty(), "this decrease still counts as a restore");
                 monitors.restart(|_| true, &mut Vec::new());
             }
         }
         assert_eq!(restores, RESTORES_MAX);
         assert!(matches!(notices[..], [Notice::VersionsKeepDecreasing(_)]), "told once: {notices:?}");
+        assert!(!only(&mut monitors).version_decreased("6", NOW, &mut notices));
         assert!(only(&mut monitors).version_decreased("5", RESTORES_FORGOTTEN_AFTER, &mut notices));
     }
 
@@ -621,6 +623,7 @@ mod tests {
         let (mut monitors, mut discovery) = one_watch();
         let partial = ApiResource::new("example.com", "v1", "processedwidgets", "Widget");
         discovery.resources.insert(0, ApiResource { namespaced: true, preferred: true, ..partial });
+        discovery.resources.push(ApiResource::new("example.com", "v1", "gadgets", "Gadget"));
         let updated = monitors.update(&discovery, NOW, &mut Vec::new());
         for kinds in [updated.unwrap(), Kinds::new(discovery.resources)] {
             assert_eq!(kinds.resolve("example.com/v1", "Widget").unwrap().resource, "widgets");
