@@ -21,14 +21,13 @@ use crate::failure::Failure;
 use crate::progress::{Progress, Scan};
 use crate::text;
 
-/// The error message that `Cluster::broken` stores if listing a resource returns 404. Such a resource does not block
-/// the deletion of a namespace, because the namespace controller of kube-controller-manager skips it.
+/// The message in `Cluster::broken` for a resource whose list returned 404. Such a resource does not block the deletion
+/// of a namespace, because the namespace controller of kube-controller-manager skips it.
 pub(crate) const NOT_FOUND: &str = "their list was not found (404)";
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
-/// If no list returned an owner, the owner is read with its own GET request. This is the maximum number of such
-/// requests per namespace. Without a limit, a hostile tenant could cause any number of requests with made-up owner
-/// references.
+/// The maximum number of GET requests per namespace for owners that no list returned. Without a limit, a hostile tenant
+/// could cause any number of requests with made-up owner references.
 const OWNER_READS_MAX: usize = 1_000;
 
 /// An API server, and everything that was read from it.
@@ -57,7 +56,8 @@ pub(crate) struct Cluster {
     /// The error message for each unavailable API version, and for each resource whose list or read failed for a reason
     /// other than permissions.
     pub(crate) broken: BTreeMap<String, String>,
-    /// The namespaces in which some owners were not read, because the limit `OWNER_READS_MAX` was reached.
+    /// The namespaces in which `OWNER_READS_MAX` was reached, so that some owners were not read. The entry "the
+    /// cluster" stands for cluster-scoped dependents.
     pub(crate) unread: BTreeSet<String>,
     /// How far the API server's clock is ahead of the local clock.
     clock_skew_s: i64,
@@ -71,7 +71,7 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// The namespace that contains most of the target's blockers: the target itself if it is a Namespace, otherwise the
+    /// The namespace in which the target's blockers usually are: the target itself if it is a Namespace, otherwise the
     /// target's namespace. The output omits this namespace from object names.
     pub(crate) fn contents_namespace(&self) -> &str {
         let is_namespace = self.resource.kind == "Namespace" && self.resource.group.is_empty();
@@ -351,7 +351,8 @@ impl Cluster {
         self.broken.clear();
     }
 
-    /// Lists all objects that could be ancestors, descendants or contents of the object with `uid`.
+    /// Lists the namespace of the object with `uid`, or the whole cluster if the object is cluster-scoped. The lists
+    /// contain all its descendants, but not the cluster-scoped owners of a namespaced object.
     pub(crate) fn list_family(&mut self, uid: &Uid) {
         let scopes = self.inventory.graph().get(uid).map(|node| self.inventory.family_scopes(node));
         self.list(scopes.into_iter().flatten().filter(|it| !self.listed.contains(it)).collect());
@@ -514,8 +515,7 @@ fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
         }
     };
     thread::scope(|scope| {
-        // Spawn errors can be ignored: the calling thread handles items too, so all items are handled even if no thread
-        // starts.
+        // Ignore spawn errors: the calling thread works too, so it can handle all items alone.
         for number in 1..THREADS {
             let builder = thread::Builder::new().name(format!("request-{number}"));
             if builder.spawn_scoped(scope, work).is_err() {

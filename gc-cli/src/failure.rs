@@ -6,7 +6,7 @@ use gc_client::Error;
 
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// For example an invalid argument or configuration, a timeout, or a failed request to gc-daemon.
+    /// Any other error, such as an invalid argument or configuration, a timeout, or a failed request to gc-daemon.
     Other(String),
     /// No object has this UID.
     UnknownUid(String),

@@ -16,8 +16,7 @@ use crate::users::find_users;
 const SAMPLE_MAX: usize = 10;
 
 /// Adds the objects that block the deletion of `target` to the inventory. For blockers that are not terminating yet,
-/// gc-daemon reports only a count and a few examples. Set `needs_all` to get all of them, by listing from the API
-/// server.
+/// gc-daemon reports only a count and a few examples. With `needs_all`, this function lists them from the API server.
 pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
     let mut from_daemon = BTreeSet::from([target.clone()]);
     if let Some(daemon) = &cluster.daemon
@@ -72,8 +71,8 @@ pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
     found.objects.len()
 }
 
-/// Seconds since a blocking object was last deleted. The API server keeps no history, so without gc-daemon only
-/// deletions that happen while this command runs are detected.
+/// Seconds since a blocking object last disappeared. The API server keeps no history, so without gc-daemon this
+/// function detects only objects that disappear while the command runs.
 pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Option<u64> {
     let is_gone = |node: Node<'_>| {
         cluster.inventory.resource(node).is_some_and(|resource| {

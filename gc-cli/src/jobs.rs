@@ -66,8 +66,8 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
     Ok(is_overdue)
 }
 
-/// Describes what will delete an object that has no owners: its TTL or a user. The text follows the words "it stays
-/// until" in the output.
+/// Describes what will delete an object that has no owners: its TTL or a user. The text completes the sentence "it
+/// stays until ...".
 pub(crate) fn stays_until(resource: &ApiResource, object: &Value) -> String {
     let is_of = |profile: Profile| profile.name() == resource.to_string();
     let is_job = is_of(Profile::batch_job()) || is_of(Profile::volcano_job());

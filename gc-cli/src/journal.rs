@@ -59,8 +59,8 @@ pub(crate) fn why_it_was_deleted(
              newest ones since its start"
         )));
     };
-    // Prefer the record of gc-daemon's own delete request. If gc-daemon restarts while the object is terminating, it
-    // records the deletion again and attributes it to another client.
+    // Prefer the record of gc-daemon's own delete request. There can be a newer, misleading record: if gc-daemon
+    // restarts while the object is terminating, it attributes the deletion to another client.
     let is_own = |record: &&Record| {
         record.uid == newest.uid && record.action == ActionName::Delete && record.answer == "accepted"
     };

@@ -15,7 +15,7 @@ use crate::failure::Failure;
 use crate::json;
 use crate::text::{name, node_name, write_table};
 
-/// A mistake in an owner reference. docs/kubectl-gc.md explains the codes, which never change their meaning.
+/// A mistake in an owner reference. docs/kubectl-gc.md explains each `code`. The meaning of a code never changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Problem {
     pub(crate) code: &'static str,

@@ -20,7 +20,8 @@ use crate::why::words_for_health;
 /// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
 pub(crate) type Owner<'a> = (&'a OwnerReference, (Option<Class>, String));
 
-/// Prints the owners of an object and the garbage collector's verdict. Returns whether the object should be deleted.
+/// Prints the owners of an object and the garbage collector's verdict. Returns true if the garbage collector should
+/// delete the object, or if its namespace is terminating.
 pub(crate) fn why_it_stays(
     cluster: &mut Cluster,
     target: &Target,
@@ -103,8 +104,8 @@ pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'
     (owners, verdict)
 }
 
-/// Reads an owner. Returns the `Class` that the garbage collector would give it, and a description of its state. The
-/// `Class` is `None` if the owner cannot be looked up.
+/// Reads an owner. Returns its `Class`, or `None` if it cannot be looked up, and a description of its state. Unlike the
+/// garbage collector, this function classifies an owner that orphans its dependents as `Solid`.
 pub(crate) fn state_of(
     cluster: &Cluster,
     reference: &OwnerReference,

@@ -132,7 +132,7 @@ fn write_deleted(cluster: &Cluster, preview: &Preview, out: &mut dyn Write) -> R
     Ok(())
 }
 
-/// What would happen to the volumes of the claims that the deletion removes.
+/// What would happen to the volumes of the PersistentVolumeClaims that the deletion removes.
 enum Volumes {
     Listed { destroyed: Vec<String>, kept: Vec<String> },
     Unknown(String),

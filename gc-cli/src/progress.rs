@@ -35,8 +35,8 @@ struct Line {
 }
 
 impl Scan {
-    /// Starts tracking a batch of list requests; `lists` is their number. The indicator appears once
-    /// [`Progress::after`] has passed since `started`, the start time of the command.
+    /// `lists` is the number of list requests. The indicator appears once [`Progress::after`] has passed since
+    /// `started`, the start time of the command.
     pub(crate) fn new(progress: Option<Progress>, started: Instant, lists: usize) -> Scan {
         let after = progress.map_or(Duration::ZERO, |it| it.after);
         let line = Mutex::new(Line { next: started + after, is_shown: false });

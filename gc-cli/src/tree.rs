@@ -17,7 +17,7 @@ use crate::{graph, json};
 /// one line. `-o wide` disables this limit.
 const SIBLINGS_MAX: usize = 5;
 
-/// Prints the object with all its ancestors and descendants. Other dependents of the ancestors are omitted.
+/// Prints the object with its ancestors and descendants. Other dependents of the ancestors are omitted.
 pub(crate) fn tree(
     cluster: &mut Cluster,
     words: &[String],
@@ -229,7 +229,8 @@ impl<'a> Printer<'a> {
     }
 }
 
-/// Collapses each run of more than `siblings_max` similar nodes into its first node and the number of omitted nodes.
+/// Pairs each node to print with the number of omitted nodes after it. Of more than `siblings_max` similar nodes in a
+/// row, only the first is printed.
 fn group_similar<'g>(nodes: &[Node<'g>], siblings_max: usize) -> Vec<(Node<'g>, usize)> {
     let is_similar = |a: &Node<'_>, b: &Node<'_>| {
         a.kind() == b.kind()

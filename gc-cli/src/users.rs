@@ -11,9 +11,8 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 
-/// Finds the pods that use a terminating claim and the claim that is bound to a terminating volume, and adds them to
-/// the inventory. Checks only `targets` and the objects that block their deletion. Returns whether it found any such
-/// pod or claim.
+/// Adds the users of terminating claims and volumes to the inventory, and returns whether it found any. Checks only
+/// `targets` and the objects that block their deletion.
 pub(crate) fn find_users(cluster: &mut Cluster, targets: &[Uid]) -> bool {
     let mut claims: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
     let mut volumes = Vec::new();

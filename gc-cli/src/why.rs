@@ -41,8 +41,8 @@ pub(crate) fn why(
     holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
-    // Drop the causes that concern only the target if an unavailable API already explains why the target is stuck. If
-    // the API's error may be temporary, drop only `Cause::Nothing`, which says that nothing blocks the target.
+    // If an unavailable API already explains why the target is stuck, drop the causes that concern only the target. If
+    // the API's error may be temporary, drop only `Cause::Nothing`, which claims that nothing blocks the target.
     let is_explained = |found: &FoundCause| {
         let replaces = |it: &Section| it.outlook == Outlook::Stuck || found.cause == Cause::Nothing;
         sections.iter().any(replaces) && found.objects == [target.clone()]
@@ -107,8 +107,8 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
 /// Returns the earliest deletionTimestamp in a sample of the objects in `found`, or the current time if there is none.
 fn first_deletion_s(cluster: &Cluster, found: &FoundCause) -> i64 {
     const READS_MAX: usize = 20;
-    // The blocking objects may have no deletionTimestamp yet, so also read the object that they block. That object is
-    // the last one in `path`.
+    // The blocking objects may have no deletionTimestamp yet, so also read the terminating object that waits for them,
+    // which is the last one in `path`.
     let objects = found.path.last().into_iter().chain(found.objects.iter().take(READS_MAX));
     let objects = objects.filter_map(|uid| read(cluster, uid));
     objects
@@ -338,8 +338,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
     sections
 }
 
-/// Returns a section for each unavailable API that blocks the deletion of a namespace or CRD. Such a deletion cannot
-/// finish while the API's objects cannot be listed.
+/// Returns a section for each unavailable API version or failed list that blocks the deletion of a namespace or CRD.
+/// Such a deletion cannot finish while the objects that it has to remove cannot be listed.
 fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) -> Vec<Section> {
     let is_namespace = resource.kind == "Namespace" && resource.group.is_empty();
     let broken = cluster.broken.iter().filter(|(_, reason)| *reason != NOT_FOUND);
@@ -348,7 +348,7 @@ fn missing_apis(cluster: &Cluster, resource: &ApiResource, meta: &ObjectMeta) ->
         if cluster.discovery.failed.iter().any(|(version, _)| version == name) {
             return missing_version(cluster, name, reason);
         }
-        // Other errors, such as a timeout, may be temporary.
+        // Only a failing conversion webhook counts as stuck. Other errors, such as a timeout, may be temporary.
         let (fix, outlook) = if reason.contains("conversion webhook") {
             let fix =
                 "repair the program that converts or serves them; its webhook may have been uninstalled";

@@ -69,7 +69,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// As [`Client::read`].
+    /// As [`Client::read`], but any JSON response is accepted, even if it is not the requested object.
     pub fn read_object(
         &self,
         resource: &ApiResource,

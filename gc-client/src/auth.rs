@@ -20,7 +20,7 @@ const PLUGIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often to check whether a plugin has exited.
 const PLUGIN_POLL: Duration = Duration::from_millis(20);
 
-/// Reading a plugin's output needs a timeout, because a child process of the plugin may keep the pipe open.
+/// How long to wait for the output after a plugin has exited. A child process of the plugin may keep the pipe open.
 const OUTPUT_TIMEOUT_AFTER_EXIT: Duration = Duration::from_secs(2);
 
 /// The size limit for the output of a plugin. Tokens and certificates have a few kilobytes.
@@ -209,8 +209,6 @@ impl ExecPlugin {
                 let mut output = Vec::new();
                 let mut limited = stdout.take(PLUGIN_OUTPUT_BYTES_MAX + 1);
                 let result = limited.read_to_end(&mut output);
-                // Send the result before closing the pipe. Otherwise a plugin with oversized output could die of
-                // SIGPIPE first, and that exit would be reported instead of the real cause.
                 let _ = sender.send(result.map(|_| output));
             })
             .map_err(|error| self.error(format!("no thread to read its output: {error}")))?;

@@ -327,7 +327,7 @@ impl Environment<'_> {
     }
 }
 
-/// Parses the server's URL. It must have a host, and must not have a user, query or fragment.
+/// Parses the server's URL, which must have the form `http[s]://HOST[:PORT][/PATH]`.
 fn checked_server(server: &str, location: &Location) -> Result<Uri, ConfigError> {
     let fix = "use https://HOST:PORT";
     let uri: Uri = server.parse().map_err(|_| location.error("it is not a URL", fix))?;

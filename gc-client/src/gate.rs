@@ -11,9 +11,9 @@ use crate::Error;
 /// hundred. It rejects the rest with 429 and a growing `Retry-After`.
 const LISTS_MAX: usize = 16;
 
-/// How long a list waits for a permit before it starts anyway, so that slow lists do not block the others (S3). A list
-/// can take seconds, for example after a server restart. With this value, up to 160 waiting lists start per second,
-/// which is fewer than the API server can queue.
+/// How long the first list in line waits for a permit before it starts anyway, so that slow lists do not block the
+/// others (S3). A list can take seconds, for example after a server restart. With this value, at most 160 lists per
+/// second start this way, which is fewer than the API server can queue.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
 
 /// Enforces a client's concurrency and rate limits. Closing the gate wakes all waiting threads.
@@ -39,7 +39,7 @@ pub(crate) struct Permit<'g>(&'g Limiter);
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        // Do not block: the channel can be empty, because a permit that was granted after a timeout added no message.
+        // The channel can be empty, because `wait` adds no message for a permit that it grants on timeout.
         _ = self.0.1.try_recv();
     }
 }

@@ -43,7 +43,7 @@ const AUDIT_ID: http::HeaderName = http::HeaderName::from_static("audit-id");
 /// The options of a [`Client`]. The server and the credentials are in [`Config`].
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The maximum number of requests in flight; at least 1. Lists and watches do not count against this limit.
+    /// The maximum number of requests in flight; 0 is treated as 1. Lists and watches do not count against this limit.
     pub max_in_flight: usize,
     /// The maximum number of requests per second, like `--kube-api-qps` of kube-controller-manager; 0 for no limit.
     pub qps: f32,
@@ -239,8 +239,8 @@ impl Client {
         }
     }
 
-    /// Like [`send`](Client::send), but an HTTP status of 300 or more becomes [`Error::Status`]. API servers send no
-    /// redirects.
+    /// Like [`send`](Client::send), but an HTTP status of 300 or more becomes [`Error::Status`]. This includes
+    /// redirects, which the client does not follow.
     pub fn send_ok(&self, request: &Request<'_>) -> Result<Response, Error> {
         require_success(self.send(request)?)
     }
@@ -347,7 +347,6 @@ impl Client {
         self.inner.session.shut_down();
     }
 
-    /// Blocks until another list may start.
     pub(crate) fn list_permit(&self) -> Result<Permit<'_>, Error> {
         self.inner.gate.acquire_list()
     }
@@ -535,7 +534,7 @@ impl Inner {
         Error::Transport { request: format!("{request} at {host_and_port}"), cause }
     }
 
-    /// Returns the delay before a retry, or `None` if the response is final.
+    /// Returns the delay before a retry, or `None` if the response is final. After a 401, also renews the credentials.
     fn after_answer(
         &self,
         retry: &mut Retry,

@@ -13,8 +13,8 @@ use crate::config::{Config, ConfigError, Environment, Location, Pem, PemText, Tl
 use crate::secret::Secret;
 use crate::tls;
 
-/// The fields of a kubeconfig (`clientcmd/api/v1.Config`) that a client needs. There is no `Debug`, since it contains
-/// secrets.
+/// The fields of a kubeconfig (`clientcmd/api/v1.Config`) that a client needs. The type does not derive `Debug`,
+/// because some fields are secrets.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 struct Kubeconfig {
@@ -398,8 +398,8 @@ fn refuse_redacted(value: &str, location: &Location) -> Result<(), ConfigError> 
     ))
 }
 
-/// Fails if `path` holds the contents of a file instead of a path. Otherwise the "file not found" error would print
-/// these contents, which may be credentials.
+/// Fails if the user has put the contents of a file into `path`. Without this check, the "file not found" error would
+/// print these contents, which may be credentials.
 pub(crate) fn refuse_contents(path: &str, location: &Location, fix: &str) -> Result<(), ConfigError> {
     // The first characters of a YAML kubeconfig, of JSON and of PEM, as plain text and in base64. `eyJ` (JSON in
     // base64) also matches a JSON Web Token.

@@ -21,7 +21,7 @@ const PAGE_SIZE: u32 = 5_000;
 /// The page size if the caller requests [`Fields`]. It is smaller, because the server then sends full objects of
 /// several kilobytes each.
 const FULL_PAGE_SIZE: u32 = 500;
-/// The length limit for a continue token. A longer token would not fit into the request buffer.
+/// The length limit for a continue token. A URL with a longer token might not fit into the output buffer.
 const CONTINUE_TOKEN_BYTES_MAX: usize = 7_000;
 /// The maximum number of pages in a list. A longer list is assumed to be endless. With 5,000 objects per page, the
 /// limit allows fifty million objects.
@@ -41,7 +41,7 @@ pub(crate) fn page_path(collection: &str, limit: u32, continue_token: &str) -> S
     path
 }
 
-/// Whether this continue token is safe to use. If not, the list must restart without pagination.
+/// Whether this continue token is safe to use. If not, the caller must restart the list without pagination.
 ///
 /// kube-apiserver's token is JSON that contains the name of the page's last object. Some resources allow names that are
 /// not valid UTF-8. JSON encoding alters such a name, so the next page would skip or repeat objects.

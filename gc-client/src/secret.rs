@@ -11,7 +11,7 @@ impl Secret {
         Secret(value.into())
     }
 
-    /// Returns the value. All accessors begin with `reveal`, so that one search finds all code that handles secrets.
+    /// The name of every accessor begins with `reveal`, so that one search finds all code that reads a secret.
     pub(crate) fn reveal(&self) -> &[u8] {
         &self.0
     }

@@ -45,8 +45,8 @@ const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
 /// once (see [`gate`](crate::gate)), and each connection uses 50 KB.
 const IDLE_STREAMS_MAX: usize = 4;
 
-/// The size limit for response headers. It must be less than `PLAINTEXT_BYTES`, the size of the input buffer, because
-/// ureq mistakes a full buffer for a closed connection.
+/// The size limit for response headers. It must be less than `PLAINTEXT_BYTES`, the minimum size of the buffer that
+/// holds them, because ureq mistakes a full buffer for a closed connection.
 const RESPONSE_HEAD_BYTES_MAX: usize = PLAINTEXT_BYTES - 1;
 
 /// The connection pools.
@@ -188,7 +188,7 @@ impl Session {
         }
     }
 
-    /// Runs the exec plugin, if there is one. Shortly after a failed run, returns the same error instead.
+    /// Runs the exec plugin, if there is one. Within `REFRESH_PAUSE` of a failed run, returns that run's error instead.
     fn run_plugin(&self, state: &mut State, gate: &Gate, now: Instant) -> Result<(), Error> {
         let Auth::Exec(plugin) = &self.config.auth else { return Ok(()) };
         if let Some((_, failure)) = state.failure.as_ref().filter(|(at, _)| is_recent(*at, now)) {

@@ -27,8 +27,8 @@ pub fn similar_resource(wanted: &str, discovery: &Discovery) -> Option<String> {
         } else {
             damerau_levenshtein(group, wanted_group)
         };
-        // If the name matches exactly, the group may be wrong. Otherwise, both must be similar, and a short name may
-        // have fewer typos than a long one.
+        // If the name matches exactly, accept any group. Otherwise, both name and group must be similar. The shorter
+        // the name, the fewer typos are allowed.
         let is_close =
             typos == 0 || (typos <= (1 + TYPOS_MAX).min(name.len() / 2) && group_typos <= TYPOS_MAX);
         is_close.then_some((typos, group_typos))

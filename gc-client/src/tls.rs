@@ -147,8 +147,8 @@ pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
     ))
 }
 
-/// Describes the error if a certificate has expired or is not valid yet. The certificate itself stands in for its CA.
-/// This works because rustls checks the validity period before it checks the issuer.
+/// Describes the error if a certificate has expired or is not valid yet. The issuer's certificate is not needed,
+/// because rustls checks the validity period before the issuer. So the certificate itself serves as the trusted root.
 fn validity_error(certificate: &CertificateDer<'static>) -> Option<String> {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).ok()?;
@@ -318,7 +318,6 @@ fn plaintext_buffers() -> LazyBuffers {
     LazyBuffers::new(2 * PLAINTEXT_BYTES, PLAINTEXT_BYTES)
 }
 
-/// A TLS connection.
 pub(crate) struct TlsTransport {
     buffers: LazyBuffers,
     /// ureq writes the headers and the body of a request separately. This buffer collects them until ureq waits for the
@@ -408,8 +407,8 @@ impl std::fmt::Debug for TlsTransport {
 /// The maximum length of a TLS record without the overhead of its encryption.
 const RECORD_BYTES: usize = 16 << 10;
 
-/// Accepts every certificate, for `insecure-skip-tls-verify`. Handshake signatures are not checked either: an attacker
-/// could present their own certificate and sign with its key.
+/// Accepts every certificate, for `insecure-skip-tls-verify`. Checking the handshake signatures would add no security,
+/// because an attacker could present their own certificate and sign with its key.
 #[derive(Debug)]
 struct AcceptAnyCertificate(Arc<CryptoProvider>);
 
@@ -540,8 +539,7 @@ fn explain_tls(error: &rustls::Error) -> String {
 mod tests {
     use super::*;
 
-    /// A resolver with a stale cache entry for this host.
-    fn old_address(host: &str) -> (CachingResolver, Uri) {
+    fn resolver_with_stale_entry(host: &str) -> (CachingResolver, Uri) {
         let resolver = CachingResolver::default();
         let mut addresses = resolver.empty();
         addresses.push("192.0.2.1:443".parse().unwrap());
@@ -559,13 +557,13 @@ mod tests {
 
     #[test]
     fn s5_old_address_is_used_while_dns_fails() {
-        let (resolver, uri) = old_address("kubernetes.invalid");
+        let (resolver, uri) = resolver_with_stale_entry("kubernetes.invalid");
         assert_eq!(resolve(&resolver, &uri), "192.0.2.1:443");
     }
 
     #[test]
     fn s5_old_address_is_renewed() {
-        let (resolver, uri) = old_address("127.0.0.1");
+        let (resolver, uri) = resolver_with_stale_entry("127.0.0.1");
         let deadline = Instant::now() + Duration::from_secs(30);
         while resolve(&resolver, &uri) != "127.0.0.1:443" {
             assert!(Instant::now() < deadline, "it is renewed");

@@ -53,15 +53,15 @@ impl Writer {
         Writer { client, permission: Arc::new(permission), audit_id: String::new() }
     }
 
-    /// A handle to the same writer that sends `audit_id` with its requests, for the API server's audit log.
-    /// [`send`](Writer::send) and [`send_ok`](Writer::send_ok) use the ID in their `request` instead.
+    /// Returns a clone that sends `audit_id` with its requests, for the API server's audit log. [`send`](Writer::send)
+    /// and [`send_ok`](Writer::send_ok) use the ID in their `request` instead.
     #[must_use]
     pub fn with_audit_id(&self, audit_id: &str) -> Writer {
         Writer { audit_id: audit_id.to_owned(), ..self.clone() }
     }
 
-    /// A handle to the same writer with a different timeout, like [`Client::with_response_timeout`]. The server may
-    /// still carry out a request that has timed out.
+    /// Returns a clone with a different timeout, like [`Client::with_response_timeout`]. The server may still carry out
+    /// a request that has timed out.
     #[must_use]
     pub fn with_response_timeout(&self, timeout: Duration) -> Writer {
         Writer { client: self.client.with_response_timeout(timeout), ..self.clone() }
@@ -85,7 +85,7 @@ impl Writer {
         require_success(self.send(request)?)
     }
 
-    /// Patches an object and returns its updated metadata. `parts` determines whether that includes owner references.
+    /// Patches an object and returns its updated metadata. `parts` selects which parts of the response are decoded.
     ///
     /// # Errors
     ///

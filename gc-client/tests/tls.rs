@@ -12,7 +12,7 @@ use expect_test::expect;
 use gc_client::{Client, Error, Method, Request, Writer};
 use rustls::{ServerConnection, StreamOwned};
 
-/// A client with a token and without any files.
+/// A client with a bearer token for this kubeconfig cluster.
 fn client(cluster: &str) -> Client {
     Scratch::new().client(cluster, "token: t")
 }
@@ -35,7 +35,7 @@ fn start(name: &str, clients: Option<&Authority>) -> (Server, String) {
     (server, cluster)
 }
 
-/// Returns a client, and a function that accepts its next connection. The test then reads and writes the TLS records.
+/// Returns a client, and a function that accepts its next connection. For tests that handle single TLS records.
 fn raw_server() -> (Client, impl Fn() -> StreamOwned<ServerConnection, TcpStream>) {
     let authority = Authority::new("right");
     let config = Arc::new(authority.server_config(&["127.0.0.1"], None));
@@ -141,7 +141,7 @@ fn r1_plugin_can_supply_client_certificate() {
     assert_eq!(seen.header("authorization"), "");
 }
 
-/// The kubeconfig user for the files of [`write_identity`].
+/// A kubeconfig user that refers to the files written by [`write_identity`].
 const IDENTITY_FILES: &str = "client-certificate: pki/client.crt\nclient-key: pki/client.key";
 
 fn write_identity(scratch: &Scratch, leaf: &Leaf) {

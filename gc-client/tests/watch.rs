@@ -145,7 +145,7 @@ fn reflect_with(options: ReflectorOptions, script: Vec<Reply>) -> String {
         ControlFlow::Continue(())
     });
     if fields.is_some() {
-        // The fallback to lists by namespace needs only the metadata of namespaces, and of `kube-system`.
+        // Two requests of the per-namespace fallback need no fields: listing namespaces, and the `kube-system` check.
         let is_fallback = |line: &str| line.contains("/namespaces?") || line.contains("/kube-system/");
         let is_json =
             |request: &Seen| is_fallback(&request.line) || request.header("accept") == "application/json";
@@ -592,8 +592,8 @@ fn s5_reflectors_retry_when_an_outage_ends() {
 /// The responses that make a reflector fall back to listing `namespaces` one by one: the failed cluster-wide lists, the
 /// check in kube-system, and the list of namespaces.
 fn unreadable_object(failed_lists: usize, namespaces: &[&str]) -> Vec<Reply> {
-    // The fallback must not depend on the error message, which a tenant controls. The body is plain text instead of a
-    // Status. This also covers an oversized Status, which the client treats as plain text.
+    // The fallback must not depend on the error message, which a tenant controls. A plain-text body also covers the
+    // case of an oversized Status, which the client treats as plain text.
     let body = "cannot decode rpc error: x";
     let failures = (0..failed_lists).map(|_| json(500, "", body));
     failures.chain([list(&[], "1", ""), list(namespaces, "1", "")]).collect()
@@ -632,8 +632,7 @@ fn s11_slow_or_deleted_namespace_blocks_no_other() {
 }
 
 /// The third cluster-wide list takes three seconds to fail. The reflector must not retry it after the first round of
-/// per-namespace lists, in which a namespace fails. It retries after the second round, in which every namespace can be
-/// listed.
+/// per-namespace lists, in which one namespace fails, but only after the second round, which succeeds.
 #[test]
 fn s11_slow_failure_is_not_repeated_each_round() {
     let (empty, failure) = (|| list(&[], "1", ""), || status(500, "InternalError"));
@@ -729,7 +728,7 @@ fn s11_one_slow_failure_suffices_if_the_cache_fails() {
     .assert_eq(&reflect(script));
 }
 
-/// A list of complete objects begins with 200, takes long, and then breaks off. Here, an invalid chunk ends it.
+/// A slow list of full objects has status 200, but its body breaks off (simulated with an invalid chunk).
 #[test]
 fn s11_slow_truncated_list_leads_to_lists_by_namespace() {
     let begun = [head("application/json"), chunk(br#"{"kind":"PodList","items":["#), b"x\r\n".to_vec()];

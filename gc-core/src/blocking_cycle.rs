@@ -2,17 +2,16 @@
 //!
 //! Such a cycle is a deadlock. Usually the garbage collector prevents it by making an object's references non-blocking
 //! before deleting the object (D9). A cycle can still form if a user deletes the objects in the foreground, if an
-//! object owns itself, or if two workers race. The attempt for the object that entered foreground deletion last then
-//! finds the cycle in the graph, and makes that object's references to owners in the cycle non-blocking.
+//! object owns itself, or if two workers race. When the last object of the cycle enters foreground deletion, its
+//! attempt finds the cycle in the graph. The attempt makes the object's references to owners in the cycle non-blocking.
 
 use std::collections::VecDeque;
 
 use gc_graph::{Node, Uid};
 use hashbrown::{HashMap, HashSet};
 
-/// The maximum number of owner references that a search for a cycle visits, which takes about a millisecond. The
-/// limit is needed because the search holds the state lock, and tenants can create thousands of objects that own each
-/// other.
+/// A search for a cycle stops after this many owner references (about a millisecond). The search holds the state lock,
+/// and tenants can create thousands of objects that own each other.
 const REFERENCES_MAX: usize = 10_000;
 
 /// The sorted UIDs of the owners that are deadlocked with `node`, which is in foreground deletion: `node` blocks them,

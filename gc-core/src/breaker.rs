@@ -11,8 +11,8 @@ use crate::{ApiResource, Target};
 /// respond delays each request by ten seconds or more.
 pub const LATE_AFTER: Duration = Duration::from_millis(500);
 /// The request timeout for a resource that has not been slow recently. It is short, because each request blocks a
-/// worker, and many resources can stop answering at once. It also caps each sample in a namespace's average response
-/// time.
+/// worker, and many resources can stop answering at once. This value also caps each sample in a namespace's average
+/// response time.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// The request timeout is the duration of the slowest recent request times this factor, so that requests to a slow
 /// resource can still succeed.
@@ -24,9 +24,9 @@ const SLOWNESS_LASTS: Duration = Duration::from_secs(60);
 const TRUSTED_FOR: Duration = Duration::from_secs(1);
 /// The interval between probe requests to a broken resource.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a namespace must wait after a failed request or an unanswered probe before it sends its own probe. The one
-/// probe per second that all namespaces share is not enough, because a tenant with many failing objects could take it
-/// every time.
+/// How long a namespace must wait after a failed request or an unanswered probe before it sends its own probe.
+/// Namespaces need their own probes, because a tenant with many failing objects could take the shared probe every
+/// second.
 const NAMESPACE_PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// A resource counts as broken if more than this many requests in a row fail quickly. Without this limit, all objects
 /// of a large cascade would be retried again and again.
@@ -150,15 +150,15 @@ struct Circuit {
     probe_at: Duration,
     /// The end of the delay that the server requested with a 429.
     busy_until: Duration,
-    /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when a request
-    /// that was sent at or after that time is answered.
+    /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when the server
+    /// answers a request that the namespace has sent since then.
     unanswered: HashMap<String, Unanswered>,
     /// The slow objects of each namespace. Each slow read removes the entries older than [`SLOWNESS_LASTS`].
     slow_objects: HashMap<String, SlowObjects>,
     postponed: Postponed,
     warned_at: Option<Duration>,
-    /// The duration of the slowest recent request, answered or not. The second value is the time at which the last late
-    /// request ended; the duration expires `SLOWNESS_LASTS` after that.
+    /// The duration of the slowest recent request (answered or not), and the time at which the last late request ended.
+    /// The value expires `SLOWNESS_LASTS` after that time.
     slowest: Option<(Duration, Duration)>,
 }
 
@@ -173,7 +173,7 @@ struct Unanswered {
 #[derive(Clone, Debug, Default)]
 struct SlowObjects {
     names: HashSet<String>,
-    /// When the read in flight was sent, if one of these objects is being read.
+    /// If one of these objects is being read, when that request was sent.
     read_sent_at: Option<Duration>,
     ended_at: Duration,
     postponed: Postponed,
@@ -220,7 +220,7 @@ impl CircuitBreaker {
     /// Like [`CircuitBreaker::admit`], for a read. Report its result with [`CircuitBreaker::finish_read`].
     ///
     /// A tenant can store objects that take the API server seconds of CPU time to read, and name them in thousands of
-    /// owner references. So such objects are read one at a time, for each namespace and resource (F2).
+    /// owner references. So only one such read may be in flight per namespace and resource (F2).
     pub fn admit_read(&mut self, target: &Target, now: Duration) -> Admission {
         if let Some(slow) = self.slow_object(target).filter(|slow| slow.read_sent_at.is_some()) {
             return slow.postponed.postpone(now);
@@ -265,8 +265,8 @@ impl CircuitBreaker {
                 false => circuit.competing_requests(namespace) < (free / 2).max(1),
             };
             if !has_place && circuit.broken_since.is_some() && !circuit.has_answered_lately(now) {
-                // The resource is broken for other namespaces, so the requests in flight will probably fail. Postpone
-                // the item instead of blocking a worker until they end.
+                // This namespace has not failed, but others have, so the requests in flight will probably fail too.
+                // Postpone the item instead of blocking a worker until they end.
                 return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
             }
             return circuit.send_if(has_place, namespace, now);
@@ -406,7 +406,7 @@ impl Circuit {
     }
 
     /// The number of requests in flight, for deciding whether `namespace` may send one more. If `namespace` has none in
-    /// flight, all requests of another namespace count as one, so that one tenant's slow requests do not block other
+    /// flight, each other namespace counts as only one request, so that one tenant's slow requests do not block other
     /// tenants (F2).
     fn competing_requests(&self, namespace: &str) -> usize {
         let namespaces: HashSet<&str> = self.in_flight.iter().map(|(_, it)| it.as_str()).collect();

@@ -102,14 +102,14 @@ pub struct HeldCascade {
     /// Whether the hold was inherited from a previous leader. The cascade may be within the limits now.
     #[serde(default)]
     pub is_inherited: bool,
-    /// The number of objects in the last release that was refused. A release is refused if its number is too small for
+    /// The budget (number of objects) of the last refused release. A release is refused if its budget is too small for
     /// the cascade, or is used up. The release stays refused even if the cascade shrinks, because a user may be
     /// rescuing the cascade's objects.
     pub refused: Option<usize>,
 }
 
 impl HeldCascade {
-    /// A cascade that was just counted.
+    /// Creates a held cascade that is not inherited and has no refused release.
     pub fn new(cause: CascadeCause, key: String, namespace: String, size: CascadeSize) -> HeldCascade {
         HeldCascade { cause, key, namespace, size, is_inherited: false, refused: None }
     }
@@ -118,7 +118,7 @@ impl HeldCascade {
     /// The key comes from an untrusted owner reference, and could inject commands when a user pastes it into a shell.
     pub fn release(&self) -> Option<String> {
         let key = &self.key;
-        // If the refused release has the same count, add one: an identical release would be ignored.
+        // A release that equals the refused one would be ignored, so add one to the count in that case.
         let objects = self.size.objects.saturating_add((self.refused == Some(self.size.objects)).into());
         key.chars()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '/'))
@@ -454,7 +454,7 @@ impl State {
     /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such
     /// as `KEY:5001,KEY:20`: each [`HeldCascade::key`] is followed by the number of objects that may be deleted.
     ///
-    /// A cascade that has shrunk stays held: somebody may be rescuing its objects one by one.
+    /// A cascade that has shrunk stays held unless it is empty: somebody may be rescuing its objects one by one.
     pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
         let now = self.now();
         if self.cascades.pruned_at + RECOUNT_INTERVAL <= now {

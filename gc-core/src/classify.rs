@@ -75,8 +75,8 @@ impl State {
         Known::NeedsRead(target)
     }
 
-    /// Classifies an owner without trusting the graph, which says that the owner exists but may be stale. The owner
-    /// must be read, unless the cache has a recent proof that it is absent.
+    /// Classifies an owner that exists according to the graph, when the graph may be stale. The owner must be read,
+    /// unless the cache has a recent proof that it is absent.
     pub(crate) fn classify_without_graph(&self, reference: &OwnerReference, item_namespace: &str) -> Known {
         let Some(owner) = self.owner_coordinate(reference, item_namespace) else {
             return Known::KindNotServed;
@@ -119,8 +119,8 @@ impl State {
         }
     }
 
-    /// The coordinate of the owner in a reference: in the item's namespace if the owner's kind is namespaced. `None` if
-    /// no resource serves the kind.
+    /// The coordinate of the owner that `reference` names. An owner of a namespaced kind is in the item's namespace.
+    /// `None` if no resource serves the kind.
     ///
     /// If the referenced version is not served, falls back to another version, but only for an owner that was observed
     /// or proved absent. For any other owner, the apiVersion may be a mistake, so a 404 would prove nothing.

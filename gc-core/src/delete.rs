@@ -149,7 +149,7 @@ impl DeleteAttempt {
         Some(DeleteAttempt { is_before_release: true, stage, evidence, ..DeleteAttempt::new(uid) })
     }
 
-    /// Whether this attempt has found an existing owner that keeps the item alive. Always false unless the attempt was
+    /// Whether the last patch kept a reference to an existing owner. Always false unless the attempt was
     /// created by [`DeleteAttempt::before_release`].
     pub(crate) fn has_solid_owner(&self) -> bool {
         self.solid_owner.is_some()
@@ -213,8 +213,8 @@ impl DeleteAttempt {
         reads.take(max).collect()
     }
 
-    /// Records that the next reply comes from a request that was sent earlier, for example as a prefetch. The age of a
-    /// proof counts from `sent_at`.
+    /// Records that the next reply comes from a request that was sent earlier, for example as a prefetch. The age of
+    /// that reply is then measured from `sent_at`.
     pub fn was_sent_at(&mut self, sent_at: Duration) {
         self.request_evidence.include(sent_at);
     }
@@ -255,7 +255,7 @@ impl DeleteAttempt {
         step
     }
 
-    /// Updates `evidence` before the reply to the request of `stage` is handled.
+    /// Updates `self.evidence` at the beginning of a step. `stage` is the stage that has waited for the reply.
     fn update_evidence(&mut self, state: &State, stage: &Stage, is_answered: bool) {
         self.evidence = match stage {
             Stage::Start => {
@@ -489,7 +489,8 @@ impl DeleteAttempt {
                 if is_waiting { Class::Waiting } else { Class::Solid }
             }
             // The read used a different API version than the reference, so the reply does not prove that the owner is
-            // absent (D7). The class `Orphaned` is safe here: it removes the reference, but never deletes the item.
+            // absent (D7). Retry, unless the item is being orphaned. In that case the class `Orphaned` is safe: it
+            // removes the reference, but never deletes the item.
             Reply::Object(_) | Reply::Malformed(_) | Reply::NotFound { proof: true }
                 if state.owner_coordinate(reference, namespace).is_none() =>
             {
@@ -757,8 +758,8 @@ impl Decision {
     fn has_expiring_facts(&self) -> bool {
         self.classified().any(|(_, class, fact)| match class {
             Class::Solid => false,
-            // With any other source, the owner was found absent or waiting (see `owner_read` and
-            // `keep_orphaned_dependents`).
+            // If the source is not `Watch`, the owner was found absent or waiting, and then `owner_read` or
+            // `keep_orphaned_dependents` classified it as orphaned.
             Class::Orphaned => fact.source != FactSource::Watch,
             Class::Dangling | Class::Waiting => true,
         })
@@ -771,9 +772,9 @@ impl Decision {
         self.has_unreadable_owner = true;
     }
 
-    /// The indexes of the references to absent owners. `None` unless another owner was found in foreground deletion
-    /// more than `WAITING_DELAY_MAX` ago, and so may have changed its policy. The caller removes these references
-    /// instead of deleting the item, so that the next attempt has fewer owners to read.
+    /// The indexes of the references to absent owners, if another owner was found in foreground deletion more than
+    /// `WAITING_DELAY_MAX` ago. That owner may have changed its policy since then, so the caller removes these
+    /// references instead of deleting the item.
     fn dangling_after_slow_reads(&self, now: Duration) -> Option<Vec<usize>> {
         let is_old = |fact: &OwnerFact| fact.since + WAITING_DELAY_MAX < now;
         self.classified().find(|(_, class, fact)| *class == Class::Waiting && is_old(fact))?;
@@ -823,8 +824,8 @@ pub(crate) fn is_solid_owner(reply: &Reply, uid: &str) -> bool {
     matches!(reply, Reply::Object(live) | Reply::Malformed(live) if live.uid == uid && !live.is_in_foreground_deletion())
 }
 
-/// Whether `reply` shows that reading this owner again would not help. Some kinds that cannot be watched, such as
-/// TokenReview, have no URL for a single object.
+/// Whether `reply` shows that reading this owner again would not help. This includes a plain 404 for a kind that cannot
+/// be watched, because some of these kinds, such as TokenReview, have no URL for a single object.
 fn is_unreadable(state: &State, owner: &Coordinate, reply: &Reply) -> bool {
     let is_unwatched = || state.target(owner).is_some_and(|it| !it.resource.can_watch);
     match reply {
@@ -834,7 +835,7 @@ fn is_unreadable(state: &State, owner: &Coordinate, reply: &Reply) -> bool {
     }
 }
 
-/// Whether the graph has the same owners for an object as a read has shown.
+/// Whether `object` has the same owners in the graph as in `live`.
 fn has_same_owners(state: &State, object: &Uid, live: &ObjectMeta) -> bool {
     let Some(node) = state.graph().get(object) else { return false };
     let coordinate = |reference: &OwnerReference| reference.coordinate_in("");

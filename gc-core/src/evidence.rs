@@ -39,8 +39,8 @@ impl Evidence {
         self.since = self.since.min(since);
     }
 
-    /// Adds a response that has just arrived. The result has the time and the epoch of `answer`, which was created when
-    /// the request was sent. The result is marked as expired if the facts in `self` are now older than
+    /// Adds a response that has just arrived. `answer` has the time and the epoch at which its request was sent, and
+    /// the result takes both. The result is marked as expired if `self` has expired, or is now older than
     /// [`PROOF_AGE_MAX`].
     #[must_use]
     pub(crate) fn followed_by(self, answer: Evidence, clock: &Clock) -> Evidence {

@@ -1,4 +1,4 @@
-//! Items that wait until a kind is served (D17).
+//! A queue of objects that wait until the API server serves a kind (D17).
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -107,9 +107,8 @@ impl KindQueue {
     }
 }
 
-/// Whether `node` or one of its owners has the given kind. Owners are ignored if `node` is orphaning its dependents. If
-/// such a node waits for a dependent's kind, this returns false and the node is requeued, because the dependent may be
-/// gone by now.
+/// Whether `node` or one of its owners has the given kind. If `node` is orphaning its dependents, only its own kind
+/// counts. An orphaning node that waits for a dependent's kind is therefore requeued, in case that dependent is gone.
 fn needs_kind(node: &Node<'_>, api_version: &str, kind: &str) -> bool {
     let is_own = node.api_version() == api_version && node.kind() == kind;
     let mut references = node.named_owners();

@@ -21,9 +21,9 @@ pub struct Kinds {
 }
 
 impl Kinds {
-    /// Builds the mapping from every served version of every resource, without subresources. Two resources of the same
-    /// version can have the same kind, like OpenShift's `templates` and `processedtemplates`. Then the one that can be
-    /// listed, watched and deleted is used (D18).
+    /// Creates the mapping. `resources` has every served version of every resource, without subresources. If two
+    /// resources have the same version and kind, like OpenShift's `templates` and `processedtemplates`, the mapping
+    /// uses the one that can be listed, watched and deleted (D18).
     pub fn new(resources: impl IntoIterator<Item = ApiResource>) -> Kinds {
         let mut kinds = Kinds::default();
         let is_complete = |r: &ApiResource| r.can_list && r.can_watch && r.can_delete;

@@ -1,7 +1,7 @@
 //! Leader election with a Lease, as a state machine without I/O.
 //!
 //! Several instances of a program run, and only the leader may write. The leader renews a Lease object. If it stops
-//! doing so, another instance takes the Lease over. The rules and the format of the Lease are those of client-go.
+//! doing so, another instance takes the Lease over. The Lease has the same format as in client-go.
 //!
 //! Clocks of different machines are never compared. A candidate takes over a Lease that has not changed for
 //! `leaseDurationSeconds` by its own clock. The leader stops earlier: [`Timing::renew_deadline`] after it *sent* its
@@ -23,8 +23,8 @@
 
 use std::time::Duration;
 
-/// The duration that a leader sets when it releases the Lease. A Lease with no holder and at most this duration can be
-/// acquired immediately.
+/// The `leaseDurationSeconds` that a leader sets when it releases the Lease. A Lease with no holder and at most this
+/// duration can be acquired immediately.
 const RELEASED_DURATION: Duration = Duration::from_secs(1);
 /// The minimum time between two requests after a conflict, or after a watch reported a change of the Lease. It limits
 /// the request rate if the Lease changes constantly.
@@ -147,7 +147,7 @@ impl LeaderElector {
         self.observed.as_ref().map(|(lease, _)| lease.holder.as_str()).filter(|holder| !holder.is_empty())
     }
 
-    /// The time until which this instance may assume that there is a leader. `None` if nobody holds the Lease.
+    /// The time until which this instance may assume that some instance leads. `None` if it knows of no holder.
     pub fn known_until(&self) -> Option<Duration> {
         let (lease, changed_at) = self.observed.as_ref().filter(|(lease, _)| !lease.holder.is_empty())?;
         // Add `renew_deadline` as a grace period, for the next leader to take over and for this instance to notice.
@@ -228,8 +228,8 @@ impl LeaderElector {
         self.take_at(now, free_at, LeaseRequest::Create(self.claim(&Lease::default())));
     }
 
-    /// How long the Lease must stay unchanged to expire. Never less than the configured duration, because somebody may
-    /// have edited the Lease.
+    /// How long the Lease must stay unchanged before it expires. This is at least the configured duration, because
+    /// somebody may have shortened the duration in the Lease by hand.
     fn expires_after(&self, lease: &Lease) -> Duration {
         lease.duration.max(self.timing.lease_duration)
     }

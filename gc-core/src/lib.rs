@@ -89,8 +89,8 @@ pub enum Outcome {
     /// Add the item again after this delay, for example to confirm that an object is absent (D16), or because the
     /// server is overloaded. The next attempt makes a new decision, because the current decision may be stale by then.
     RetryAfter(Duration, String),
-    /// No resource serves this kind (yet), so forget the item. The [`State`] has stored it, and [`State::set_kinds`]
-    /// requeues it when the kind is served (D7, D17).
+    /// No resource serves this kind (yet). Forget the item: [`State::set_kinds`] requeues it when the kind is served
+    /// (D7, D17).
     WaitForKind {
         /// For example `example.com/v1`.
         api_version: String,
@@ -114,7 +114,7 @@ pub enum Finding {
 pub enum Why {
     /// D1: the item has left the graph.
     LeftGraph,
-    /// D1: the item is being deleted, and does not wait for the garbage collector.
+    /// D1: the item is already being deleted, and has no finalizer that this attempt must remove.
     BeingDeleted,
     /// D4: the item has no owners.
     NoOwners,

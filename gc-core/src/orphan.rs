@@ -3,9 +3,9 @@
 //!
 //! Once the owner is gone, nothing on the server says that its dependents were meant to stay, and a stale watch may
 //! have missed some of them. So the finalizer stays until a *search*, which lists all kinds on the server, finds no
-//! dependents, or until `LATE_ROUNDS_MAX` is reached (O3). The owner is read before the search, and the patch that
-//! removes the finalizer has the resourceVersion of that read as a precondition. The patch therefore fails if the user
-//! has changed the policy since the search began.
+//! dependents (O3). `LATE_ROUNDS_MAX` and `Options::orphan_wait_limit` can end this wait earlier. The owner is read
+//! before the search, and the patch that removes the finalizer has the resourceVersion of that read as a precondition.
+//! The patch therefore fails if the user has changed the policy since the search began.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -96,7 +96,7 @@ pub struct FoundDependents {
     pub malformed: Option<Coordinate>,
     /// A resource that could not be listed, and the reason.
     pub failed: Option<(Arc<ApiResource>, String)>,
-    /// True if the owner has more dependents than fit in `dependents`. The next search finds them.
+    /// True if the owner has more dependents than fit in `dependents`. Later searches find the rest.
     #[serde(default)]
     pub has_more: bool,
 }
@@ -188,7 +188,7 @@ impl OrphanAttempt {
         self.found = Some(found);
     }
 
-    /// The result of the search, until the next step uses it.
+    /// The result that [`OrphanAttempt::searched`] has stored. `None` once a step has used it.
     pub fn found(&self) -> Option<&FoundDependents> {
         self.found.as_ref()
     }
@@ -414,9 +414,9 @@ fn is_owned(state: &State, dependent: &Uid, owner: &Uid) -> Option<bool> {
     Some(dependent.owners().any(|it| it == owner))
 }
 
-/// Whether the dependent has owners that are not orphaning it. If such an owner is gone, the release must remove its
-/// reference too, or the dependent would be garbage collected afterwards. Always false for a terminating or malformed
-/// dependent.
+/// Whether the dependent has owners that are not orphaning it. If such an owner is gone, the release must also remove
+/// the reference to that owner, or the dependent would be garbage collected afterwards. Always false for a terminating
+/// or malformed dependent.
 fn has_other_owners(dependent: Node<'_>) -> bool {
     let is_orphaning = |(_, owner)| matches!(owner, OwnerState::Observed(owner) if is_orphaning_in(owner, dependent.namespace()));
     !dependent.is_being_deleted() && !dependent.is_malformed() && !dependent.named_owners().all(is_orphaning)
@@ -426,9 +426,9 @@ fn has_many_owners(dependent: Node<'_>) -> bool {
     dependent.named_owners().nth(CHECKED_OWNERS_MAX).is_some()
 }
 
-/// For a dependent with too many owners to read: whether all owners except the orphaning ones seem to be gone. If the
-/// release removed only the reference to the orphaning owner, the dependent would be garbage collected. The dependent
-/// is therefore queued for a [`DeleteAttempt`], which removes the references and obeys the limits for objects with many
+/// For a dependent with too many owners to read: whether it has owners that are not orphaning it, and none of them is
+/// known to keep it alive. Removing only the reference to `releasing` could get such a dependent garbage collected. So
+/// the caller queues it for a [`DeleteAttempt`], which removes the references within the limits for objects with many
 /// owners (F2).
 fn has_many_lost_owners(state: &State, node: Node<'_>, releasing: &Uid) -> bool {
     // References beyond the limit are not looked up, so assume that they name deleted owners.
@@ -503,8 +503,8 @@ enum ReleaseStage {
     /// A nested attempt checks the other owners. In one patch, it removes the references to owners that are absent, in
     /// foreground deletion or orphaning. Its DELETE requests are never sent.
     CheckOwners(Box<DeleteAttempt>),
-    /// Reads one of the dependent's other owners, because there are too many to check them all. Holds that owner's UID,
-    /// and the patch attempt with its first request, which is sent if the owner exists. The request is built before the
+    /// Reads one of the dependent's other owners, because there are too many to check them all. The fields are that
+    /// owner's UID, the patch attempt, and the request to send if that owner exists. The request is built before the
     /// read, so it cannot remove the reference to an owner that starts orphaning in the meantime.
     ConfirmOwner(String, Box<PatchAttempt>, Box<Request>),
     Patch(Box<PatchAttempt>),

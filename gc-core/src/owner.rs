@@ -93,7 +93,7 @@ pub fn new_owner_ref(owner: &Owner<'_>) -> OwnerReference {
 }
 
 /// Makes `owner` the controller of a dependent in `namespace`, which is empty for a cluster-scoped dependent. An
-/// existing reference to the same owner is updated, even if its apiVersion has another version
+/// existing reference to the same owner is updated, even if it names another version of the owner's API group
 /// (controller-runtime#699).
 ///
 /// # Errors

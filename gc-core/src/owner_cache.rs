@@ -34,7 +34,7 @@ pub(crate) struct OwnerCache {
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Orphaned {
-    /// The resourceVersion at which the orphaning was seen; 0 if versions cannot be compared.
+    /// The latest resourceVersion at which the owner had the Orphan policy. 0 if it is unknown or not a number.
     version: u64,
     /// Whether the policy was later changed to Foreground. A restore from a backup can undo this change.
     is_replaced: bool,
@@ -112,8 +112,8 @@ impl OwnerCache {
 
 /// Owners that were deleted with the Orphan policy.
 impl OwnerCache {
-    /// Records that an owner has the Orphan policy at this resourceVersion. A stale watch may still deliver older
-    /// versions with a different policy.
+    /// Records that an owner has the Orphan policy at this resourceVersion. The version is needed to recognize stale
+    /// watch events that still show an earlier policy.
     pub(crate) fn record_orphaned(&mut self, owner: Coordinate, resource_version: &str) {
         let version: u64 = resource_version.parse().unwrap_or(0);
         let before = self.orphaned.get(&owner).filter(|before| !before.is_replaced);

@@ -28,7 +28,7 @@ pub(crate) enum Edit {
     Unblock,
 }
 
-/// The owners whose references one release removes from a dependent (O1).
+/// The orphaning owners that one patch removes from a dependent's owner references (O1).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OrphaningOwners {
     releasing: Uid,
@@ -41,7 +41,8 @@ impl OrphaningOwners {
         OrphaningOwners { releasing, others: Vec::new() }
     }
 
-    /// `releasing`, and all other owners that are orphaning the dependent according to the graph (F2).
+    /// The owner `releasing`, and all other owners that the graph shows as orphaning the dependent. Removing them all
+    /// in one patch saves requests (F2).
     pub(crate) fn all(state: &State, releasing: Uid, dependent: &Uid) -> OrphaningOwners {
         let Some(dependent) = state.graph().get(dependent) else { return OrphaningOwners::only(releasing) };
         let orphaning = dependent.owners().filter(|owner| is_orphaning_in(*owner, dependent.namespace()));

@@ -10,8 +10,8 @@ use crate::{
     retry,
 };
 
-/// After this many rejected patches, the attempt ends and is retried later. Most rejections are conflicts with other
-/// writers, but a 404, a 415 or a 422 counts too.
+/// How many times an attempt starts again after a rejected patch. The next rejection ends the attempt with a retry.
+/// Most rejections are conflicts with other writers, but a 404, a 415 or a 422 counts too.
 const CONFLICTS_MAX: u32 = 10;
 /// After this many conflicts, the search for dependents is no longer repeated before each patch. Otherwise an owner
 /// that changes during every search would keep its finalizer for ever.
@@ -102,7 +102,7 @@ impl PatchAttempt {
         })
     }
 
-    /// A patch if the graph is enough to create it, or else a read. The next step must get the reply to this request.
+    /// Returns a patch if the graph is enough to create it, and a read otherwise. Pass the reply to the next `step`.
     pub(crate) fn first_request(&mut self, state: &State) -> Request {
         let (target, uid) = (&self.target, &self.object.uid);
         if let Change::RemoveOwners(owners) = &self.change

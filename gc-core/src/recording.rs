@@ -92,7 +92,7 @@ pub enum Entry {
     Step(Box<AttemptStep>),
 }
 
-/// A snapshot of the state, without the graph, at the start of a file.
+/// A snapshot of the state at the start of a file. The graph is serialized separately; see [`Start::graph`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Start {
@@ -140,7 +140,7 @@ pub enum AttemptId {
 
 impl Entry {
     /// Applies the recorded call to the state. Both the event loop and the replay use this method, so they cannot
-    /// diverge. Entries of attempts and other controllers are ignored here, because those have separate state.
+    /// diverge. It ignores `Start`, `Step` and `Controller`, which only [`Replay`] handles.
     pub fn apply(&self, state: &mut State, builder: &mut GraphBuilder, out: &mut Output) {
         let now = state.now();
         match self {
@@ -253,8 +253,8 @@ pub struct Replay {
     pub decisions: usize,
     /// The number of decisions that differ from the recorded ones.
     pub differences: usize,
-    /// The number of decisions that could not be compared. Either the recording lacks the start of their attempt, or it
-    /// lacks the start of another recent attempt, which may have changed the caches.
+    /// The number of decisions that could not be compared, because the recording lacks the start of an attempt. That is
+    /// either the decision's own attempt, or a recent one that may have changed the caches.
     pub unknown: usize,
     subject: Subject,
     /// The UIDs of the objects that have matched `subject` so far.
@@ -283,7 +283,7 @@ impl Replay {
     }
 
     /// Replays the next line. Returns messages about the subject, and about each decision that differs from the
-    /// recording. Lines before the first [`Entry::Start`] are ignored.
+    /// recording. The garbage collector's lines are ignored until the first [`Entry::Start`].
     pub fn apply(&mut self, line: Line) -> Vec<String> {
         let Line { at, what } = line;
         self.now = at;

@@ -125,15 +125,15 @@ pub enum Reply {
     },
     /// The write was not sent, because this is a dry run (R4).
     DryRun,
-    /// 403, and most other 4xx codes that have no variant of their own. A quick retry will not help. The reply says
-    /// nothing about whether the object exists.
+    /// 403, most other 4xx codes, or an undecodable object of a resource that cannot be watched. A quick retry will not
+    /// help. The reply says nothing about whether the object exists.
     Refused(String),
     /// Any other error, such as a 5xx, a 401, a timeout or a broken connection. The reply says nothing about whether
     /// the object exists.
     Failed(String),
 }
 
-/// The longest `Retry-After` that is respected. API servers ask for 1 to 32 s (`droppedRequestsTracker` in
+/// The longest `Retry-After` that an attempt respects. API servers ask for 1 to 32 s (`droppedRequestsTracker` in
 /// kube-apiserver). A server that asks for more is broken, and must not stall the work on other objects.
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(32);
 /// The delay after a 429 without `Retry-After`. It is the shortest one that API servers ask for.
@@ -168,7 +168,7 @@ impl Reply {
     }
 
     /// Drops the object's owner references and the finalizers of other controllers, which can take megabytes (F3). A
-    /// [`DeleteAttempt`](crate::DeleteAttempt) does not need them from the read of an owner.
+    /// [`DeleteAttempt`](crate::DeleteAttempt) does not need them when it reads an owner.
     ///
     /// ```
     /// use gc_core::{ObjectMeta, Reply};

@@ -136,13 +136,12 @@ impl State {
         self.owners.absent_len()
     }
 
-    /// The number of reads that did not find an object, but did not count as proof of its absence because a second read
-    /// was still required (D16).
+    /// The number of reads that found no object, but needed a second read to confirm the absence (D16).
     pub fn absence_unconfirmed_total(&self) -> u64 {
         self.absence_unconfirmed_total
     }
 
-    /// Up to `max` unserved kinds with the most waiting objects, each with the number of objects.
+    /// The unserved kinds that the most objects wait for, each with the number of these objects. At most `max` kinds.
     pub fn awaited_kinds(&self, max: usize) -> Vec<(String, usize)> {
         self.kind_queue.counts(&self.graph, max)
     }
@@ -376,8 +375,8 @@ impl State {
         Step::Done(Outcome::WaitForKind { api_version: api_version.into(), kind: kind.into() })
     }
 
-    /// Queues all nodes that may need an attempt. A new leader starts with them, because it discarded the effects of
-    /// changes while it was on standby (R3).
+    /// Queues all nodes that may need an attempt. A new leader calls this first, because it discarded all effects while
+    /// it was on standby (R3).
     pub fn unfinished(&self, effects: &mut Vec<Effect>) {
         for node in self.graph.nodes() {
             if node.is_orphaning() {
@@ -397,7 +396,8 @@ impl State {
         if group.is_none() {
             self.watches.begin_epoch();
         }
-        // The proofs for other groups stay, because a proof cannot be renewed if the owner's kind is no longer served.
+        // If only `group` was restored, keep the proofs of absence for other groups. A proof cannot be renewed if the
+        // owner's kind is no longer served.
         self.graph.forget_proofs_and_versions(group, effects);
     }
 }

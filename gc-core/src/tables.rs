@@ -4,9 +4,9 @@ use std::hash::Hash;
 
 use hashbrown::HashMap;
 
-/// Shrinks a table, but keeps 25% spare capacity, so that rehashing is rare. Call this after each change,
-/// because removed entries leave tombstones. If a table is more than half full, the tombstones would make it double in
-/// size, even with a constant number of entries.
+/// Shrinks a table, but keeps 25% spare capacity, so that rehashing is rare. Call this regularly: removed entries leave
+/// tombstones, which make a table that is more than half full double in size, even if its number of entries is
+/// constant.
 pub(crate) fn shrink<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
     table.shrink_to(table.len() + table.len() / 4);
 }

@@ -17,14 +17,13 @@ use crate::journal::shorten;
 const OBJECTS_MAX: usize = 20_000;
 /// The maximum number of finalizers that are stored per object.
 const FINALIZERS_MAX: usize = 8;
-/// An object is shown only after it has been terminating for this long, because most deletions finish sooner, even for
-/// pods. An object that was already terminating when it was listed is shown at once, because its age is unknown.
+/// An object is shown only after it has been terminating for this long, because most deletions finish sooner. An object
+/// that was already terminating when it was listed is shown at once, because it may have waited longer.
 const AGE_MIN: Duration = Duration::from_secs(60);
-/// The maximum number of finalizer groups (`Holder`) that are shown. Only a hostile user creates more distinct
-/// finalizers.
+/// The maximum number of [`Holder`]s that are shown. Only a hostile user creates more distinct finalizers.
 const HOLDERS_MAX: usize = 50;
 /// The maximum number of example objects per holder.
-const NAMED_MAX: usize = 10;
+const EXAMPLES_MAX: usize = 10;
 
 /// A finalizer, and the terminating objects that wait for its removal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -133,7 +132,7 @@ fn holder(finalizer: &str, mut objects: Vec<(Duration, Node<'_>)>) -> Holder {
         "" => ("the kubelet, which stops the containers", "check that the node of the pod runs"),
         _ => known.unwrap_or_default(),
     };
-    let named = objects.iter().take(NAMED_MAX);
+    let named = objects.iter().take(EXAMPLES_MAX);
     Holder {
         finalizer: finalizer.to_owned(),
         controller,
@@ -153,7 +152,7 @@ mod tests {
     use super::*;
     use crate::Options;
 
-    /// The holders one minute after these objects were deleted. Each object is given as kind, name and finalizers.
+    /// The holders one minute after the deletion of `objects`. Each object is given as kind, name and finalizers.
     fn holders(objects: &[(&str, &str, &[&str])]) -> Vec<Holder> {
         let mut state = State::new(Options::default());
         for (kind, name, finalizers) in objects {

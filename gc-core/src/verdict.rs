@@ -88,7 +88,7 @@ pub fn verdict(facts: &Facts<'_>) -> Verdict {
     Verdict::Delete { policy: facts.finalizer_policy, unblock: false }
 }
 
-/// The propagation policy that an object's finalizers imply (D10). `has` returns whether the object has a finalizer.
+/// The propagation policy that an object's finalizers imply (D10). `has` tests for one finalizer by name.
 ///
 /// An object whose only finalizer is `orphan` or `foregroundDeletion` cannot be deleted with Background: API servers
 /// answer 409 although the resourceVersion is the current one (`background-delete-refused` in docs/assumptions.md).

@@ -33,8 +33,8 @@ impl State {
     }
 
     /// Chooses the coordinate at which a virtual node (an owner known only from references) is read next: the first one
-    /// after `last`, wrapping around (G9). Skips coordinates where the owner is known to be absent, and impossible
-    /// ones, which no object can have (D6). Otherwise the node would be retried for ever (D17).
+    /// after `last`, wrapping around (G9). To avoid endless retries (D17), skips the coordinates where the owner is
+    /// known to be absent, and the impossible ones, which no object can have (D6).
     ///
     /// If the owner is absent at all coordinates, the node is deleted. If all coordinates are skipped but some are
     /// impossible, the node keeps an impossible one. Any valid reference that is added later then differs from the
@@ -73,8 +73,8 @@ impl State {
         }
     }
 
-    /// Whether the owner `uid` is still worth a GET at any of the coordinates by which dependents refer to it. Such a
-    /// coordinate is valid, its kind is served, and the owner is not already known to be absent there.
+    /// Whether a dependent refers to the owner `uid` by a coordinate that is worth reading: the coordinate is valid,
+    /// its kind is served, and the owner is not known to be absent there.
     pub(crate) fn has_readable_coordinate(&self, uid: &Uid) -> bool {
         let mut coordinates = self.graph.get(uid).into_iter().flat_map(Node::coordinates);
         coordinates.any(|it| self.target(&it).is_some() && self.absent_since_anywhere(&it).is_none())

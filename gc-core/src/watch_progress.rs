@@ -17,8 +17,8 @@
 //! - When a watch ends normally, T is shortly before its end. This can be wrong too: a server with a stale cache also
 //!   ends watches normally, and the missing events arrive only in the next watch.
 //!
-//! With hundreds of kinds, some watch is always reconnecting. Because a normal end counts as progress, an owner in
-//! foreground deletion still waits two seconds at most, unless a watch is broken.
+//! With hundreds of kinds, some watch is always reconnecting. Counting a normal end as progress limits the wait of an
+//! owner in foreground deletion to about two seconds, unless a watch is broken.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -160,7 +160,7 @@ impl WatchProgress {
         }
     }
 
-    /// The watch of a resource such as `replicasets.apps`.
+    /// The source ID of the watch of a resource such as `replicasets.apps`.
     pub(crate) fn source_of(&self, resource: &str) -> Option<SourceId> {
         let (source, _) = self.watches.iter().find(|(_, watch)| watch.resource.to_string() == resource)?;
         Some(*source)
@@ -194,8 +194,8 @@ impl WatchProgress {
         Some(began_at)
     }
 
-    /// Whether a resource is listed by namespace instead of being watched (S11). The graph then gets its new objects
-    /// seconds late.
+    /// Whether any resource is listed by namespace instead of being watched (S11). New objects of such a resource reach
+    /// the graph several seconds late.
     pub(crate) fn is_any_listed_by_namespace(&self) -> bool {
         self.watches.values().any(|it| it.caught_up_to < it.by_namespace.as_ref().map(|list| list.began_at))
     }
@@ -217,8 +217,8 @@ impl WatchProgress {
         }
     }
 
-    /// Marks the watch as caught up to `received_at`, when an event or bookmark arrived. Does nothing if the watch has
-    /// just opened, because it may still be replaying missed events.
+    /// Marks the watch as caught up to `received_at`, the arrival time of an event or bookmark. Does nothing if the
+    /// watch has just opened, because it may still be replaying missed events.
     pub(crate) fn advance(&mut self, source: SourceId, received_at: Duration) {
         if let Some(watch) = self.watches.get_mut(&source)
             && watch.open.is_some_and(|open| open.since + REPLAYED_WITHIN <= received_at)
@@ -305,16 +305,16 @@ impl WatchProgress {
             wait = Some(Wait { delay: waiting.delay(CHECK_AGAIN), reason });
             self.failed_kind = Some(resource.to_string());
         }
-        // If there is no wait, return without removing the owner from `owners`. Otherwise a later failure would restart
-        // the owner's timeout.
+        // Keep the owner in `owners` even if it need not wait now, so that a later failure does not restart its
+        // timeout.
         let wait = wait.filter(|_| limit.is_none_or(|limit| waiting.waited < limit))?;
         self.remember(owner, waiting, &wait);
         Some(wait)
     }
 
     /// Returns a `Wait` if `owner` must keep its `foregroundDeletion` finalizer, because a watch has not caught up to
-    /// the time of the owner's first check. The wait times out after 45 seconds. It ignores kinds that were never
-    /// listed, because startup already waited for them (S4). Call [`WatchProgress::forget`] once the finalizer is
+    /// the time of the owner's first check. The wait times out after 45 seconds. Kinds that were never listed are
+    /// ignored, because startup already waited for them (S4). Call [`WatchProgress::forget`] once the finalizer is
     /// removed.
     pub(crate) fn check_foreground(&mut self, owner: &Uid, namespace: &str, now: Duration) -> Option<Wait> {
         let waiting = self.waiting(owner, now, false);

@@ -50,7 +50,7 @@ fn graph_of(objects: &[Object]) -> Graph {
     graph
 }
 
-/// Applies one change for each of these objects to a copy of the graph, and prints a line with the result.
+/// Applies `change` to a copy of `graph` once per object, and prints the speed and the allocated memory.
 fn measure(
     name: &str,
     graph: &Graph,

@@ -209,9 +209,9 @@ impl Observation<'_> {
 pub enum Effect {
     /// Add the object to the attempt-to-delete queue.
     AttemptToDelete(Uid),
-    /// Add the object to the attempt-to-delete queue after a rate-limited delay. This happens if an unobserved owner
-    /// must be looked up at another of the coordinates by which its dependents refer to it (G9). It also happens if an
-    /// owner with many dependents enters foreground deletion again (F2).
+    /// Add the object to the attempt-to-delete queue after a rate-limited delay. This happens if dependents refer to an
+    /// unobserved owner by different coordinates, and the next one must be checked (G9). It also happens if an owner
+    /// with many dependents enters foreground deletion again (F2).
     AttemptToDeleteRateLimited(Uid),
     /// Add the object to the attempt-to-orphan queue.
     AttemptToOrphan(Uid),
@@ -226,7 +226,7 @@ pub enum Effect {
 pub struct InvalidOwnerReference {
     /// The object whose reference is invalid.
     pub dependent: Coordinate,
-    /// The owner reference as it is in the dependent.
+    /// The dependent's owner reference. Its apiVersion, kind and name are truncated to 253 characters.
     pub reference: OwnerReference,
     /// The namespace in which the owner was observed.
     pub owner_namespace: String,

@@ -37,7 +37,7 @@ const REPORTED_CHARS_MAX: usize = 253;
 /// (F2).
 const REQUEUED_REFERENCES_MAX: u32 = 1_000;
 
-/// If [`Graph::queued`] has grown beyond this number of nodes, its memory is freed after the change.
+/// If [`Graph::queued`] has capacity for more nodes than this, its memory is freed after the change.
 const QUEUED_KEPT_MAX: usize = 4_096;
 
 /// The state of one watch.
@@ -45,8 +45,8 @@ const QUEUED_KEPT_MAX: usize = 4_096;
 pub(crate) struct Source {
     /// Number of nodes that belong to this watch.
     pub(crate) nodes: u32,
-    /// Number of the watch's nodes that were seen since the current list began. Equals `nodes` if no list is in
-    /// progress.
+    /// Number of the watch's nodes that were *seen*: observed since the current list began. Equals `nodes` if no list
+    /// is in progress.
     pub(crate) seen: u32,
     /// The value of the flag [`PARITY`] in the nodes that were seen. Each new list flips it, which marks all nodes as
     /// not seen at once.
@@ -100,7 +100,7 @@ impl Graph {
     }
 
     /// Applies a deletion event from a watch (G8). The object's dependents are added to the attempt-to-delete queue,
-    /// then its owners that are in foreground deletion. A UID that is not in the graph changes nothing.
+    /// then its owners that are in foreground deletion. Does nothing if the UID is not in the graph.
     pub fn delete(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(UidRef::new(seen.uid)) else {
             return;
@@ -178,10 +178,10 @@ impl Graph {
     /// again (S7). Absent owners become virtual. Observed nodes lose their resourceVersion, because the server may
     /// reuse that number. If `group` is given, only the nodes of that API group change.
     ///
-    /// Then adds to the attempt-to-delete queue every node, in any group, for which the last decision depended on a
-    /// read from the server: virtual nodes, objects whose owner references do not match the graph, and dependents of
-    /// owners in foreground deletion. The restore may have undone a write before any watch reported it. The relist then
-    /// returns the object unchanged, so no event would lead to a new decision.
+    /// Then, in all groups, requeues the nodes whose last attempt to delete depended on a read from the server: virtual
+    /// nodes, objects whose owner references do not match the graph, and dependents of owners in foreground deletion.
+    /// The restore may have undone a write before any watch reported it. The relist then returns the object unchanged,
+    /// so no event would lead to a new decision.
     pub fn forget_proofs_and_versions(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
         let indexes: Vec<u32> = self.store.indexes().collect();
         for &index in &indexes {
@@ -346,7 +346,7 @@ impl Graph {
             || flags & IN_FOREGROUND_DELETION != 0
                 && (self.source_mut(seen.source).listing || self.store.should_queue_owner(index));
         // If an object loses its deletion timestamp, it was restored from a backup, and may have to be deleted again
-        // (S7). A malformed object has never been checked, so it is checked once it has been repaired.
+        // (S7). A malformed object is never deleted, so it needs a new check once it has been repaired.
         let needs_new_check = before & !flags & (BEING_DELETED | MALFORMED) != 0
             && self.store.node(index).first_reference != NONE;
         if check || needs_new_check || needs_attempt {
@@ -537,8 +537,9 @@ impl Graph {
         }
     }
 
-    /// Whether a worker must check a reference to an owner that is in the graph (G4). If the owner is in another
-    /// namespace, also reports the reference as invalid. The flag `reported` limits this to one report per dependent.
+    /// Whether a worker must check a reference because it does not match its owner (G4). If so, a virtual owner is
+    /// marked as ambiguous. If an observed owner is in another namespace, the reference is reported as invalid;
+    /// `reported` limits this to one report per dependent.
     fn needs_check(&mut self, edge: u32, reported: &mut bool, effects: &mut Vec<Effect>) -> bool {
         if !self.is_mismatched(edge) {
             return false;
@@ -562,7 +563,7 @@ impl Graph {
             || !same_namespace && self.store.is(owner, VIRTUAL)
     }
 
-    /// Removes those of `indexes` that are virtual or absent and have no dependents. Duplicates and nodes that were
+    /// Removes the virtual and absent nodes in `indexes` that have no dependents. Duplicates and nodes that were
     /// already removed are skipped, because a free slot has no flags.
     fn remove_unreferenced(&mut self, indexes: &[u32]) {
         for &index in indexes {
@@ -621,7 +622,8 @@ impl Graph {
         owners
     }
 
-    /// Queues an owner if it is in foreground deletion, after a dependent was removed or has stopped blocking it.
+    /// Call this after a dependent of `owner` was removed or has stopped blocking it. Queues an owner in foreground
+    /// deletion, unless `Store::should_queue_owner` defers that until more changes have arrived.
     fn queue_if_waiting(&mut self, owner: u32, effects: &mut Vec<Effect>) {
         if self.store.is(owner, IN_FOREGROUND_DELETION) && self.store.should_queue_owner(owner) {
             self.queue(owner, effects);
@@ -711,7 +713,7 @@ impl Graph {
     ///
     /// A node of this resource becomes virtual if it owns an object of another resource. It loses its owner references
     /// and is added to the attempt-to-delete queue, as after a restart. The resource's other nodes are removed. In both
-    /// cases, the node's owners that are in foreground deletion are queued.
+    /// cases, owners in foreground deletion are queued as after a deletion.
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         let nodes = self.nodes_of(source);
         self.remove(&nodes, false, effects);

@@ -35,7 +35,7 @@
 //!   its UID.
 //! - If the apiVersion, kind or name in an owner reference changes but its UID does not, the reference is checked like
 //!   a new one.
-//! - A reference to an owner in a wrong namespace is reported, whichever of the two objects was observed first
+//! - A reference to an owner in another namespace is reported, whether the owner or the dependent was observed first
 //!   (kubernetes#92743).
 //! - If two watches report the same object as two kinds, its node keeps the kind that was observed first.
 //! - An owner reference with an empty UID has no owner. An object with an empty UID is refused.
@@ -56,12 +56,12 @@
 //! | 2 | flags |
 //!
 //! An owner reference takes 24 bytes: its dependent, its owner, the next reference of the dependent, the next and the
-//! previous reference in the owner's list, and the flags. If the coordinates in the reference differ from the owner's,
-//! the last field also holds the ID under which they are interned. A name takes its length, rounded up to a multiple of
-//! 8 bytes. An entry in the table of UIDs takes 6 to 12 bytes. An object with one owner and a name of 24 characters
-//! takes about 116 bytes in total. The resident memory of a process with a million such objects grows by only 110 bytes
-//! per object, because unused capacity is not resident. A node in foreground deletion takes 24 more bytes, for counters
-//! of the references to it.
+//! previous reference in the owner's list, and the flags. If the apiVersion, kind or name in the reference differs from
+//! the owner's, the three are interned, and the last field also holds their ID. A name takes its length, rounded up to
+//! a multiple of 8 bytes. An entry in the table of UIDs takes 6 to 12 bytes. An object with one owner and a name of 24
+//! characters takes about 116 bytes in total. The resident memory of a process with a million such objects grows by
+//! only 110 bytes per object, because unused capacity is not resident. A node in foreground deletion takes 24 more
+//! bytes, for counters of the references to it.
 //!
 //! Adding or removing a dependent takes constant time, however many dependents the owner has. Freed memory is reused.
 //! When less than half of the memory is in use, the graph is rebuilt without gaps; the amortized cost of a change is

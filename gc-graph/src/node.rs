@@ -143,7 +143,7 @@ impl<'g> Node<'g> {
         if self.is_virtual() { None } else { Some(SourceId(self.graph.store.node(self.index).source)) }
     }
 
-    /// The owner references as they were observed, in order and including duplicates.
+    /// The owner references in order, including duplicates. A flag that was `false` is returned as `None`.
     pub fn owner_references(self) -> impl Iterator<Item = OwnerReference> + 'g {
         let graph = self.graph;
         graph.store.references(self.index).map(move |edge| graph.owner_reference(edge))
@@ -217,8 +217,8 @@ impl<'g> Node<'g> {
         graph.store.dependents(self.index).map(move |edge| Node::new(graph, graph.store.edge(edge).dependent))
     }
 
-    /// Like [`Node::dependents`], but if this object is namespaced, skips dependents in other namespaces. A
-    /// cross-namespace reference is invalid and must not affect how this object is deleted.
+    /// Like [`Node::dependents`], but if this object is namespaced, skips dependents in other namespaces. Their
+    /// references are invalid and must not affect its deletion. Cluster-scoped dependents are not skipped.
     pub fn local_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
         let namespace = self.namespace();
         self.dependents().filter(move |it| namespace.is_empty() || ["", namespace].contains(&it.namespace()))
@@ -240,8 +240,8 @@ impl<'g> Node<'g> {
         })
     }
 
-    /// The references that must be read to find all coordinates by which dependents refer to this virtual node. Unless
-    /// the node is marked as ambiguous, all references agree, so the first one is enough. Empty for an observed node.
+    /// The incoming references of a virtual node, for finding the coordinates that its dependents use. Unless the node
+    /// is marked as ambiguous, all references agree, so only the first is returned. Empty for an observed node.
     fn references_to_check(self) -> impl Iterator<Item = u32> + 'g {
         let store = &self.graph.store;
         let count = match (self.is_virtual(), store.is_ambiguous(self.index)) {

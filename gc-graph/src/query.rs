@@ -108,7 +108,7 @@ impl Graph {
     }
 
     /// Whether `owner` has never been observed since the first reference to it was added. If such an owner is absent,
-    /// it was already gone when its dependents appeared.
+    /// it was probably gone before its dependents appeared.
     pub fn was_never_observed(&self, owner: &Uid) -> bool {
         self.store.find_with(owner, NEVER_OBSERVED).is_some()
     }
@@ -173,11 +173,12 @@ impl Graph {
     }
 
     /// Calls `visit` for each object in the cascading deletion of `owner`: its dependents, their dependents, and so on.
-    /// `owner` is absent or in foreground deletion. Returns false if the search stopped early, because it had read more
-    /// than `references_max` owner references.
+    /// `owner` must be absent or in foreground deletion. Returns false if the search stopped early, because it had read
+    /// more than `references_max` owner references.
     ///
-    /// The search skips malformed objects, and objects that have another live owner. A virtual owner does not count as
-    /// live. The search does not follow the dependents of an object that is being deleted with the Orphan policy.
+    /// The search skips malformed objects, and objects that have a live owner outside the cascade. A virtual owner does
+    /// not count as live. The search does not follow the dependents of an object that is being deleted with the Orphan
+    /// policy.
     ///
     /// `namespace` is the namespace of `owner`. If it is not empty, direct dependents in other namespaces are skipped,
     /// because their references cannot resolve to `owner`.
@@ -196,8 +197,8 @@ impl Graph {
     /// Like [`Graph::cascade`], for the objects in `namespace` whose owner is proved absent and was never observed. An
     /// empty namespace means cluster-scoped objects. Scans all nodes.
     ///
-    /// `is_absent` says whether a virtual owner counts as absent. The graph cannot always tell: an owner that does not
-    /// exist keeps its virtual node while some object refers to it by a wrong coordinate.
+    /// `is_absent` says whether a virtual owner counts as absent. The graph cannot always tell: the node of a missing
+    /// owner stays virtual while some object refers to it by a wrong coordinate.
     pub fn cascade_of_never_observed<'g>(
         &'g self,
         namespace: &str,

@@ -50,8 +50,8 @@ pub(crate) const OBSERVED: u16 = BEING_DELETED
 pub(crate) struct NodeSlot {
     uid: [u8; 16],
     /// For an observed node: the two halves of the resourceVersion, or 0 if it is not a number. A virtual or absent
-    /// node has no version and reuses the field: `[0]` is set by [`Store::set_ambiguous`], and `[1]` is the time of the
-    /// last proof of absence.
+    /// node has no version and reuses the field: `[0]` is the mark of [`Store::set_ambiguous`], and `[1]` is the time
+    /// of the last proof of absence.
     version: [u32; 2],
     pub(crate) name: TextRef,
     pub(crate) namespace: u32,
@@ -396,7 +396,7 @@ impl Store {
         std::str::from_utf8(self.texts.get(self.node(index).name)).unwrap_or_default()
     }
 
-    /// Faster than a comparison with [`Store::name`], which validates the name as UTF-8.
+    /// Compares bytes. This is faster than using [`Store::name`], which validates the name as UTF-8.
     pub(crate) fn has_name(&self, index: u32, name: &str) -> bool {
         self.texts.get(self.node(index).name) == name.as_bytes()
     }
@@ -443,7 +443,7 @@ impl Store {
             seen.owner_references.iter().map(|reference| reference.uid.len() + reference.name.len());
         let bytes = seen.uid.len() + seen.name.len() + of_owners.sum::<usize>();
         let units = self.texts.units() + Texts::units_max(2 + 2 * references, bytes);
-        // Allow for two aliases per reference: one for the reference, and one if its owner's coordinates change.
+        // Each reference may need two aliases: its own, and one for its owner's old name if that name changes.
         self.nodes.len() + 1 + references <= self.limits.nodes
             && self.edges.len() + references <= self.limits.edges
             && self.aliases.len() + 2 * references < self.limits.aliases
@@ -523,9 +523,9 @@ impl Store {
         self.malformed_len = update(self.malformed_len, MALFORMED);
     }
 
-    /// Stores a resourceVersion as a number. Stores 0 unless the number would be printed as the same string.
+    /// Stores a resourceVersion as a number, or 0 if it does not convert to a number and back to the same string.
     pub(crate) fn set_version(&mut self, index: u32, version: &str) {
-        // `parse` accepts leading zeros and a leading plus sign, which would not be printed again.
+        // `parse` accepts leading zeros and a leading plus sign, which the conversion back would lose.
         let number: u64 = if version.starts_with(['0', '+']) { 0 } else { version.parse().unwrap_or(0) };
         #[expect(clippy::cast_possible_truncation, reason = "the halves of the number are what is wanted")]
         let halves = [number as u32, (number >> 32) as u32];

@@ -12,8 +12,8 @@ pub(crate) struct TextRef {
 /// Texts are allocated in units of this many bytes. This lets a text reuse the freed block of a text of similar length,
 /// and lets a 32-bit position address 32 GiB.
 pub(crate) const UNIT: usize = 8;
-/// The number of size classes that hold exactly one block size: 1 unit, 2 units, and so on. Larger sizes are rounded up
-/// to one of eight classes per power of two, so a block is at most an eighth too large.
+/// Each size up to this many units has its own size class. Larger sizes are rounded up to one of eight classes per
+/// power of two, so a block is at most an eighth too large.
 const EXACT_CLASSES: usize = 32;
 /// The number of size classes. With 32-bit lengths, there are 24 powers of two above the exact classes.
 const CLASSES: usize = EXACT_CLASSES + 8 * 24;

@@ -1,7 +1,7 @@
 //! Measures nanoseconds per item. `cargo xtask bench --rows queue` compares the results with client-go's queue.
 //!
-//! `cargo run --release -p gc-queue --example speed -- alone` runs only the workload `alone`. With the prefix `bare-`,
-//! the queue records no timing metrics.
+//! `cargo run --release -p gc-queue --example speed -- alone` runs only the workload `alone`. `bare-alone` runs it
+//! without timing metrics.
 
 use std::process::ExitCode;
 use std::time::Instant;

@@ -75,7 +75,7 @@
 //! ```
 //!
 //! Failure counts (*requeue counts*) use bounded memory. If an item leaves the queue and its count was not reset, the
-//! queue keeps the count for at least an hour, unless [`MAX_REMEMBERED_ITEMS`] forces it out earlier.
+//! queue keeps the count for at least an hour, unless it reaches [`MAX_REMEMBERED_ITEMS`].
 //!
 //! # Flows
 //!
@@ -92,7 +92,7 @@
 //! ```
 //!
 //! The flow with the fewest items in progress goes first. So a tenant with slow items gets no further worker while a
-//! tenant with fewer workers is waiting.
+//! tenant that occupies fewer workers has a ready item.
 //!
 //! Each flow has its own copy of the rate limiter, so the failures of one tenant do not delay the retries of others. A
 //! token bucket therefore limits the retries of each flow, not of all flows together.

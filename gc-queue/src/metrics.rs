@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::time::{Nanos, to_nanos, to_seconds};
 
-/// The metrics of a queue at one time. The fields are named like client-go's work queue metrics without their prefix
+/// The metrics of a queue at one time. If client-go has the same metric, the field has its name without the prefix
 /// `workqueue_`, so existing dashboards can be used.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
@@ -39,8 +39,8 @@ pub struct Snapshot {
     pub unfinished_work_seconds: f64,
     /// Seconds that the longest-running worker has spent on its current item.
     pub longest_running_processor_seconds: f64,
-    /// The longest time, in seconds, that an item at the front of a flow has been waiting for a worker. client-go has
-    /// no such metric.
+    /// Seconds that the oldest item at the front of any flow has been waiting for a worker. client-go has no such
+    /// metric.
     pub longest_wait_seconds: f64,
 }
 

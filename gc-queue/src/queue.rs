@@ -9,8 +9,8 @@
 //! checks for due items.
 //!
 //! A thread that changes the queue calls [`State::wake`] once before unlocking. `wake` chooses a sleeping getter if an
-//! item is ready, if the earliest due time is now sooner, or if the timekeeper has left and needs a successor. A getter
-//! that leaves with an item does the same. So each change wakes at most one thread, and that thread wakes the next one.
+//! item is ready, if the earliest due time is now sooner, or if items are delayed and there is no timekeeper. A getter
+//! that takes an item calls `wake` too. So each change wakes at most one thread, and that thread wakes the next one.
 
 use std::fmt;
 use std::hash::Hash;
@@ -74,9 +74,9 @@ pub enum Drain {
     Interrupted,
     /// The timeout expired before all items were processed.
     TimedOut {
-        /// Ready items, which no worker had taken.
+        /// Number of items that were still ready.
         ready: usize,
-        /// Items that workers were processing.
+        /// Number of items that workers were still processing.
         processing: usize,
     },
 }

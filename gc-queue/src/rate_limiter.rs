@@ -112,9 +112,9 @@ impl RateLimiter {
         self
     }
 
-    /// Increases an item's back-off only when its previous delay has expired. An *early retry*, where another add has
-    /// cancelled the delay, then does not increase the back-off. By default, as in client-go, every requeue increases
-    /// it: after 18 failures during a short outage, an item waits for 11 minutes.
+    /// Increases an item's back-off only when its previous delay has expired. If another add cancels the delay (an
+    /// *early retry*), the back-off stays the same. By default, as in client-go, every requeue increases it: after 18
+    /// failures during a short outage, an item waits for 11 minutes.
     ///
     /// ```
     /// use gc_queue::{RateLimiter, WorkQueue};

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use crate::time::Nanos;
 
-/// Slots sorted by deadline. Equal deadlines keep the order in which they were set.
+/// Slots (indices into `WorkQueue::entries`) sorted by deadline. Equal deadlines keep the order in which they were set.
 #[derive(Debug, Default)]
 pub(crate) struct Timers {
     /// The deadline, the sequence number and the slot.

@@ -46,8 +46,8 @@ use crate::timers::Timers;
 ///
 /// # Limits
 ///
-/// The number of items is not limited, because a refused item would be lost. (There can be 2³² − 1 entries, and further
-/// adds are ignored.) The number of requeue counts for items outside the queue is limited: see
+/// The queue has no configurable capacity, because a refused item would be lost. It ignores new items only if it
+/// already holds 2³² − 1. The number of requeue counts for items outside the queue is limited: see
 /// [`MAX_REMEMBERED_ITEMS`](crate::MAX_REMEMBERED_ITEMS). After a burst, memory is freed when most of the items have
 /// left the queue and none is being processed.
 #[derive(Debug)]
@@ -211,7 +211,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// events about an item (kubernetes#75577). Use [`add`](Self::add) for those.
     ///
     /// As in client-go, every call counts as a requeue until the item is forgotten. Unlike in client-go, a call that
-    /// does not change when the item is due takes no token from the rate limiter's bucket (controller-runtime#1594).
+    /// leaves the item's due time unchanged takes no token from the rate limiter's bucket (controller-runtime#1594).
     /// This is the case if the item is ready, will be ready when its worker is done, or already has an earlier due
     /// time.
     ///
@@ -770,7 +770,7 @@ mod tests {
         let rest: Vec<u64> = std::iter::from_fn(|| queue.get(end)).collect();
         assert_eq!(rest, (20_000..20_010).collect::<Vec<u64>>());
         rest.iter().for_each(|item| _ = queue.done(end, item));
-        // An empty queue must keep a capacity of `ENTRIES_KEPT`, to avoid repeated reallocation.
+        // A queue with a capacity of at most `ENTRIES_KEPT` must not shrink, even when it becomes empty.
         (0..).take(ENTRIES_KEPT).for_each(|item| _ = queue.add(START, item));
         queue.entries.shrink_to_fit();
         assert_eq!(queue.entries.capacity(), ENTRIES_KEPT);

@@ -38,7 +38,7 @@ impl Collector {
             .arg("--kubeconfig")
             .arg(kubeconfig)
             .args(["--metrics-bind-address", &format!("127.0.0.1:{port}"), "--leader-elect=false"])
-            // If this process is killed, the pipe closes and gc-daemon stops.
+            // If this process is killed, gc-daemon's standard input closes, and gc-daemon stops.
             .arg("--exit-with-stdin")
             .stdin(Stdio::piped())
             .stdout(output.try_clone()?)
@@ -102,7 +102,6 @@ impl Collector {
 
 impl Drop for Collector {
     fn drop(&mut self) {
-        // Ignore errors, because `drop` cannot return them.
         self.child.kill().ok();
         self.child.wait().ok();
     }

@@ -48,8 +48,7 @@ Create an owner and a dependent yourself:
 "#;
 
 const CHECK_EVERY: Duration = Duration::from_millis(100);
-/// The startup timeout of the background process. It exceeds the minute for which that process waits for gc-daemon to
-/// become ready.
+/// The startup timeout of the background process. It is longer than the 60 s that gc-daemon gets to become ready.
 const START_DEADLINE: Duration = Duration::from_secs(70);
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
 

@@ -23,9 +23,9 @@ const LIST_INTERVAL: Duration = Duration::from_millis(10);
 /// The minimum pause between two rounds (passes over all namespaces) while some namespace keeps failing. The normal
 /// back-off would be too long, because owners in foreground deletion wait for the next round.
 const ROUND_PAUSE_MIN: Duration = Duration::from_secs(2);
-/// A cluster-wide list can take a minute to fail, and no namespace is listed meanwhile. So while some namespace keeps
-/// failing, the reflector delays the retry by the duration of the failed list times a factor. The factor begins at 2,
-/// and doubles with each slow failure up to this limit.
+/// A cluster-wide list can take a minute to fail, and blocks the per-namespace lists meanwhile. So while some namespace
+/// keeps failing, the next cluster-wide list waits for a multiple of the time that the last one took. The factor begins
+/// at 2, and doubles with each slow failure up to this limit.
 const RETRY_FACTOR_MAX: u32 = 10;
 /// A namespace that tenants cannot write to. If a resource cannot be listed even here, the cause is not a tenant's
 /// object.
@@ -34,7 +34,7 @@ const TRUSTED_NAMESPACE: &str = "kube-system";
 /// The result of listing each namespace once.
 struct Round {
     /// The pause before the next round: the duration of this round without its slow lists, but at least
-    /// `ROUND_PAUSE_MIN`. If `is_complete`, it caps the back-off before the cluster-wide list instead.
+    /// `ROUND_PAUSE_MIN`. If a cluster-wide list comes next, this value caps the back-off before that list.
     pause: Duration,
     /// Whether all namespaces were listed, so that a list of the whole cluster may succeed.
     is_complete: bool,
@@ -87,10 +87,11 @@ impl Reflector {
         }
         if let Error::Transport { .. } = error {
             // Lists with `fields` return full objects, and one object can take minutes to encode. When the request
-            // times out, the server has already sent the status 200, so it closes the connection instead.
+            // times out, the server has already sent the status 200. It cannot answer 504, so it closes the connection.
             return is_slow && self.options.fields.is_some();
         }
-        // One slow failure is enough if the server's watch cache cannot list the resource either.
+        // Do not wait for repeated failures if the list failed slowly and the server's watch cache cannot load the
+        // resource either.
         let is_confirmed = || self.watch_cache_error().is_some_and(|it| may_be_unreadable_object(&it));
         may_be_unreadable_object(error) && (self.list_watch.keeps_failing() || is_slow && is_confirmed())
     }
@@ -112,7 +113,8 @@ impl Reflector {
         self.client.open(&path, ACCEPT_METADATA_LIST, SLOW_AFTER).err().filter(is_cache_initializing)
     }
 
-    /// Lists each namespace once. Returns `None` if the resource cannot be listed even in `TRUSTED_NAMESPACE`.
+    /// Lists each namespace once. Returns `None` if listing the namespaces fails, or if the resource cannot be listed
+    /// even in `TRUSTED_NAMESPACE`.
     fn list_round(&mut self, stop: &Receiver<()>, sink: Sink<'_>) -> ControlFlow<(), Option<Round>> {
         let Ok(namespaces) = self.namespaces() else { return ControlFlow::Continue(None) };
         // Schedule a relist, because resuming the watch would replay events that are older than the lists below.

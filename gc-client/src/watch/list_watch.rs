@@ -53,8 +53,8 @@ const UNOPENED_WATCHES_MAX: u32 = 3;
 /// resourceVersion would hit that event again.
 const SHORT_WATCHES_MAX: u32 = 3;
 
-/// The server-side timeout for each page of a list that a tenant's slow objects may delay. With the default timeout,
-/// such a list would hold up the per-namespace lists for a minute (S11).
+/// The server-side timeout for each page of a cluster-wide list, if a tenant's objects may make that list slow. With
+/// the default timeout, the list would delay the per-namespace lists for a minute (S11).
 const SHORT_TIMEOUT: &str = "&timeout=10s";
 
 /// Receives the events. `Break` ends the reflector.
@@ -107,9 +107,9 @@ enum Phase {
     ProbeList(Listing),
     /// Watch from `ListWatch::resource_version`.
     Watch,
-    /// Check the server's resourceVersion with a list of one object (a probe), after a watch that failed, did not end
-    /// on time or had no event. If the server was restored from a backup, a resumed watch would receive nothing until
-    /// the server has passed the watch's resourceVersion (S7).
+    /// Check the server's resourceVersion with a list of one object (a probe). This follows a watch that failed, did
+    /// not end on time or had no event. If the server was restored from a backup, a resumed watch would receive nothing
+    /// until the server has passed the watch's resourceVersion (S7).
     Probe,
 }
 
@@ -163,7 +163,7 @@ pub struct ListWatch {
     /// The number of watches in a row that ended early and without an event.
     short_watches: u32,
     wait: Option<Duration>,
-    /// Whether the last request got no answer at all.
+    /// Whether the last request failed with a transport error, which may indicate an outage.
     is_unanswered: bool,
     /// Whether lists have [`SHORT_TIMEOUT`]. It is set if the server's watch cache has not loaded the resource, or by
     /// [`ListWatch::shorten_timeout`]. Any other failure, or an open watch, resets it.
@@ -365,9 +365,9 @@ impl ListWatch {
         self.plan_after_watch(saw_event, lasted);
     }
 
-    /// Handles the idle timeout of a watch. This is not a failure: kube-apiserver sends no bookmarks for a resource
-    /// that has not changed since the watch began. But the connection may be dead, so the next request asks the
-    /// server for its current resourceVersion.
+    /// Handles the idle or total timeout of a watch. This is not a failure: kube-apiserver sends no bookmarks for a
+    /// resource that has not changed since the watch began. But the connection may be dead, so the next request asks
+    /// the server for its current resourceVersion.
     pub fn timed_out(&mut self, lasted: Duration) {
         self.count_missing_bookmark();
         self.plan_after_watch(false, lasted);
@@ -492,7 +492,7 @@ impl ListWatch {
         self.wait = self.wait.map(|wait| wait.min(max));
     }
 
-    /// Makes the next list fail early if it is slow.
+    /// Gives the next list `SHORT_TIMEOUT`.
     pub(super) fn shorten_timeout(&mut self) {
         self.has_short_timeout = true;
     }

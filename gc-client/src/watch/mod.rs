@@ -68,8 +68,8 @@ pub struct ReflectorOptions {
 }
 
 impl Default for ReflectorOptions {
-    /// Pages of 5,000 objects, watches of 120 to 200 s, timeouts of 15 s (watch) and 75 s (bookmark), a
-    /// back-off that begins with half a second, seed 0, metadata only.
+    /// Reads only metadata, in pages of 5,000 objects. Watches last 120 to 200 s. `watch_within` is 15 s,
+    /// `bookmark_within` is 75 s, `backoff_base` is 500 ms, and the seed is 0.
     fn default() -> ReflectorOptions {
         ReflectorOptions {
             page_size: 5_000,
@@ -127,7 +127,8 @@ pub struct Reflector {
     /// The namespaces that existed when the resource was last listed namespace by namespace (S11).
     previous_namespaces: BTreeSet<String>,
     slow_namespaces: SlowNamespaces,
-    /// The total duration of the list requests since the last failure or watch. It shows whether a list failed slowly.
+    /// The total duration of the list requests since the last failure or watch. After a failure, `list_by_namespace`
+    /// uses it to tell whether the list was slow.
     list_time: Duration,
     /// How often a cluster-wide list has failed slowly and triggered the fallback to per-namespace lists. A successful
     /// watch resets the count.
@@ -250,7 +251,6 @@ impl Reflector {
             .is_err_and(|error| is_cache_behind(&error))
     }
 
-    /// Watches until the stream ends.
     fn watch(
         &mut self,
         path: &str,

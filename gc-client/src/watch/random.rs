@@ -3,7 +3,6 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// A pseudorandom number generator.
 #[derive(Debug)]
 pub(super) struct Random(u64);
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-/// A list that takes at least this long counts as slow. This is also the normal timeout of a list.
+/// A list that takes at least this long counts as slow. This is also the normal timeout for listing one namespace.
 pub(super) const SLOW_AFTER: Duration = Duration::from_secs(2);
 /// The timeout for a namespace that has been slow repeatedly, for example because it has very many objects.
 const LONG_TIMEOUT: Duration = Duration::from_secs(15);
@@ -14,7 +14,7 @@ const LONG_TIMEOUT: Duration = Duration::from_secs(15);
 /// back-off, because a busy server may have caused it.
 const BACK_OFF_MIN: Duration = Duration::from_secs(20);
 const BACK_OFF_MAX: Duration = Duration::from_secs(320);
-/// After a list with `LONG_TIMEOUT`, the next such list waits for the duration of that list times this factor.
+/// The pause between two lists with `LONG_TIMEOUT`, as a multiple of the first list's duration.
 const LONG_LIST_PAUSE_FACTOR: u32 = 4;
 
 /// Decides which namespaces a round lists, and with which timeout.
@@ -35,7 +35,8 @@ struct Slow {
 }
 
 impl SlowNamespaces {
-    /// Forgets deleted namespaces, and gives the long timeout to the namespace that has waited longest for it.
+    /// Forgets deleted namespaces. If a list with the long timeout is due, picks the namespace in back-off that has
+    /// waited longest for one.
     pub(super) fn begin_round(&mut self, namespaces: &BTreeSet<String>, now: Instant) {
         self.slow.retain(|namespace, _| namespaces.contains(namespace));
         let is_due = self.next_long_list_at.is_none_or(|at| at <= now);

@@ -165,7 +165,7 @@ fn read_fields(object: &str, paths: &[Vec<String>]) -> serde_json::Result<Vec<Fi
     let first_key = |index: usize| paths.get(index).and_then(|path| path.first()).map_or("", String::as_str);
     let keys: [&str; FIELDS_MAX] = std::array::from_fn(first_key);
     let found = members(object, keys)?;
-    // `Fields` has no empty path.
+    // `path[1..]` cannot panic, because `Fields::new` rejects empty paths.
     Ok(paths.iter().zip(found).map(|(path, value)| read_field(value, &path[1..])).collect())
 }
 

@@ -14,15 +14,15 @@
 //! decoder can tell where each field ends, invalid metadata affects only its own object: that object is passed on with
 //! [`MetaRef::malformed`](crate::MetaRef::malformed) set, and decoding continues.
 //!
-//! Corruption that a tenant cannot cause fails the whole response. It comes from a broken server or a damaged
-//! connection and may hide an object, which would then look deleted. So these rules are strict:
+//! Other corruption, which no tenant can cause, makes the whole response fail. It comes from a broken server or a
+//! damaged connection and may hide an object, which would then look deleted. So these rules are strict:
 //!
 //! - A list in protobuf may contain only metadata and items. If a newer server adds a field to its lists, the decoder
 //!   rejects them with an error that gives the field's number.
 //! - Each item must have metadata. In a metadata-only protobuf list, it must have nothing else. Unknown fields inside
 //!   the metadata are skipped, since newer servers add some.
-//! - The UID of each object must be readable. An empty UID is accepted unless corruption could be the cause, because
-//!   aggregated API servers return some objects without a UID.
+//! - In lists and watches, the UID of each object must be readable. Aggregated API servers return some objects without
+//!   a UID, so an empty UID is accepted unless corruption could be the cause.
 //!
 //! # Fields
 //!
@@ -107,7 +107,7 @@ pub enum WireError {
     Malformed {
         /// How many bytes of the body had been read.
         offset: u64,
-        /// What was expected and what was found.
+        /// What is wrong with the body.
         what: String,
     },
     /// The server answered with a Status instead of an object or a list.

@@ -37,8 +37,7 @@ pub(super) fn read_list<R: Read>(
     Decoder { source, buffer: list }.envelope(OPEN_END, &mut |decoder, value| decoder.list(value, sink))
 }
 
-/// Reads one frame: a length of 4 bytes, then `WatchEvent{type, object{raw}}`, where `raw` is an envelope. Returns
-/// false at the end of the stream.
+/// Reads one frame: a 4-byte length, then `WatchEvent{type 1, object 2}`. Returns false at the end of the stream.
 pub(super) fn read_event<R: Read>(
     source: &mut Source<R>,
     buffer: &mut MetaBuffer,

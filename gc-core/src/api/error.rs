@@ -57,7 +57,7 @@ pub struct Status {
     pub message: String,
     /// `details.name`. Empty if it is missing. It can contain control characters, so escape it before you print it.
     pub name: String,
-    /// `details.kind`, which in practice contains the plural name of the resource. Empty if it is missing.
+    /// `details.kind`: usually the plural name of the resource, sometimes the kind. Empty if it is missing.
     pub kind: String,
     /// `details.group`. Empty if it is missing.
     pub group: String,
@@ -77,9 +77,9 @@ impl From<Status> for Error {
 }
 
 impl Status {
-    /// Whether this status proves that `resource` has no object called `name` (D16). It must be a Status with code 404
-    /// and reason NotFound, whose details match the object's name and kind. Depending on the server, `details.kind`
-    /// holds either the kind or the resource name.
+    /// Whether this status proves that `resource` has no object called `name` (D16). The response must be a Status with
+    /// code 404 and reason NotFound, whose details match the object's name and kind. Depending on the server,
+    /// `details.kind` holds either the kind or the resource name.
     ///
     /// ```
     /// use gc_core::api::{ApiResource, Status};

@@ -19,7 +19,7 @@ pub enum WatchEvent<O> {
     ListStarted,
     /// Objects of the list. The same object can be listed twice if a page had to be read again.
     Listed(O),
-    /// The list is complete as of this resourceVersion, which is never empty. If the resourceVersion has decreased, the
+    /// The list is complete as of this resourceVersion, which is never empty. If it is lower than an earlier one, the
     /// server was restored from a backup, and earlier deletions may be undone (S7).
     ListDone(String),
     /// The resource cannot be listed as a whole, so the list is complete only for these namespaces (S11). No watch
@@ -39,8 +39,8 @@ pub enum WatchEvent<O> {
     /// The watch has ended normally, after all of its events. No changes arrive until the next
     /// [`Watching`](WatchEvent::Watching).
     Ended,
-    /// The watch failed, ended early, or ended without any event. Before it watches again, the reflector checks whether
-    /// the server's resourceVersion has decreased.
+    /// The watch failed, timed out, ended early or late, or had no event. Before it watches again, the reflector checks
+    /// whether the server's resourceVersion has decreased.
     Probing,
     /// The watch is open. It first replays the changes since the list or since the previous watch.
     Watching,

@@ -32,7 +32,7 @@ impl fmt::Display for Malformed {
     }
 }
 
-/// The value of an object's field that the caller requested in addition to the metadata.
+/// A field that the caller requested in addition to an object's metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Field {
     /// The field is missing or null, or its path leads through a value that is not an object.

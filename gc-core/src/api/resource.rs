@@ -32,7 +32,7 @@ pub struct ApiResource {
 }
 
 impl ApiResource {
-    /// Creates a resource without discovery. `namespaced`, `preferred` and the flags for verbs are all false.
+    /// Describes a resource by hand, without discovery. `namespaced`, `preferred` and the `can_…` flags are all false.
     pub fn new(group: &str, version: &str, resource: &str, kind: &str) -> ApiResource {
         let [group, version, resource, kind] = [group, version, resource, kind].map(str::to_owned);
         ApiResource { group, version, resource, kind, ..ApiResource::default() }
@@ -79,7 +79,8 @@ impl fmt::Display for ApiResource {
 pub struct Discovery {
     /// Every resource in every version, in the server's order, without subresources.
     pub resources: Vec<ApiResource>,
-    /// The singular and short names of resources, such as `po` for `pods`, each with an index in `resources`.
+    /// The singular and short names of resources, such as `po` for `pods`, each with its resource's index in
+    /// `resources`.
     pub names: Vec<(String, usize)>,
     /// The API versions for which discovery failed, each with the reason, for example that an aggregated API is down. A
     /// version has the form `group/version`, or `v1` for the core group. Earlier discovery results for these versions

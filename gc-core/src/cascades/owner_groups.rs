@@ -97,8 +97,8 @@ impl State {
         }
     }
 
-    /// Groups all objects of a resource that have dependents, when the resource stops being served. These owners may be
-    /// gone when the resource is served again.
+    /// Groups all owners of a resource's kind when the resource stops being served. They may be gone by the time it is
+    /// served again.
     pub(crate) fn group_unserved_owners(&mut self, source: SourceId) {
         if let Some(resource) = self.watches.resource(source)
             && 1 < self.graph.source_len(source)
@@ -133,8 +133,8 @@ impl State {
         Some(kind)
     }
 
-    /// Adds to the group all owners of this kind that are gone. If their CRD is being deleted, also adds those that
-    /// still exist, because the API server is about to delete them.
+    /// Adds to the group all owners of this kind that are gone. If their CRD is being deleted or their kind is not
+    /// served, also adds the owners that are still in the graph.
     pub(super) fn search_group(&mut self, kind: &GroupKind) {
         let owners = self.graph.owners_of_kind(&kind.group, &kind.kind).collect();
         self.extend_group(kind, owners);

@@ -20,8 +20,8 @@ pub struct Preview {
     /// The dependents for which the result is unknown, because an owner could not be read or the owner's kind is not
     /// served.
     pub unknown: Vec<Uid>,
-    /// The objects that get stuck in foreground deletion, because the garbage collector does not delete a
-    /// blocking dependent.
+    /// The objects that get stuck in foreground deletion, because they wait for a dependent that the garbage collector
+    /// will not delete.
     pub blocked: Vec<Uid>,
 }
 
@@ -106,7 +106,7 @@ impl<'a> Cascade<'a> {
         preview
     }
 
-    /// Whether the result for this object is unknown, because the only owners that could keep it may or may not exist.
+    /// Whether this object's survival depends on an owner whose existence is unknown.
     fn is_unknown(&self, uid: &Uid) -> bool {
         let Some(item) = self.node(uid).filter(|item| !item.is_malformed()) else { return false };
         // Orphaning keeps the object, whatever its other owners are (O1).
@@ -142,7 +142,7 @@ impl<'a> Cascade<'a> {
         })
     }
 
-    /// Whether `owner` is deleted with the Orphan policy, and `dependent` is in a namespace where that applies.
+    /// Whether `owner` is deleted with the Orphan policy, and is cluster-scoped or in the namespace of `dependent`.
     fn orphans(&self, owner: Node<'_>, dependent: Node<'_>) -> bool {
         self.stages.get(&owner.uid()) == Some(&Stage::Orphaned)
             && ["", dependent.namespace()].contains(&owner.namespace())
@@ -278,7 +278,7 @@ impl<'a> Cascade<'a> {
         let owners = self.remaining_owners(item);
         let classes: Option<Vec<Class>> =
             owners.map(|(reference, owner)| self.class(item, &reference, owner)).collect();
-        // The garbage collector does not touch an object if it cannot find out whether an owner exists (D6, D7).
+        // The garbage collector does not touch an object that is malformed (S9) or has an unresolvable owner (D6, D7).
         let Some(classes) = classes.filter(|_| !item.is_malformed()) else { return Verdict::Keep };
         let is_waiting = |it: Node<'_>| self.stages.get(&it.uid()) == Some(&Stage::Waiting);
         verdict(&Facts {
@@ -296,7 +296,7 @@ impl<'a> Cascade<'a> {
     /// garbage collector cannot resolve the reference.
     fn class(&self, item: Node<'_>, reference: &OwnerReference, owner: OwnerState<'_>) -> Option<Class> {
         let coordinate = reference.coordinate_in(item.namespace());
-        // If the reference names a version that is not served, the garbage collector still finds an observed owner (D7).
+        // The garbage collector finds an observed owner even if the version in the reference is not served (D7).
         let OwnerReference { api_version, kind, name, .. } = reference;
         let is_found = |owner: Node<'_>| owner.is_found_by([api_version, kind, name], item.namespace());
         if !matches!(owner, OwnerState::Observed(owner) if is_found(owner)) {

@@ -6,9 +6,9 @@ use gc_graph::{Coordinate, Graph, Node, OwnerReference, OwnerState, Uid};
 use hashbrown::HashMap;
 use serde::Serialize;
 
-/// The maximum number of objects that are shown. A larger diagram would be hard to read.
+/// The maximum number of objects that the live page shows. A larger diagram would be hard to read.
 const OBJECTS_MAX: usize = 50;
-/// The maximum number of transitive owners that are shown. Only a maliciously crafted object has more.
+/// The maximum number of transitive owners that are shown. The rest are only counted.
 const OWNERS_MAX: usize = 20;
 /// The maximum number of dependents that are shown per owner. The rest are only counted.
 const DEPENDENTS_MAX: usize = 10;
@@ -37,7 +37,7 @@ pub struct Relative {
     /// The object.
     #[serde(flatten)]
     pub object: Coordinate,
-    /// Whether the object exists or is being deleted.
+    /// Whether the object exists, and whether it is being deleted.
     pub state: RelativeState,
     /// The depth relative to the requested object: positive for dependents, negative for owners.
     pub level: i32,
@@ -131,7 +131,7 @@ impl<'g> Search<'g> {
         self.graph.get(&self.objects.get(index)?.object.uid)
     }
 
-    /// Adds the owners of all objects, their owners, and so on.
+    /// Adds the transitive owners of the requested object.
     fn add_owners(&mut self) {
         let mut at = 0;
         while at < self.objects.len() {

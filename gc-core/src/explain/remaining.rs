@@ -17,7 +17,7 @@ use crate::{FOREGROUND_FINALIZER, State};
 const OBJECTS_MAX: usize = 10_000;
 /// The maximum number of namespaces and CRDs in one search, because each needs a scan of the whole graph.
 const SCANS_MAX: usize = 10;
-/// The number of example objects that `kubectl gc why` prints for each cause.
+/// The maximum number of examples per finalizer, among the blocking objects that are not being deleted yet.
 const EXAMPLES_MAX: usize = 3;
 
 /// The objects that must be deleted before a terminating object can be removed.
@@ -31,7 +31,7 @@ pub struct Remaining {
     pub objects: BTreeMap<String, Vec<ObjectMeta>>,
     /// The number of blocking objects that are not being deleted yet, grouped by the finalizer that waits for them.
     pub not_deleted: BTreeMap<String, usize>,
-    /// Seconds since a blocking object was last removed, if the journal has such an entry.
+    /// Seconds since a blocking object was last removed. The caller of [`Remaining::new`] sets this from the journal.
     pub last_gone_seconds: Option<u64>,
 }
 

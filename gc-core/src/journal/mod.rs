@@ -31,7 +31,7 @@ pub use summary::{RootCause, Summary};
 
 /// The maximum number of owners stored per entry, since an object can have a hundred thousand.
 const OWNERS_MAX: usize = 8;
-/// The length at which strings are truncated. Names of objects have at most 253 bytes, but an owner reference can
+/// The length at which strings are truncated. Most object names have at most 253 bytes, but an owner reference can
 /// contain any text.
 const TEXT_BYTES_MAX: usize = 253;
 /// The assumed maximum lag between watches. An owner's deletion may be observed this much later than the deletions of
@@ -72,7 +72,7 @@ pub enum Reason<'a> {
     Owners(&'a [OwnerReference], &'a [Class], &'a [OwnerFact]),
     /// This owner was deleted with the policy Orphan (O1).
     Orphaned(&'a Uid),
-    /// The object is being deleted and no longer waits for its dependents (D3, O2).
+    /// The object is being deleted and no longer waits for its dependents, or is in a blocking cycle (D3, O2).
     DependentsDone,
     /// The object has finished, and its time to live has passed (T2).
     Expired,
@@ -112,7 +112,7 @@ struct Entry {
     owners: Box<[OwnerEntry]>,
     /// The API server's answer; empty if there was no request, or if it is still in flight.
     answer: Cow<'static, str>,
-    /// Whether the request is known to have had no effect.
+    /// Whether the request failed and is known to have had no effect. False for a dry run.
     is_refused: bool,
     /// When a watch reported that the object is gone.
     gone_at: Option<Duration>,
@@ -139,7 +139,7 @@ struct Owner {
     deleted_at: Option<Duration>,
     /// Whether the journal had an entry for the owner's deletion. Set when that entry is evicted.
     was_observed: bool,
-    /// The chain of deletions that caused the owner's deletion, ending with the root of the cascade.
+    /// The chain of deletions that caused the owner's deletion, root last. Set when the owner's entry is evicted.
     causes: Box<[Deletion]>,
     /// How many times entries refer to this owner. The summary is dropped when this reaches zero.
     uses: usize,

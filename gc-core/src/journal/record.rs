@@ -105,7 +105,7 @@ pub struct OwnerRecord {
     pub age_seconds: f64,
 }
 
-/// A deletion that has caused another one.
+/// A deletion that has caused another deletion or a patch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DeletionRecord {

@@ -42,7 +42,7 @@ pub struct RootCause {
     pub reason: ReasonName,
     /// Whether the deletion was observed. If not, the object may never have existed.
     pub was_observed: bool,
-    /// The number of deleted objects, including the root.
+    /// The number of deleted objects. Includes the root if its deletion was observed within the covered period.
     pub count: usize,
     /// The number of deletions per minute, oldest first.
     pub minutes: Vec<usize>,

@@ -18,8 +18,8 @@ pub(crate) struct Condition {
     message: String,
 }
 
-/// Builds a condition that is `True` if there are `problems`, and `False` otherwise. `problem` is the reason and
-/// message for `True`, and `fine` is the reason and message for `False`.
+/// Builds a condition. If there are `problems`, it is `True` and has the reason and message in `problem`. Otherwise it
+/// is `False` and has the reason and message in `fine`.
 fn condition(
     kind: &'static str,
     fine: (&'static str, &str),
@@ -33,8 +33,8 @@ fn condition(
     Condition { kind, status, reason, message }
 }
 
-/// The five conditions that kube-controller-manager sets, with its reasons and the form of its messages. `listings` has
-/// the latest list of each resource, and `failures` are the errors of lists and deletions.
+/// The five conditions that kube-controller-manager sets, with the same reasons and message formats. `listings` has the
+/// latest list of each resource, and `failures` are the errors of lists and deletions.
 pub(crate) fn conditions(
     kinds: &NamespacedKinds,
     listings: &BTreeMap<String, Listing>,

@@ -59,7 +59,7 @@ impl NamespacedKinds {
         self.missing_definitions.retain(|missing| missing != definition);
     }
 
-    /// Whether the resources of the core group are missing. Then it is unknown whether there are pods.
+    /// Whether discovery did not return the core group. In that case, nobody can tell whether the namespace has pods.
     pub(crate) fn is_core_missing(&self) -> bool {
         self.missing_versions.iter().any(|(version, _)| version == "v1")
     }

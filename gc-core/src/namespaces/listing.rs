@@ -41,7 +41,7 @@ impl Listing {
         Listing { resource, ..Listing::default() }
     }
 
-    /// Adds an object of the list.
+    /// Counts a listed object. If possible, also creates the request that deletes the object or removes its finalizer.
     pub fn add(&mut self, object: &MetaRef<'_>) {
         self.count += 1;
         for finalizer in object.finalizers {

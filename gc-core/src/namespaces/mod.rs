@@ -3,8 +3,8 @@
 //!
 //! - A [`Termination`] is a state machine that deletes one namespace. The caller sends each step's requests and passes
 //!   the reply back. Each attempt ends with an [`Outcome`], which says whether and when to try again.
-//! - [`NamespacedKinds`] are the kinds that can have objects in the namespace. They come from discovery and from the
-//!   objects that define kinds. A kind missing from discovery blocks the namespace's deletion (S8).
+//! - [`NamespacedKinds`] are the kinds that can have objects in the namespace. They come from discovery, CRDs and
+//!   APIServices. A kind missing from discovery blocks the namespace's deletion (S8).
 //! - A [`Listing`] has the objects of one resource in the namespace.
 //! - A [`Namespace`] is the namespace as the API server returned it.
 //!

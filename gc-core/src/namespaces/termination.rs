@@ -11,8 +11,8 @@ use super::conditions::{conditions, merge};
 use super::{Listing, Namespace, NamespacedKinds};
 use crate::{ApiResource, Request};
 
-/// Objects are deleted, and the namespace is finalized, only within this time after a read of the namespace. A restore
-/// from a backup, which could undo the deletion of the namespace, takes longer than this (S7).
+/// How long after a read of the namespace its objects may be deleted, or its finalizer removed. A restore from a backup
+/// could undo the deletion of the namespace, but takes longer than this (S7).
 const READ_AGE_MAX: Duration = Duration::from_secs(5);
 /// The namespace is read again before more deletions if the last read is older than this.
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
@@ -114,12 +114,11 @@ pub struct Termination {
     finalize_delay: Duration,
     /// When the namespace was first read as terminating.
     since: Option<Duration>,
-    /// The non-empty lists of the last attempt. Set only if their objects were all that kept the namespace from being
-    /// finalized. Later attempts usually relist only these resources, because new objects are rare in a terminating
+    /// The lists that still had objects in the last attempt. Empty if an error or a missing kind also blocked the
+    /// namespace. Later attempts usually relist only these resources, because new objects are rare in a terminating
     /// namespace.
     leftover: Vec<Listing>,
-    /// When [`Step::FindKinds`] was last returned. The lists that allow finalizing the namespace all began after this
-    /// time.
+    /// When [`Step::FindKinds`] was last returned. All lists in `attempt` began after this time.
     began_at: Duration,
     #[serde(skip)]
     stage: Stage,
@@ -208,7 +207,8 @@ impl Termination {
         now.saturating_sub(self.since.unwrap_or(now))
     }
 
-    /// Stores a namespace that was just read or updated. Returns an outcome if it was recreated or is not terminating.
+    /// Stores a namespace that was just read or updated. If the namespace was recreated or is not terminating, returns
+    /// the outcome that ends the attempt instead.
     fn check(&mut self, now: Duration, namespace: Namespace) -> Option<Outcome> {
         let is_same = namespace.name() == self.name && Uid::new(namespace.uid()) == self.uid;
         if !is_same || !namespace.is_terminating() {
@@ -353,7 +353,7 @@ impl Termination {
         }
     }
 
-    /// N5: finalizes the namespace only if every kind was listed as empty after the namespace was read as terminating.
+    /// N5: finalizes the namespace only if the list of every kind was empty, and began no earlier than `finalize_at`.
     fn finalize(&mut self, now: Duration) -> Step {
         let Attempt { kinds, listings, .. } = &self.attempt;
         let failures = self.attempt.failures();

@@ -1,4 +1,4 @@
-//! Records and replays the decisions about finished jobs and deleted namespaces. They do not depend on the graph.
+//! Records and replays the decisions of the TTL controllers and the namespace controller, which do not use the graph.
 
 use std::fmt;
 use std::sync::Arc;

@@ -17,11 +17,11 @@ const READS_MAX: u32 = 4;
 /// read. A restored server can reuse a resourceVersion for a different state of the object (S7).
 const READ_AGE_MAX_MS: i64 = crate::evidence::PROOF_AGE_MAX.as_secs().cast_signed() * 1_000;
 /// The maximum delay before rereading a job that is due by our clock but not by the server's (T6). The server's clock
-/// may have been wrong only briefly, for example at 1970 during a boot.
+/// may have been wrong only briefly: for example, it can show 1970 during a boot.
 const SKEWED_CLOCK_RECHECK_MS: i64 = 60_000;
 
 /// One attempt to delete a job. Call [`Attempt::step`] first with `None`, then with the reply to each request, until it
-/// is done. For a read, fetch the metadata and the fields of [`Profile::paths`], and reply with [`Reply::Fields`].
+/// is done. Answer a read request with [`Reply::Fields`]: the metadata and the fields of [`Profile::paths`].
 ///
 /// The documentation of the [module](crate::ttl) has a complete example.
 #[derive(Clone, Debug)]
@@ -60,8 +60,8 @@ pub enum Outcome {
     NotDue {
         /// When the job is due, in Unix milliseconds.
         due_ms: i64,
-        /// When to read the job again: `due_ms` plus the time by which our clock is ahead of the server's. The extra
-        /// wait is at most a minute, because the server's clock may be wrong (T6).
+        /// When to read the job again: `due_ms` plus `ahead_ms`. The server's clock may be wrong, so this is at most a
+        /// minute from now, unless `due_ms` itself is later (T6).
         again_ms: i64,
         /// How far our clock is ahead of the server's; `None` if it is not known to be ahead.
         ahead_ms: Option<i64>,

@@ -81,7 +81,7 @@ impl fmt::Display for Job {
     }
 }
 
-/// The state of a job.
+/// The stage of a job in the [`Engine`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Stage {
     /// The due time is known. It is in the future, or has just passed.
@@ -99,8 +99,9 @@ pub enum Stage {
 /// The finished jobs of one profile that wait for their TTL.
 ///
 /// A job takes about 200 bytes including its name, and up to 300 just after the tables have grown. Objects that do not
-/// wait take no memory. All times are Unix milliseconds of the wall clock, which may jump. So call [`Engine::take_due`]
-/// at the time that [`Engine::next_due_ms`] returns, and also every few seconds of a monotonic clock.
+/// wait for a TTL take no memory. All times are Unix milliseconds of the wall clock, which may jump. So call
+/// [`Engine::take_due`] at the time that [`Engine::next_due_ms`] returns, and also every few seconds of a monotonic
+/// clock.
 ///
 /// The documentation of the [module](crate::ttl) has a complete example.
 #[derive(Clone, Debug)]
@@ -115,7 +116,7 @@ pub struct Engine {
     reported: ReportHistory,
     /// The time that was most recently passed to the engine. It decreases if the clock is set back.
     now_ms: i64,
-    /// No job is returned before this time, because the server is overloaded.
+    /// `take_due` returns no job before this time, because the server is overloaded.
     paused_until_ms: i64,
 }
 
@@ -154,7 +155,7 @@ impl Entry {
         Job { namespace, name, uid: uid.clone(), due_ms: self.due_ms.map(NonZero::get) }
     }
 
-    /// Sets the state of the job, and when it is processed next.
+    /// Sets the job's stage, and when it is processed next.
     fn schedule(&mut self, uid: &Uid, stage: Stage, at_ms: i64, schedule: &mut Schedule) {
         schedule.remove(self.namespace(), self.at_ms, uid);
         (self.stage, self.at_ms) = (stage, at_ms);
@@ -285,7 +286,7 @@ impl Engine {
         }
     }
 
-    /// Begins a list. Jobs that are not observed before it ends count as deleted.
+    /// Begins a list. Jobs that the list does not contain are forgotten when it ends.
     pub fn begin_list(&mut self) {
         self.jobs.values_mut().for_each(|job| job.is_listed = false);
     }
@@ -320,9 +321,9 @@ impl Engine {
         self.schedule.next_ms().map(|at_ms| at_ms.max(self.paused_until_ms))
     }
 
-    /// Appends up to `max` due jobs to `due`, within the limit on concurrent attempts. Namespaces take turns, and each
-    /// returns its earliest job first. Pass each job to [`Engine::finish`] afterwards, even if its attempt has failed
-    /// ([`Outcome::Failed`]); until then, the job is not returned again.
+    /// Appends up to `max` due jobs to `due`, within the limit on concurrent attempts. Namespaces take turns; within a
+    /// namespace, the earliest job comes first. Pass each job to [`Engine::finish`] afterwards, even if its attempt has
+    /// failed ([`Outcome::Failed`]); until then, the job is not returned again.
     pub fn take_due(&mut self, now_ms: i64, max: usize, due: &mut Vec<Job>) {
         self.set_now(now_ms);
         if now_ms < self.paused_until_ms {
@@ -374,7 +375,7 @@ impl Engine {
         counts
     }
 
-    /// All jobs, in no particular order, each with its state and the time at which it is processed next, in Unix
+    /// All jobs, in no particular order, each with its stage and the time at which it is processed next, in Unix
     /// milliseconds. After an error, that time is later than `due_ms`.
     pub fn jobs(&self) -> impl Iterator<Item = (Job, Stage, i64)> {
         self.jobs.iter().map(|(uid, job)| (job.job(uid), job.stage, job.at_ms))

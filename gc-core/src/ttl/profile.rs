@@ -24,8 +24,8 @@ pub struct Profile {
     resource: ApiResource,
     pub(crate) spec: ProfileSpec,
     paths: Vec<Vec<String>>,
-    // The indexes in `paths` of the finish time, the TTL and the protecting annotation, if the profile has them. Index
-    // 0 is always the conditions or the phase.
+    // Where `paths` has the finish time, the TTL and the protecting annotation, if the profile uses them. Index 0 is
+    // always the conditions or the phase.
     pub(crate) time_field: Option<usize>,
     pub(crate) ttl_field: Option<usize>,
     pub(crate) protection_field: Option<usize>,
@@ -92,7 +92,7 @@ impl Profile {
         &self.name
     }
 
-    /// The group, the version and the plural name of the resource. Only discovery can provide its other fields.
+    /// The group, the version and the plural name of the resource. The other fields of the `ApiResource` are not set.
     pub fn resource(&self) -> &ApiResource {
         &self.resource
     }

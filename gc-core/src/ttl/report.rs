@@ -34,7 +34,7 @@ pub enum Reason {
     FinishTimeMoved,
     /// The server does not allow the deletion.
     DeleteRefused,
-    /// Our clock is ahead of the server's. Objects are deleted only when they are due by the server's clock.
+    /// Our clock is ahead of the server's. An object is deleted only when it is due by both clocks.
     ClockSkew,
     /// The engine already holds the maximum number of jobs, so it ignores this object. The object is checked again at
     /// the next relist.
@@ -42,7 +42,7 @@ pub enum Reason {
 }
 
 impl Reason {
-    /// The reason as it appears in events.
+    /// The reason as it appears in Kubernetes Events and in the log.
     pub fn as_str(self) -> &'static str {
         match self {
             Reason::InvalidTtl => "InvalidTTL",

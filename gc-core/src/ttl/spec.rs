@@ -68,8 +68,8 @@ pub struct ProfileSpec {
     pub min: SecondsSpec,
     /// The propagation policy for deleting expired objects: `Foreground` (the default), `Background` or `Orphan`.
     pub propagation: Option<String>,
-    /// `protectAnnotation`: the name of an annotation that protects objects from deletion, unless its value is `false`.
-    /// There is none by default.
+    /// The name of an annotation that protects objects from deletion, unless its value is `false`. There is none by
+    /// default.
     pub protect_annotation: Option<String>,
 }
 
@@ -91,7 +91,7 @@ pub struct FinishedSpec {
     pub time: Option<String>,
 }
 
-/// How long an object stays. Exactly one of these fields must be set.
+/// How long an object is kept after it has finished. Exactly one of these fields must be set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct TtlSpec {
@@ -108,10 +108,10 @@ pub struct TtlSpec {
 pub struct DefaultSpec {
     /// The namespace to which this default applies. `None` means all namespaces without an entry of their own.
     pub namespace: Option<String>,
-    /// How long the objects stay.
+    /// The default TTL.
     pub seconds: SecondsSpec,
-    /// `alsoControlled`: whether the default TTL applies to objects that have a controller. By default it does not,
-    /// because a CronJob enforces its own history limits.
+    /// Whether the default TTL applies to objects that have a controller. By default it does not, because controllers
+    /// such as CronJob have their own history limits.
     #[serde(default)]
     pub also_controlled: bool,
 }

@@ -17,7 +17,7 @@ pub enum Verdict {
     BeingDeleted,
     /// The object has not finished.
     NotFinished,
-    /// The object has the annotation that protects it.
+    /// The object has the annotation that the profile names in `protectAnnotation`.
     Protected,
     /// The object has no TTL, so it stays (T3).
     NoTtl,
@@ -174,7 +174,8 @@ impl Profile {
         }
     }
 
-    /// The annotation protects the object unless its value is `false`. A value that could not be read protects it too.
+    /// The profile's `protectAnnotation` protects the object unless its value is `false`. A value that could not be
+    /// read protects it too.
     fn is_protected(&self, meta: &MetaRef<'_>) -> bool {
         let Some(index) = self.protection_field else { return false };
         self.field(meta, index).map_or(true, |value| value.is_some_and(|value| value != "false"))

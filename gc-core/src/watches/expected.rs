@@ -172,8 +172,8 @@ impl ExpectedKinds {
         group_versions.filter(|group_version| may_have_stored_objects(group_version))
     }
 
-    /// The group versions that have an APIService, although the discovery response `answer` does not mention their
-    /// group at all. Their absence from `answer` does not prove that they were removed.
+    /// The group versions that have an APIService, but whose whole group is missing from the discovery response. Their
+    /// absence does not prove that they were removed.
     pub(crate) fn absent_groups(&self, answer: &Discovery) -> Vec<String> {
         let failed = answer.failed.iter().map(|(group_version, _)| group_version);
         let versions = failed.chain(&answer.without_resources);

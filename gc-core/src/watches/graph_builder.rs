@@ -46,7 +46,7 @@ pub struct GraphBuilder {
     phase: Phase,
     is_discovered: bool,
     first_lists_due: Option<Duration>,
-    /// When collection entered [`Phase::Lost`]. `None` once any watch has received a response since then.
+    /// When collection entered [`Phase::Lost`]. Cleared as soon as any watch receives a response.
     silent_since: Option<Duration>,
 }
 
@@ -72,8 +72,8 @@ impl GraphBuilder {
         self.first_lists_due
     }
 
-    /// Applies an event of a watch. A deletion event proves that the object was absent at `received_at`, not at `now`.
-    /// Events of a watch that was replaced or has ended are ignored.
+    /// Applies a watch event. A deletion event proves that the object was absent at `received_at`, not at `now`. Events
+    /// of a watch that was replaced or has ended are ignored.
     pub fn handle_event(
         &mut self,
         state: &mut State,
@@ -91,8 +91,8 @@ impl GraphBuilder {
     }
 
     /// Restarts the [`FIRST_LISTS_WITHIN`] timeout if `event` is the server's first response during [`Phase::Lost`], so
-    /// that the other watches have time to reconnect. An error status counts as a response. A watch that merely stays
-    /// open does not count, because its connection may be dead.
+    /// that the other watches have time to reconnect. An error status counts as a response; the end of a watch does
+    /// not.
     fn record_server(&mut self, state: &State, event: &WatchEvent<MetaBatch>) {
         let is_answer = match event {
             WatchEvent::Failed(Error::Status(status)) => status.is_status,
@@ -151,8 +151,8 @@ impl GraphBuilder {
                 state.end_list_by_namespace(id.source, listed, &mut out.effects);
                 self.collect_if_all_listed(out);
             }
-            // The reader reports a decrease before it relists. During the list, new writes (mostly by this program)
-            // could raise the resourceVersion again and hide the restore.
+            // Do not wait for the relist to show the decrease: until then, new writes (mostly by this program) could
+            // raise the resourceVersion again and hide the restore.
             WatchEvent::VersionDecreased(version) => {
                 if monitor.version_decreased(version, state.now(), &mut out.notices) {
                     self.start_again(state, id, version, out);

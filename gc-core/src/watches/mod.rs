@@ -61,7 +61,7 @@ pub enum Notice {
     /// Start a reader that lists and watches this resource, and reports its events with this ID. The new reader
     /// replaces an existing reader with the same [`MonitorId::source`].
     Start(MonitorId, ApiResource),
-    /// The resource is no longer served. Stop its reader.
+    /// The resource is no longer served, or may have moved to another server. Stop its reader.
     End(MonitorId, ApiResource),
     /// The resource is not watched, because the maximum number of watches is reached.
     TooMany(ApiResource),

@@ -62,7 +62,7 @@ pub struct Monitor {
     /// The highest resourceVersion seen in a list, an event or a bookmark since the last decrease. The
     /// resourceVersions of kube-apiserver are numbers that increase monotonically (KEP-5504).
     version: u64,
-    /// How often the resourceVersion has decreased.
+    /// How often the resourceVersion has decreased. Reset after [`RESTORES_FORGOTTEN_AFTER`] without a decrease.
     restores: u32,
     #[serde(default)]
     last_decrease_at: Duration,
@@ -109,7 +109,7 @@ impl Monitor {
     }
 
     /// Records the resourceVersion of an event or a bookmark, so that a later list with a lower one reveals a restore.
-    /// Comparing only lists would miss a backup that was taken after the previous list.
+    /// Comparing only lists would miss a restore from a backup that is newer than the previous list.
     pub(crate) fn record_version(&mut self, version: &str) {
         if let Ok(version) = version.parse::<u64>() {
             self.version = self.version.max(version);
@@ -407,7 +407,7 @@ impl Monitors {
     fn is_expected(&self, resource: &ApiResource) -> bool {
         let ApiResource { group, version, resource: name, .. } = resource;
         self.expected.has_definition(group, name)
-            // If an aggregated server returns no resources, it is considered broken, not empty.
+            // An APIService names no resources. It counts only if discovery has none for its group version.
             || (self.expected.has_api_service(group, version)
                 && !self.kinds.contains_key(&resource.api_version()))
     }

@@ -6,9 +6,9 @@ use crate::api::{Discovery, Error};
 
 /// The normal interval between discoveries, as in kube-controller-manager.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// The delays between discoveries after a CRD or APIService has changed. Discovery is repeated because it lags behind
-/// such a change: a new resource appears after a moment, and a deleted one stays until its objects are gone. The delays
-/// add up to more than `MISSING_FOR`, so that the watch of a deleted resource can end.
+/// The delays between discoveries after a CRD or APIService has changed. Discovery runs several times because its
+/// results lag behind such a change: a new resource appears after a moment, and a deleted one stays until its objects
+/// are gone. The delays add up to more than `MISSING_FOR`, so that the watch of a deleted resource can end.
 const AFTER_CHANGE: [Duration; 5] = [
     Duration::from_millis(50),
     Duration::from_millis(250),

@@ -1,7 +1,7 @@
 //! Chooses the version in which a custom resource is watched while its conversion webhook fails (S10).
 //!
-//! One object that the webhook refuses makes all lists of the preferred version fail. The version in which the objects
-//! are stored needs no conversion.
+//! If the webhook cannot convert even one object, every list of the preferred version fails. The storage version needs
+//! no conversion.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiResource, Discovery, Error};
 
-/// If the storage version fails too, the watch returns to the preferred version. A namespaced resource then waits this
-/// long before it tries the storage version again. The wait is long because the resource can still be listed per
-/// namespace (S11), and each version switch would interrupt those lists.
+/// How long the watch of a namespaced resource stays on the preferred version after the storage version has failed too.
+/// The wait is long because the resource can still be listed per namespace (S11), and each version switch would
+/// interrupt those lists.
 const NAMESPACED_INTERVAL: Duration = Duration::from_secs(600);
 /// Like `NAMESPACED_INTERVAL`, for cluster-scoped resources. It is shorter, because such a resource cannot be listed at
 /// all while its watched version fails.
@@ -24,7 +24,7 @@ const CLUSTER_SCOPED_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) struct StoredVersions(BTreeMap<String, (String, Duration)>);
 
 impl StoredVersions {
-    /// Records an error of a list or watch. Returns whether another version should be watched.
+    /// Records an error of a list or watch. Returns whether the watch should switch to another version.
     pub(super) fn record_error(&mut self, resource: &ApiResource, error: &Error, now: Duration) -> bool {
         let (name, version) = (resource.to_string(), stored_version(resource, error));
         if let Some(chosen) = self.0.get_mut(&name).filter(|(chosen, _)| *chosen == resource.version) {

@@ -104,7 +104,7 @@ fn after(timing: bool) -> u64 {
     let queue = queue(timing);
     for number in 0..DELAYED {
         let item = item(number);
-        // Only the low half is used, as in the Go program.
+        // Derive the delay from the item's low 64 bits, as `xtask/rig/queue` does.
         let nanos = 1_000_000 + item as u64 % 4_000_000;
         queue.add_after(item, Duration::from_nanos(nanos));
     }

@@ -131,7 +131,6 @@ mod tests {
     use super::*;
     use crate::wire::tests::pieces::Pieces;
 
-    /// Reads the values of an array.
     fn elements<R: Read>(source: &mut Source<R>) -> Result<Vec<String>, WireError> {
         let (mut elements, mut is_first) = (Vec::new(), true);
         expect(source, b'[', "an array")?;

@@ -147,8 +147,8 @@ fn s3_d16_lists_that_may_hide_objects_are_errors() {
         damaged[at] = byte;
         list_text(Format::Protobuf, &damaged)
     };
-    // Each of four corruptions must fail the list. The second item becomes an unknown field, becomes duplicate list
-    // metadata, merges into the first item, or loses its metadata.
+    // The four changes corrupt the second item: it becomes an unknown field, becomes a second `metadata` field of the
+    // list, merges into the first item, or loses its own metadata.
     let both = u8::try_from(usize::from(list[first + 1]) + 2 + usize::from(list[second + 1])).unwrap();
     let changes = [(second, 0x1a), (second, 0x0a), (first + 1, both), (second + 2, 0x1a)];
     expect![[r#"
@@ -360,7 +360,7 @@ fn s9_too_many_finalizers_affect_one_object() {
     let too_large = Some(Malformed::TooLarge);
     let whole = |name: &str| (name.to_owned(), None, [false; 2], 0);
     assert_eq!(seen, [whole("first"), ("bad".to_owned(), too_large, [true; 2], 1), whole("last")]);
-    // The name and UID must be read even if they follow the finalizers, as in custom resources, whose keys are sorted.
+    // The name and UID must be read even if they follow the finalizers, as they do in a custom resource (sorted keys).
     let json = json!({"metadata": {"finalizers": finalizers, "name": "bad", "uid": "b"}}).to_string();
     let bad = read_object(Format::Json, json.as_bytes()).unwrap();
     assert_eq!((bad.uid.as_str(), bad.name.as_str(), bad.malformed), ("b", "bad", too_large));
