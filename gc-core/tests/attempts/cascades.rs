@@ -908,7 +908,7 @@ fn r5_slow_reads_remove_no_held_reference() {
 /// Runs script lines that are separated by `;`. A list in brackets must not contain spaces.
 fn play(world: &mut World, script: &str) {
     for line in script.split(';') {
-        world.line(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
+        world.line(line);
     }
 }
 
