@@ -120,7 +120,8 @@ pub enum Why {
     NoOwners,
     /// D8, D17: an owner exists, and no reference has to be removed.
     OwnerAlive,
-    /// D8, O1: the item stays, and this many references were removed.
+    /// D8, O1: the item stays, and the references to this many owners were removed. Orphaning counts only the owner that
+    /// it releases.
     ReferencesRemoved(usize),
     /// D3: the item was part of a blocking cycle. This many references were made non-blocking.
     ReferencesUnblocked(usize),

@@ -380,7 +380,7 @@ mod tests {
             for (first, start) in fired.iter().enumerate() {
                 for (last, end) in fired.iter().enumerate().skip(first) {
                     let flowed_in = (end - start) / 100_000_000;
-                    prop_assert!((last - first) as u64 <= u64::from(burst) + flowed_in);
+                    prop_assert!((first..=last).count() as u64 <= u64::from(burst) + flowed_in);
                 }
             }
         }
