@@ -3,7 +3,7 @@
 use expect_test::expect;
 use gc_core::api::{ApiResource, MetaRef};
 use gc_core::explain::{Cause, ControllerEvidence, Health, Inventory, Lease, ObjectHistory, Outlook, age};
-use gc_graph::Uid;
+use gc_graph::{SourceId, Uid};
 use gc_tests::sim::Timestamp;
 use serde_json::json;
 
@@ -42,11 +42,15 @@ fn x1_controller_with_recent_writes_counts_as_running() {
     let working = evidence().health("example.com/x", &object("example.com/x", "operator", "11:59:30"));
     assert_eq!(working, Health::Working("operator changed the object 30s ago".into()));
     for (finalizer, written) in
-        [("example.com/x", "11:30:00"), ("example.com/x", "10:59:59"), ("example.com/y", "11:59:30")]
+        [("example.com/x", "11:50:00"), ("example.com/x", "10:59:59"), ("example.com/y", "11:59:30")]
     {
         let health = evidence().health("example.com/x", &object(finalizer, "operator", written));
         assert_eq!(health.outlook(), Outlook::Unknown, "{finalizer} {written}");
     }
+    // A write in the second of the deletion may have come before it.
+    let soon = ControllerEvidence { now_s: seconds("2026-01-02T11:00:10Z"), ..evidence() };
+    let health = soon.health("example.com/x", &object("example.com/x", "operator", "11:00:00"));
+    assert_eq!(health.outlook(), Outlook::Unknown);
 }
 
 #[test]
@@ -68,7 +72,7 @@ fn x1_leases_and_pods_show_whether_a_controller_runs() {
         renewed_s: Some(evidence().now_s - age_s),
     };
     let mut found = String::new();
-    for leases in [vec![], vec![lease("a", 10)], vec![lease("a", 600)], vec![lease("", 10)]] {
+    for leases in [vec![], vec![lease("a", 10)], vec![lease("a", 300)], vec![lease("", 10)]] {
         let health = ControllerEvidence { leases, ..evidence() }
             .health("foregroundDeletion", &ObjectHistory::default());
         found += &format!("{health:?}\n");
@@ -83,15 +87,22 @@ fn x1_leases_and_pods_show_whether_a_controller_runs() {
             ControllerEvidence { pods, ..evidence() }.health("finalizer.keda.sh", &ObjectHistory::default());
         found += &format!("{health:?}\n");
     }
+    let leases = vec![Lease { name: "a/keda-operator".into(), ..lease("a", 300) }];
+    let without_pods = ControllerEvidence { leases, ..evidence() };
+    for finalizer in ["finalizer.keda.sh", "customresourcecleanup.apiextensions.k8s.io"] {
+        found += &format!("{:?}\n", without_pods.health(finalizer, &ObjectHistory::default()));
+    }
     expect![[r#"
         Unknown("no Lease kube-system/kube-controller-manager or kube-system/gc-daemon was found")
         Running("a holds the Lease kube-system/kube-controller-manager")
-        Stopped("the Lease kube-system/kube-controller-manager was last renewed 10m ago")
+        Stopped("the Lease kube-system/kube-controller-manager was last renewed 5m ago")
         Stopped("nobody holds the Lease kube-system/kube-controller-manager")
         Unknown("the pods cannot be listed")
         Missing("no pod or Lease has keda-operator in its name")
         Running("there is a pod a/my-keda-operator-7d9f")
         Missing("no pod or Lease has keda-operator in its name")
+        Unknown("the pods cannot be listed")
+        Running("the API server answers")
     "#]]
     .assert_eq(&found);
 }
@@ -141,26 +152,43 @@ fn x3_ages_are_formatted_like_in_kubectl() {
     assert_eq!(ages.join(" "), "0s 119s 2m 2m30s 10m 179m 3h 3h20m 47h 2d 2d2h 8d 2y");
 }
 
-#[test]
-fn x2_openshift_projects_do_not_replace_namespaces() {
+/// An inventory without objects, and the source of each kind.
+fn inventory<const N: usize>(kinds: [&str; N]) -> (Inventory, [SourceId; N]) {
     let mut inventory = Inventory::default();
-    let resources = ["Namespace", "Project"].map(|kind| {
+    let sources = kinds.map(|kind| {
         let resource = ApiResource { version: "v1".into(), kind: kind.into(), ..ApiResource::default() };
         inventory.add_resource(&resource).unwrap()
     });
-    for resource in resources {
-        inventory.observe(resource, &MetaRef { name: "shop", uid: "ns", ..MetaRef::default() });
+    (inventory, sources)
+}
+
+/// Lists run in parallel, so either resource can report the object first.
+#[test]
+fn x2_openshift_projects_do_not_replace_namespaces() {
+    for order in [[0, 0, 1], [1, 0, 1], [1, 1, 0]] {
+        let (mut inventory, sources) = inventory(["Namespace", "Project"]);
+        for (at, finalizer) in order.into_iter().zip(["0", "1", "2"]) {
+            let meta = MetaRef { name: "shop", uid: "ns", finalizers: &[finalizer], ..MetaRef::default() };
+            inventory.observe(sources[at], &meta);
+        }
+        let (uid, last) = (Uid::new("ns"), order.iter().rposition(|at| *at == 0).unwrap());
+        assert_eq!(inventory.graph().get(&uid).unwrap().kind(), "Namespace", "{order:?}");
+        assert_eq!(inventory.finalizers(&uid), [last.to_string()], "{order:?}");
     }
-    assert_eq!(inventory.graph().get(&Uid::new("ns")).unwrap().kind(), "Namespace");
+}
+
+/// The object is not a real CRD, because it is in another API group.
+#[test]
+fn x1_object_with_foreign_finalizer_needs_no_lists() {
+    let (mut inventory, [source]) = inventory(["CustomResourceDefinition"]);
+    let finalizers = &["example.com/hold"];
+    inventory.observe(source, &MetaRef { uid: "u", being_deleted: true, finalizers, ..MetaRef::default() });
+    assert_eq!(inventory.scopes(&Uid::new("u")), []);
 }
 
 #[test]
 fn x1_all_contents_of_a_namespace_are_searched() {
-    let mut inventory = Inventory::default();
-    let [namespaces, configmaps, pods] = ["Namespace", "ConfigMap", "Pod"].map(|kind| {
-        let resource = ApiResource { version: "v1".into(), kind: kind.into(), ..ApiResource::default() };
-        inventory.add_resource(&resource).unwrap()
-    });
+    let (mut inventory, [namespaces, configmaps, pods]) = inventory(["Namespace", "ConfigMap", "Pod"]);
     let namespace = MetaRef { name: "shop", uid: "ns", being_deleted: true, ..MetaRef::default() };
     inventory.observe(namespaces, &namespace);
     for number in 0..10_001 {

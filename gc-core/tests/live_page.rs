@@ -1,7 +1,7 @@
 //! The live page's search for objects, and its view of their owners and dependents (R14).
 
 use expect_test::{Expect, expect};
-use gc_core::explain::{Relatives, search};
+use gc_core::explain::{FOUND_MAX, RelativeState, Relatives, search};
 use gc_graph::Uid;
 use gc_graph::fixture::Fixture;
 use serde::Serialize;
@@ -52,11 +52,38 @@ fn r14_at_most_50_relatives_are_named() {
     }
     let relatives = Relatives::new(&graph(&text).graph, &Uid::new("top"));
     assert_eq!((relatives.objects.len(), relatives.is_complete), (50, true));
+    assert_eq!(relatives.objects[0].hidden_owners, 10);
     // Relatives beyond the limit are counted as hidden.
     let hidden =
         relatives.objects.iter().map(|it| it.hidden_owners + it.hidden_dependents.values().sum::<usize>());
     let (top, jobs) = (1 + 30 + 12, 10 * 15);
     assert_eq!(relatives.objects.len() + hidden.sum::<usize>(), top + jobs);
+}
+
+#[test]
+fn r14_shared_owner_is_shown_once() {
+    let fixture = graph("cm/a @ns owners=[cm/b, cm/top, cm/b]\ncm/b @ns owners=[cm/top]");
+    let objects = Relatives::new(&fixture.graph, &Uid::new("a")).objects;
+    assert_eq!(objects.iter().map(|it| &it.owners[..]).collect::<Vec<_>>(), [&[1, 2][..], &[2], &[]]);
+    assert_eq!(objects[2].state, RelativeState::Unknown);
+}
+
+/// References to owners and from dependents count towards the same limit.
+#[test]
+fn r14_at_most_20_000_references_are_read() {
+    let owners = "cm/o#o ".repeat(19_999);
+    let fixture = graph(&format!("cm/a owners=[{owners}]\ncm/read owners=[cm/a]\ncm/unread owners=[cm/a]"));
+    let relatives = Relatives::new(&fixture.graph, &Uid::new("a"));
+    assert_eq!((relatives.objects.len(), relatives.is_complete), (3, false));
+}
+
+#[test]
+fn r14_search_returns_only_the_shortest_names() {
+    for count in [FOUND_MAX, FOUND_MAX + 5] {
+        let text: String = (1..=count).rev().map(|len| format!("cm/{}\n", "x".repeat(len))).collect();
+        let found = search(&graph(&text).graph, "configmap", |_| true);
+        assert!(found.iter().map(|it| it.name.len()).eq(1..=FOUND_MAX), "{found:?}");
+    }
 }
 
 #[test]

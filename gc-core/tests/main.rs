@@ -8,6 +8,7 @@ mod leader_election;
 mod live_page;
 mod namespaces;
 mod owner;
+mod preview;
 mod script;
 mod ttl;
 mod watches;

@@ -1,5 +1,7 @@
 //! The objects that the caller has listed. Explanations and previews are computed from them.
 
+use std::cmp::Ordering;
+
 use gc_graph::{Coordinate, Graph, Node, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 
@@ -47,12 +49,17 @@ impl Inventory {
     pub fn observe(&mut self, source: SourceId, meta: &MetaRef<'_>) {
         let Some(resource) = self.resources.get(usize::from(source.0)) else { return };
         let known = self.graph.get(&Uid::new(meta.uid)).and_then(|node| node.source());
-        if known.is_some_and(|known| known < source) {
-            return;
-        }
+        let api_version = resource.api_version();
+        let seen = meta.observation(source, &api_version, &resource.kind);
         // Discard the effects, because the inventory never acts on objects.
-        self.graph
-            .observe(&meta.observation(source, &resource.api_version(), &resource.kind), &mut Vec::new());
+        let effects = &mut Vec::new();
+        match known.map(|known| known.cmp(&source)) {
+            Some(Ordering::Less) => return,
+            // The graph keeps the kind that it observed first, so remove the node before it gets the other kind.
+            Some(Ordering::Greater) => self.graph.delete(&seen, effects),
+            Some(Ordering::Equal) | None => {}
+        }
+        self.graph.observe(&seen, effects);
         let finalizers: Vec<String> = meta.finalizers.iter().map(|it| (*it).to_owned()).collect();
         if finalizers.is_empty() {
             self.finalizers.remove(&Uid::new(meta.uid));

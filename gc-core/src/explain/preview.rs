@@ -133,12 +133,18 @@ impl<'a> Cascade<'a> {
         let is_orphan = item.owners().any(|owner| self.orphans(owner, item));
         item.owner_states().filter(move |(reference, state)| {
             let uid = Uid::new(&reference.uid);
-            // The patch that orphans the item also removes references that were dangling before the deletion (O1).
+            // The patch that orphans the item also removes the references that were dangling or waiting before the
+            // deletion (O1).
+            let was_waiting =
+                matches!(state, OwnerState::Observed(owner) if owner.is_in_foreground_deletion());
             let was_dangling = || {
                 !self.stages.contains_key(&uid)
                     && self.class(item, reference, *state) == Some(Class::Dangling)
             };
-            !(is_orphan && (self.node(&uid).is_some_and(|owner| self.orphans(owner, item)) || was_dangling()))
+            !(is_orphan
+                && (self.node(&uid).is_some_and(|owner| self.orphans(owner, item))
+                    || was_waiting
+                    || was_dangling()))
         })
     }
 
