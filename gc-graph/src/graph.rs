@@ -295,9 +295,7 @@ impl Graph {
         let mut reference = self.owner_reference(edge);
         for text in [&mut reference.api_version, &mut reference.kind, &mut reference.name] {
             // Truncate to bound memory use: thousands of references may be reported at once, each with a 1 MB name.
-            if REPORTED_CHARS_MAX < text.len() {
-                *text = text.chars().take(REPORTED_CHARS_MAX).collect();
-            }
+            *text = text.chars().take(REPORTED_CHARS_MAX).collect();
         }
         effects.push(Effect::InvalidOwnerReference(Box::new(InvalidOwnerReference {
             dependent: Node::new(self, dependent).coordinate(),

@@ -779,6 +779,16 @@ mod tests {
     }
 
     #[test]
+    fn f3_retain_frees_memory_below_a_quarter() {
+        let mut queue = WorkQueue::default();
+        (0..20_000).for_each(|item| _ = queue.add(START, item));
+        for (kept, entries_len) in [(5_000, 20_000), (100, 100)] {
+            queue.retain(|item| *item < kept);
+            assert_eq!(queue.entries.len(), entries_len);
+        }
+    }
+
+    #[test]
     fn f3_retain_keeps_items_in_processing() {
         let mut queue = WorkQueue::default();
         let second = Duration::from_secs(1);

@@ -96,6 +96,25 @@ fn g12_reported_memory_is_what_is_allocated() {
     assert!(allocated.abs_diff(reported) < allocated / 10, "{allocated} bytes, reported as {reported}");
 }
 
+#[test]
+fn g12_reported_memory_includes_kinds_and_reference_counts() {
+    let bytes = |object: fn(usize) -> String| world(&(0..100).map(object).collect::<String>()).memory_bytes();
+    let plain = bytes(|i| format!("cm/{i}\n"));
+    let kinds = bytes(|i| format!("kind{i}/v1/{i}\n"));
+    let waiting = bytes(|i| format!("cm/{i} finalizers=[foreground] deleting\n"));
+    assert!(
+        [kinds, waiting].iter().all(|it| (plain + 1..2 * plain).contains(it)),
+        "{plain} {kinds} {waiting}"
+    );
+}
+
+#[test]
+fn g12_queueing_many_dependents_keeps_no_memory() {
+    let mut graph = world(&(0..5_000).map(|i| format!("cm/{i} owners=[cm/o#o]\n")).collect::<String>());
+    let memory = allocation_counter::measure(|| graph.virtual_delete_all(&"o".into(), &mut Vec::new()));
+    assert!(memory.bytes_current <= 0, "{memory:?}");
+}
+
 /// The test builds three graphs. Most of the memory goes to references in the first, to aliases in the second, and to
 /// long owner names in the third. In each graph, removing the references must free most of the memory.
 #[test]
@@ -193,14 +212,17 @@ fn g12_buffers_grow_by_an_eighth() {
 }
 
 /// An owner's propagation policy changes from Foreground to Background and back, and a dependent is added in between.
-/// With up to 1,000 dependents, all of them are queued again. With more, only the owner is queued.
+/// With up to 1,000 dependents, all of them are queued again. With more, only the owner is queued, unless a restore
+/// from a backup has undone its deletion (S7).
 #[test]
 fn f2_policy_changes_queue_many_dependents_only_once() {
-    for (dependents, effects_len) in [(999, 1_001), (1_001, 1)] {
+    for (dependents, state, effects_len) in
+        [(1_000, "deleting", 1_002), (1_001, "deleting", 1), (1_001, "", 1_003)]
+    {
         let mut fixture = Fixture::new();
         let script: String = (0..dependents).map(|i| format!("cm/{i} @ns owners=[cm/o!]\n")).collect();
         let waits = "cm/o @ns finalizers=[hold, foregroundDeletion] deleting";
-        fixture.run(&format!("cm/o @ns\n{script}{waits}\ncm/o @ns finalizers=[hold] deleting")).unwrap();
+        fixture.run(&format!("cm/o @ns\n{script}{waits}\ncm/o @ns finalizers=[hold] {state}")).unwrap();
         fixture.run("cm/late @ns owners=[cm/o!]").unwrap();
         assert_eq!(apply(&mut fixture, waits).len(), effects_len);
     }

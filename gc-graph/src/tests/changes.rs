@@ -29,7 +29,7 @@ fn g3_virtual_owner_is_queued_once() {
     "#]]);
 }
 
-/// The invalid reference must not be reported again after an update that leaves the references unchanged.
+/// The invalid reference must not be reported again after an update that leaves its coordinates unchanged.
 #[test]
 fn g4_an_owner_in_another_namespace_is_reported() {
     check(expect![[r#"
@@ -37,6 +37,7 @@ fn g4_an_owner_in_another_namespace_is_reported() {
         cm/child @ns owners=[cm/owner]
             => invalid-owner-reference ConfigMap.v1 ns/child (child) -> ConfigMap.v1 owner (owner), which is in "other"; attempt-to-delete child
         cm/child @ns rv=2 owners=[cm/owner]
+        cm/child @ns rv=3 owners=[cm/owner!]  => attempt-to-delete child
         node/big owners=[cm/owner]
             => invalid-owner-reference Node.v1 big (big) -> ConfigMap.v1 owner (owner), which is in "other"; attempt-to-delete big
         ---

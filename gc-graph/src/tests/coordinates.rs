@@ -3,6 +3,8 @@
 use expect_test::expect;
 
 use super::{check, world};
+use crate::fixture::Fixture;
+use crate::store::edges_read;
 use crate::{Coordinate, Graph, Node, Uid};
 
 /// A server can serve one object in two API groups, as it did for `Ingress` in `extensions` and `networking.k8s.io`.
@@ -79,4 +81,26 @@ fn g10_same_object_differs_only_in_its_version() {
 fn g3_owner_is_unobserved_until_its_first_event() {
     assert!(world("cm/a @ns owners=[cm/o]").was_never_observed(&Uid::new("o")));
     assert!(!world("cm/a @ns owners=[cm/o]\ncm/o @ns").was_never_observed(&Uid::new("o")));
+}
+
+#[test]
+fn g9_matching_references_are_not_scanned_for_coordinates() {
+    let graph = world(&(0..100).map(|i| format!("cm/{i} @ns owners=[cm/o]\n")).collect::<String>());
+    let before = edges_read();
+    assert_eq!(graph.get(&Uid::new("o")).unwrap().coordinates().count(), 1);
+    assert!(edges_read() - before < 20);
+}
+
+#[test]
+fn g1_copies_of_an_observation_keep_all_fields() {
+    let object = Fixture::new().objects("rs/r @ns uid=u owners=[deploy/d!*#o]").unwrap().remove(0);
+    let (coordinate, owner) =
+        object.observed(|seen| (seen.coordinate(), seen.owner_references[0].to_owned()));
+    assert_eq!((&coordinate, &owner), (&object.coordinate, &object.owner_references[0]));
+    assert_eq!(format!("{:?}", coordinate.uid), r#"Uid("u")"#);
+    #[cfg(feature = "serde")]
+    {
+        let text = serde::de::value::StrDeserializer::<serde::de::value::Error>::new("u");
+        assert_eq!(serde::Deserialize::deserialize(text), Ok(coordinate.uid));
+    }
 }

@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 
-use super::{apply, check};
+use super::{apply, check, world};
 use crate::fixture::Fixture;
 use crate::{Graph, SourceId};
 
@@ -23,6 +23,14 @@ fn s5_object_missing_in_new_list_is_deleted() {
         as observed: kept, new
         Secret.v1 ns/b (b) rv=1 owners=[owner absent]
     "#]]);
+}
+
+#[test]
+fn s5_interrupted_lists_do_not_keep_an_object() {
+    for interruptions in 1..=2 {
+        let interrupted = "relist cm\ncm/a @ns\n".repeat(interruptions);
+        assert!(world(&format!("{interrupted}relist cm\nlisted cm")).is_empty(), "{interruptions}");
+    }
 }
 
 /// When widgets are no longer served, the widget that owns a ConfigMap becomes virtual, as after a restart. The other

@@ -4,7 +4,7 @@ use expect_test::expect;
 
 use super::{apply, world};
 use crate::fixture::Fixture;
-use crate::{Coordinate, Effect, Graph, Node, Uid};
+use crate::{Coordinate, Effect, Graph, Node, SourceId, Uid};
 
 const WORLD: &str = "
     deploy/d @ns finalizers=[foreground] deleting
@@ -35,6 +35,40 @@ fn g11_nodes_of_a_kind_roots_and_dependents() {
     assert_eq!(names(deployment.dependents()), "r loose");
     assert_eq!(names(deployment.blocking_dependents()), "r");
     assert_eq!((graph.len(), graph.virtual_len()), (8, 1));
+    let source = |uid: &str| graph.get(&uid.into()).unwrap().source();
+    assert_eq!(["p1", "gone"].map(source), [Some(SourceId(2)), None]);
+    assert_eq!([2, 3, 9].map(|source| graph.source_len(SourceId(source))), [2, 3, 0]);
+}
+
+#[test]
+fn g11_owners_of_a_kind_include_absent_ones() {
+    let graph = world(
+        "deploy/gone @ns
+        deploy/childless @ns
+        cm/a @ns owners=[deploy/gone, deployment.apps/v2/new, deployment.other/v1/other, rs/r]
+        delete deploy/gone @ns",
+    );
+    assert_eq!(graph.owners_of_kind("apps", "Deployment").collect::<Vec<_>>(), ["gone", "new"].map(Uid::new));
+    assert_eq!(["gone", "childless", "nobody"].map(|uid| graph.is_owner(&uid.into())), [true, false, false]);
+}
+
+/// The namespace of a virtual owner is only a guess, so every blocking reference counts until the owner is observed.
+#[test]
+fn d3_d9_dependents_in_other_namespaces_do_not_count() {
+    let dependents = "cm/a @ns owners=[cm/o!, cm/o]\ncm/b @other owners=[cm/o!]\n";
+    for (owner, blocking, local) in [("", "a b", "a"), ("cm/o @ns", "a", "a"), ("cm/o", "a b", "a b")] {
+        let graph = world(&format!("{dependents}{owner}"));
+        let node = graph.get(&"o".into()).unwrap();
+        assert_eq!([names(node.blocking_dependents()), names(node.local_dependents())], [blocking, local]);
+        assert_eq!(node.incoming_references_len(), 3);
+    }
+}
+
+#[test]
+fn d3_only_owners_in_foreground_deletion_are_blocked() {
+    let graph = world(&format!("{WORLD}\ncm/a @ns owners=[deploy/d!, rs/r, cm/alone!, cm/none!#]"));
+    let owners = graph.get(&"a".into()).unwrap().blocked_owners().map(|owner| owner.map(Node::name));
+    assert_eq!(owners.collect::<Vec<_>>(), [Some("d"), None, None, None]);
 }
 
 #[test]
@@ -115,6 +149,35 @@ fn r5_g11_cascade_excludes_objects_with_other_owners() {
     };
     assert_eq!(cascade(100), ("a a-a a-b orphaning wrong-name".into(), true));
     assert_eq!(cascade(1), ("a".into(), false));
+}
+
+#[test]
+fn r5_cascade_of_owners_counts_every_reference() {
+    let graph = world("cm/o @ns\ncm/a @ns owners=[cm/o]\ncm/b @ns owners=[cm/o, cm/a]");
+    // The search reads the three references, and then reaches `b` a second time.
+    for (references_max, is_complete) in [(3, false), (4, true)] {
+        let mut found = Vec::new();
+        assert_eq!(graph.cascade_of_owners([&"o".into()], references_max, |it| found.push(it)), is_complete);
+        assert_eq!(names(found.into_iter()), "a b");
+    }
+}
+
+#[test]
+fn r5_cascade_of_never_observed_owners_needs_proof() {
+    let graph = world(
+        "cm/seen @ns
+        cm/of-seen @ns owners=[cm/seen]
+        cm/of-absent @ns owners=[node/absent]
+        cm/elsewhere @other owners=[node/absent]
+        cm/of-proved @ns owners=[cm/proved]
+        cm/of-virtual @ns owners=[cm/virtual]
+        delete cm/seen @ns
+        vdelete node/absent",
+    );
+    let (mut found, is_absent) = (Vec::new(), |uid: &Uid| *uid == "proved".into());
+    assert!(graph.cascade_of_never_observed("ns", is_absent, 100, |it| found.push(it)));
+    assert_eq!(names(found.into_iter()), "of-proved of-absent");
+    assert!(!graph.cascade_of_never_observed("ns", is_absent, 1, |_| {}));
 }
 
 #[test]
@@ -284,6 +347,50 @@ fn d15_proof_of_absence_has_its_time() {
 }
 
 #[test]
+fn d15_proof_in_any_version_needs_same_object() {
+    let absent = "cm/a @ns owners=[node/o]\nvdelete node/o";
+    for (change, asked, expected) in [
+        ("", "Node/v2/o", Some(7)),
+        ("", "node/o @ns", None),
+        ("", "Node.example.com/v1/o", None),
+        ("", "node/other uid=o", None),
+        // A new dependent makes the owner virtual. The proof stays only if the coordinate does.
+        ("node/b owners=[node/o]", "node/o", Some(7)),
+        ("node/b owners=[node/other#o]", "node/other uid=o", None),
+        ("forget", "node/o", None),
+    ] {
+        let mut fixture = Fixture::new();
+        fixture.graph.set_proof_time(7);
+        apply(&mut fixture, &format!("{absent}\n{change}"));
+        let asked = fixture.objects(asked).unwrap().remove(0).coordinate;
+        assert_eq!(fixture.graph.absent_since_in_any_version(&asked), expected, "{change}: {asked}");
+    }
+}
+
+#[test]
+fn s7_restore_of_one_group_keeps_other_proofs() {
+    let mut graph = world("cm/a @ns owners=[cm/c, rs/r]\nvdelete cm/c @ns\nvdelete rs/r @ns");
+    let mut effects = Vec::new();
+    graph.forget_proofs_and_versions(Some("apps"), &mut effects);
+    assert_eq!(effects, [Effect::AttemptToDelete("r".into())]);
+}
+
+#[test]
+fn g11_snapshot_restores_unobserved_owners() {
+    let dependent = "cm/a @ns owners=[cm/deleted, node/absent, cm/virtual]";
+    let mut fixture = Fixture::new();
+    fixture.graph.set_proof_time(7);
+    apply(&mut fixture, &format!("{dependent}\ncm/deleted @ns\ndelete cm/deleted @ns\nvdelete node/absent"));
+    let snapshot: Vec<_> = fixture.graph.unobserved().collect();
+    let states: Vec<_> = snapshot.iter().map(|it| (it.proof_time, it.is_absent, it.was_observed)).collect();
+    assert_eq!(states, [(7, true, true), (7, true, false), (0, false, false)]);
+    let mut restored = world(dependent);
+    snapshot.iter().for_each(|owner| restored.restore_unobserved(owner));
+    restored.check_invariants().unwrap();
+    assert_eq!(restored.unobserved().collect::<Vec<_>>(), snapshot);
+}
+
+#[test]
 fn d10_policy_finalizer_is_reported_before_deletion() {
     let has_flag = |object: &str| world(object).get(&"a".into()).unwrap().has_policy_finalizer();
     assert!(has_flag("cm/a finalizers=[orphan]") && has_flag("cm/a finalizers=[x foreground]"));
@@ -340,6 +447,11 @@ fn g9_g11_coordinates_of_a_virtual_node() {
         "ConfigMap.v1 ns/o (o), Secret.v1 ns/x (o), ConfigMap.v1 elsewhere/o (o)"
     );
     assert_eq!(coordinates("cm/a @ns owners=[cm/o]\n cm/b @ns owners=[cm/o]", "o"), "ConfigMap.v1 ns/o (o)");
+    let graph = world("cm/a @ns owners=[cm/o]\ncm/b @ns owners=[rs/x#o]");
+    assert_eq!(
+        graph.get(&"o".into()).unwrap().other_kinds().collect::<Vec<_>>(),
+        [["apps/v1", "ReplicaSet"]]
+    );
     // Once the owner is observed, no coordinates are left to check.
     assert_eq!(coordinates(&format!("{named_in_two_ways}\n cm/o @ns"), "o"), "");
 }

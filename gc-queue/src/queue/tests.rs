@@ -396,10 +396,15 @@ fn q1_guard_methods_finish_or_retry_the_item() {
 #[test]
 fn q1_retry_during_shutdown_only_finishes_the_item() {
     let queue = manual();
-    queue.add("item");
-    let guard = queue.get().unwrap();
+    let [limited, delayed] = ["limited", "delayed"].map(|item| {
+        queue.add(item);
+        queue.get().unwrap()
+    });
     queue.shut_down();
-    guard.retry();
+    assert_eq!((queue.items_len(), queue.metrics().processing), (2, 2));
+    limited.retry();
+    delayed.requeue_after(HOUR);
+    assert_eq!(queue.items_len(), 0);
     assert_eq!(queue.shut_down_with_drain(), Drain::Complete);
 }
 
@@ -458,9 +463,10 @@ fn f2_delayed_item_waits_in_its_flow() {
     queue.add_to_flow("first", 1);
     queue.add_to_flow("second", 1);
     queue.add_after_to_flow("delayed", HOUR, 1);
+    queue.add_rate_limited_to_flow("limited", 1);
     queue.advance(HOUR);
     let items: Vec<_> = std::iter::from_fn(|| queue.try_get().map(|item| *item)).collect();
-    assert_eq!(items, ["first", "second", "delayed"]);
+    assert_eq!(items, ["first", "second", "limited", "delayed"]);
 }
 
 #[test]
@@ -511,6 +517,29 @@ fn q1_spurious_wake_up_does_not_end_the_wait() {
     });
     let state = queue.lock();
     assert_eq!((state.sleeping_followers, state.waking_followers), (0, 0));
+}
+
+#[test]
+fn kubernetes_83895_no_getter_is_woken_without_work() {
+    let queue = manual();
+    let wakes = |timekeeper| {
+        let mut state = queue.lock();
+        (state.sleeping_followers, state.timekeeper) = (1, timekeeper);
+        state.wake(&queue.shared).is_some()
+    };
+    assert!(!wakes(None));
+    queue.add_after("item", HOUR);
+    assert!(!wakes(Some(Timekeeper { until: HOUR, woken: false })));
+}
+
+#[test]
+fn q3_longest_wait_is_taken_from_all_flows() {
+    let queue = manual();
+    for flow in [1, 2] {
+        queue.advance(HOUR);
+        queue.add_to_flow(flow, flow);
+    }
+    assert_eq!(Duration::from_secs_f64(queue.metrics().longest_wait_seconds), HOUR);
 }
 
 #[test]
