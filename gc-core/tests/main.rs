@@ -9,6 +9,7 @@ mod leader_election;
 mod live_page;
 mod namespaces;
 mod owner;
+mod preview;
 mod recording;
 mod script;
 mod ttl;
