@@ -1,4 +1,4 @@
-//! `kubectl gc why` for an object that was deleted: the answers of gc-daemon's journal, as text.
+//! `kubectl gc why` for a deleted object: how it explains the entries in gc-daemon's journal.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;

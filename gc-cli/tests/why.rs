@@ -1,4 +1,4 @@
-//! `kubectl gc why`, for the usual reasons why objects are not deleted.
+//! `kubectl gc why`. The tests for the usual causes of stuck deletions are in causes.rs.
 
 use expect_test::expect;
 use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};

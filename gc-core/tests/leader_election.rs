@@ -52,8 +52,8 @@ impl Cluster {
         Cluster { server: Server::default(), instances, now: Duration::ZERO }
     }
 
-    /// Runs the instances for `duration`, except those whose index is in `paused`. Returns who was the leader from when
-    /// to when, in seconds, for example `a 0.0-15.0`.
+    /// Runs the instances for `duration`, except those whose index is in `paused`. Returns the start and end of each
+    /// leader's term, in seconds, for example `a 0.0-15.0`.
     fn run(&mut self, duration: Duration, paused: &[usize]) -> String {
         let end = self.now + duration;
         let mut terms: Vec<(usize, Duration, Duration)> = Vec::new();

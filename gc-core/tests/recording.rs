@@ -1,7 +1,7 @@
 //! A replay repeats the recorded decisions, explains those about its subject, and reports differences (R5d).
 //!
-//! A script drives a collector and records each call. A replay receives each recorded line at once, as JSON. `>` marks
-//! the replay's messages, which begin with the seconds of their timestamp.
+//! A script drives a collector that records each call. Each recorded line is passed to a replay immediately, as JSON.
+//! `>` marks the replay's messages, which begin with the seconds of their timestamp.
 //!
 //! ```text
 //! seen cm/a @ns, gone cm/a @ns      a watch shows this object, or its deletion; see `gc_graph::fixture`
@@ -13,7 +13,7 @@
 //! job, job <- read, job <- ok       the steps for the expired job `ns/pi`
 //! seen job                          a watch shows this job
 //! namespace                         all steps for the terminating namespace `ns`, which contains `cm/a`
-//! lost …, forged …                  the next line is missing from the recording, or has another decision
+//! lost …, forged …                  runs this command, but drops its first recorded line or changes its decision
 //! later 6                           this many seconds pass
 //! counts                            prints the counters of the replay
 //! ```

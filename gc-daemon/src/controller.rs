@@ -94,12 +94,12 @@ pub struct Context {
 }
 
 impl Context {
-    /// Whether the daemon is stopping. No new request may be sent then.
+    /// Whether the daemon is stopping. If so, workers must not send new requests.
     pub fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::SeqCst)
     }
 
-    /// Copies the input of a decision if there is a recording. Pass the result to [`Context::record`].
+    /// Calls `input` to copy the input of a decision, but only with `--record`. Pass the result to [`Context::record`].
     pub fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
         self.recording.is_some().then(input)
     }
@@ -223,7 +223,7 @@ impl Controllers {
         self.ttl.iter().for_each(|controller| controller.discovered(discovery));
     }
 
-    /// Whether [`WatchStatus::works`] is true for the watch of every controller.
+    /// Whether the watches of all these controllers work; see [`WatchStatus::works`].
     pub fn are_watched(&self) -> bool {
         self.ttl.iter().all(|controller| controller.is_watched())
             && self.namespaces.iter().all(|(controller, _)| controller.is_watched())

@@ -20,10 +20,10 @@ const BURST: u32 = 200;
 const LINE_EVERY: Duration = Duration::from_millis(200);
 /// The interval between summaries of the deletions that were not logged individually.
 const SUMMARY_EVERY: Duration = Duration::from_secs(10);
-/// The maximum number of resources listed in a summary, in descending order of deletion count.
+/// The maximum number of resources that a summary lists. Those with the most deletions come first.
 const NAMED_RESOURCES_MAX: usize = 10;
 /// The maximum number of cascading deletions that are logged after a summary, largest first.
-const NAMED_CAUSES_MAX: usize = 5;
+const NAMED_CASCADES_MAX: usize = 5;
 /// The maximum number of owners that the log names for a deleted object.
 const NAMED_OWNERS_MAX: usize = 5;
 
@@ -59,7 +59,7 @@ impl DeletionLog {
         self.log_summary(journal, SUMMARY_EVERY);
     }
 
-    /// Logs the remaining summary when the program stops.
+    /// Logs the summary even if it is not due yet. Call this at shutdown.
     pub fn flush(&self, journal: &SharedJournal) {
         self.log_summary(journal, Duration::ZERO);
     }
@@ -70,7 +70,7 @@ impl DeletionLog {
         // Log the largest cascades of the period that the summary covers. That period can be a little longer than
         // `SUMMARY_EVERY`, because `tick` runs only about once per second.
         let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
-        for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CAUSES_MAX) {
+        for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CASCADES_MAX) {
             info!("{objects} objects are gone so far because of the deletion of {owner}");
         }
     }

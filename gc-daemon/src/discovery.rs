@@ -24,7 +24,8 @@ const PAUSE_PER_DISCOVERY: u32 = 4;
 pub enum Question {
     /// Run the next discovery earlier than scheduled.
     Discovery(DiscoveryTrigger),
-    /// Read the CustomResourceDefinition with this name, and report whether its resource is served.
+    /// Read the CustomResourceDefinition with this name, and report whether it is served. The `ApiResource` is
+    /// `customresourcedefinitions` itself.
     Definition(ApiResource, String),
     /// List the APIServices, and report which of them are served by an aggregated API server.
     ApiServices(ApiResource),
@@ -32,7 +33,7 @@ pub enum Question {
 
 /// The body of the discovery thread. Returns when either channel is disconnected, or when the daemon is stopping.
 ///
-/// Failed reads produce no answer. The event loop repeats its unanswered questions after each discovery response.
+/// If a request fails, the thread sends no answer. The event loop asks again after the next discovery response.
 pub fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Entry>) {
     let (client, mut schedule, mut is_failing) = (&context.client, Schedule::default(), false);
     loop {

@@ -127,7 +127,7 @@ impl Recorder {
 
     /// Records a warning on an object. `component` is the name of the controller.
     pub fn warning(&self, component: &'static str, object: Coordinate, reason: &'static str, message: &str) {
-        // A message may contain a megabyte of metadata, so it is truncated before it is queued.
+        // Truncate the message before queuing it, because it may quote a megabyte of metadata.
         let message = shorten(message, MESSAGE_BYTES_MAX);
         // Drop the event if the channel is full, or disconnected during shutdown.
         if self.queue.try_send(Note { component, object, reason, message }).is_err() {
@@ -195,19 +195,18 @@ fn with_retries(
     post()
 }
 
-/// Whether the same request may succeed later. A missing permission, for example, is permanent.
+/// Whether the same request may succeed later.
 fn is_temporary(error: &Error) -> bool {
     match error {
         // A 401 is worth a retry, because it makes the client renew its credentials.
         Error::Status(status) => matches!(status.code, 401 | 429) || status.code >= 500,
         Error::Transport { .. } | Error::Credentials { .. } => true,
-        // A retry is pointless: the event was posted and only the response is unreadable, the request is invalid, or
-        // the daemon is stopping.
+        // `Decode` means that the server accepted the event, and only its response is unreadable.
         Error::Decode { .. } | Error::Invalid { .. } | Error::ShutDown => false,
     }
 }
 
-/// The events that were posted for each object within `WINDOW`, for deduplication and rate limiting.
+/// The recent events of each object, for deduplication and rate limiting; see [`WINDOW`].
 #[derive(Default)]
 struct Recent {
     objects: HashMap<Uid, Posted>,

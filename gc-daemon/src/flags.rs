@@ -29,8 +29,8 @@ use crate::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
 /// nothing.
 const ALWAYS_IGNORED: [&str; 2] = ["events", "events.events.k8s.io"];
 
-/// Resources that cannot be ignored, because they define which other resources exist (S8). Without watching them, the
-/// collector would treat a briefly unserved resource as removed.
+/// Resources that cannot be ignored, because they define which other resources exist (S8). Without their watches, the
+/// collector could not tell a removed resource from one that is briefly missing from discovery.
 const NEVER_IGNORED: [&str; 2] =
     ["customresourcedefinitions.apiextensions.k8s.io", "apiservices.apiregistration.k8s.io"];
 
@@ -78,9 +78,9 @@ const IGNORED_RESOURCES_MAX: usize = 1_000;
 const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 /// The upper bound for `-v`: the highest log level that Kubernetes components use.
 const VERBOSITY_MAX: u8 = 10;
-/// The maximum number of characters of a flag's value that an error message quotes, to keep the message short.
+/// An error message quotes at most this many characters of a flag's value.
 const SHOWN_VALUE_MAX: usize = 80;
-/// The maximum number of characters of an error message from clap, which may contain a value.
+/// Error messages from clap are cut to this many characters, because they may quote a long value.
 const SHOWN_LINE_MAX: usize = 400;
 
 const ABOUT: &str = "\
@@ -500,8 +500,8 @@ impl Flags {
         named.or(all).is_some_and(|choice| choice.runs)
     }
 
-    /// The resources that the flags name, grouped by flag. The event loop warns about those that discovery does not
-    /// return, because they are probably typos.
+    /// The resources in `--gc-ignored-resources` and in `--cascade-limit`. The event loop warns about those that
+    /// discovery does not return, because they are probably typos.
     pub(crate) fn named_resources(&self) -> Vec<(&'static str, Vec<String>)> {
         let limited = self.cascade_limit.iter().filter_map(|limit| limit.resource.clone());
         let limited = limited.filter(|resource| resource != RESTORED);
@@ -547,7 +547,7 @@ impl Flags {
         self.check_lease()
     }
 
-    /// Describes a flag that was given without another flag that it depends on.
+    /// Returns an error message if a flag is set but another flag that it needs is not.
     fn missing_flag(&self) -> Option<String> {
         if let (Some(resource), None) = (self.ttl_allowed_resources.first(), &self.ttl_config) {
             return Some(format!("--ttl-allowed-resources {resource}: has no effect without --ttl-config"));
@@ -740,7 +740,7 @@ impl Exit {
     }
 }
 
-/// The controllers of this program, with the names that kube-controller-manager and Volcano use.
+/// The controllers that `--controllers` can turn on or off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Controller {
     /// Deletes objects whose owners no longer exist.
@@ -803,7 +803,7 @@ pub enum LogFormat {
 }
 
 fn path(text: &str) -> Result<PathBuf, String> {
-    // Reject an empty path, unlike kubectl: it may come from an unset shell variable, and ignoring it could select the
+    // An empty path may come from an unset shell variable. Ignoring the flag, as kubectl does, could then select the
     // wrong cluster.
     if text.trim().is_empty() {
         return Err("is empty; set it to a file, or remove the flag".to_owned());
@@ -967,7 +967,7 @@ fn is_dns_label(text: &str) -> bool {
     text.len() <= 63 && !text.contains('.') && is_dns_subdomain(text)
 }
 
-/// Formats a value for an error message: on one line, shortened, and quoted if it is empty or contains whitespace.
+/// Shortens a value for an error message. Quotes the value if it is empty, or has whitespace or control characters.
 fn shown(value: &str) -> String {
     let plain = !value.is_empty() && value.chars().all(|c| !c.is_whitespace() && !c.is_control());
     let short: String = value.chars().take(SHOWN_VALUE_MAX).collect();

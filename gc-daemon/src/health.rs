@@ -33,7 +33,7 @@ pub struct Health {
 /// The health information that the event loop maintains.
 #[derive(Debug, Default)]
 pub struct State {
-    /// Why the daemon is not collecting garbage. `None` while it is.
+    /// Why the daemon is not collecting garbage, or `None` if it is collecting.
     pub not_ready: Option<String>,
     /// Describes a shortage of threads or file descriptors that leaves some kinds unwatched. A shortage makes the
     /// daemon unready, because only the operator can fix it (F4).
@@ -57,7 +57,7 @@ struct Kind {
     resource: ApiResource,
     /// Whether the initial list of the kind has completed.
     is_listed: bool,
-    /// When `is_listed` was last set, or the watch last failed or recovered.
+    /// When `is_listed` was last set, or when the watch last began to fail or recovered.
     since: String,
     /// Why the kind cannot be listed or watched. Empty if no error is known.
     error: String,
@@ -285,7 +285,7 @@ mod tests {
         ApiResource { resource: resource.into(), group: group.into(), ..ApiResource::default() }
     }
 
-    /// A `Health` that is ready and watches these kinds. The flag says whether a kind has been listed.
+    /// A `Health` that is ready and watches these kinds. Each `bool` says whether the kind has been listed.
     fn ready(kinds: &[(&str, bool)]) -> Health {
         let health = Health::new(Instant::now());
         health.set_ready();
@@ -341,7 +341,7 @@ mod tests {
     fn s3_readyz_names_degraded_kinds() {
         let health =
             ready(&[("widgets.example.com", false), ("pods", false), ("jobs.batch", false), ("pods", true)]);
-        // Two kinds remain, and one of them is not listed. The daemon stays ready, because that is not more than half.
+        // This leaves two kinds, one of them unlisted. The daemon stays ready, because that is not more than half.
         health.forget_kind("jobs.batch");
         expect![[r#"
             /livez 200: ok

@@ -75,7 +75,8 @@ impl SharedJournal {
         self.start.elapsed()
     }
 
-    /// Resynchronizes with the system clock, so that timestamps match the audit log. Call it every second.
+    /// Resynchronizes with the system clock, so that timestamps match the API server's audit log. Call this every
+    /// second.
     pub fn tick(&self) {
         lock(&self.journal).set_system_time(self.now(), Timestamp::now());
     }
@@ -146,7 +147,7 @@ impl SharedJournal {
         journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
     }
 
-    /// The cascading deletions whose last object was deleted at most `within` ago, largest first.
+    /// The cascading deletions that last deleted an object at most `within` ago, largest first.
     pub fn cascades(&self, within: Duration) -> Vec<PastCascade> {
         lock(&self.journal).cascades(self.now(), within)
     }
@@ -159,7 +160,7 @@ impl SharedJournal {
         cascades
     }
 
-    /// The number of entries.
+    /// The number of entries in memory.
     pub fn entry_count(&self) -> usize {
         lock(&self.journal).entry_count()
     }

@@ -58,7 +58,7 @@ impl JournalFile {
         self.queue.send(line);
     }
 
-    /// The number of entries that were lost.
+    /// The number of entries that could not be written.
     pub fn lost_count(&self) -> u64 {
         self.queue.lost.load(Ordering::Relaxed)
     }
@@ -104,8 +104,8 @@ fn is_regular(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|metadata| metadata.is_file())
 }
 
-/// A file that is rotated by size. Each write must consist of whole lines. Write errors are logged, and the lost lines
-/// counted.
+/// A file that is rotated by size. Each write must consist of whole lines. `write_lines` logs write errors and counts
+/// the lost lines.
 struct Rotating {
     path: PathBuf,
     bytes_max: u64,

@@ -1,8 +1,8 @@
 //! Measures how far the watches are behind the server.
 //!
-//! Watch events have no precise timestamp, so the lag is measured with the daemon's own deletions. It is the time from
-//! the server's response to a DELETE until the corresponding watch event reaches the graph. This includes delays in the
-//! server, the network, the reader threads and the event loop.
+//! Watch events have no precise timestamp, so this module times the garbage collector's own deletions. The lag is the
+//! time from the server's response to a DELETE until the corresponding watch event reaches the graph. It includes
+//! delays in the server, the network, the reader threads and the event loop.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -68,8 +68,7 @@ impl WatchLag {
         }
     }
 
-    /// Records the server's response. If the DELETE was not accepted, nothing has changed, and no watch event will
-    /// follow.
+    /// Records the response to a DELETE. If the server did not accept the DELETE, the measurement is discarded.
     pub fn delete_answered(&self, uid: &Uid, is_accepted: bool, now: Instant) {
         let mut pending = lock(&self.pending);
         let Some(delete) = pending.get_mut(uid) else { return };

@@ -39,16 +39,16 @@ struct State {
     known_until: Option<Duration>,
     /// The identity of the leader, or empty if no leader is known.
     holder: String,
-    /// The value of the Lease annotation in which users approve the cascading deletions held by `--cascade-limit` (R5).
+    /// The value of `RELEASE_ANNOTATION`, in which users release the cascades that `--cascade-limit` holds (R5).
     releases: String,
-    /// The value of the Lease annotation that lists the cascading deletions held by `--cascade-limit` (R5g).
+    /// The value of `HELD_ANNOTATION`, which lists the held cascades (R5g).
     held: String,
     /// The value that the next renewal writes to `HELD_ANNOTATION`. `None` leaves the annotation unchanged.
     held_to_save: Option<String>,
 }
 
 impl Leadership {
-    /// For an instance that runs without leader election, and is therefore always the leader.
+    /// Creates the `Leadership` of an instance without leader election. Such an instance is always the leader.
     pub fn without_election() -> Leadership {
         let state = Mutex::new(State { leader_until: Some(Duration::MAX), ..State::default() });
         Leadership { state, changed: Condvar::new() }
@@ -72,7 +72,7 @@ impl Leadership {
         }
     }
 
-    /// The value of the Lease annotation in which users approve held cascading deletions. Pass it to
+    /// The value of the Lease annotation in which users release held cascades. Pass it to
     /// [`gc_core::State::recheck_cascades`].
     pub fn releases(&self) -> String {
         lock(&self.state).releases.clone()
@@ -209,8 +209,8 @@ impl Election {
         });
     }
 
-    /// Tells the election thread to release the Lease, which takes at most three requests. Call this after the last
-    /// write has finished.
+    /// Tells the election thread to release the Lease and exit, and returns the thread. Call this after the last write
+    /// has finished.
     pub fn stop(self) -> JoinHandle<()> {
         drop(self.stop);
         self.thread

@@ -56,7 +56,7 @@ pub fn init(verbosity: u8, format: LogFormat) {
         write_stderr(lines);
         write_stderr(take_lost_warning(&lost, format).unwrap_or_default().as_bytes());
     };
-    // If the thread cannot be started, lines are written directly.
+    // If the `log` thread cannot be started, each thread writes its own lines to standard error.
     let backlog = Backlog::start("log", counter, write).ok();
     let logger = Logger { format, has_colors: has_colors(), repeats: Mutex::default(), backlog };
     if log::set_boxed_logger(Box::new(logger)).is_ok() {
@@ -153,7 +153,7 @@ impl Line<'_> {
     }
 
     fn json(&self) -> String {
-        // Formatted by hand, because serde_json would sort the fields by name.
+        // Format the object by hand, because `serde_json::json!` would sort the fields by name.
         let quoted = |text: &str| serde_json::Value::from(text).to_string();
         format!(
             r#"{{"ts":"{:.3}","level":"{}","target":{},"msg":{}}}"#,
@@ -375,8 +375,8 @@ mod tests {
         "#]].assert_eq(&actual);
     }
 
-    /// Runs a script in which each line logs a message at a time in milliseconds. Lines that start with `>` are the
-    /// expected output, with the number of suppressed repeats.
+    /// Runs a script. Each input line has a time in milliseconds and a message to log. Lines that start with `>` are
+    /// the expected output, with the number of suppressed repeats.
     #[track_caller]
     fn check_repeats(level: Level, script: &Expect) {
         let (mut repeats, start) = (Repeats::default(), Instant::now());

@@ -89,7 +89,7 @@ fn signals() -> Result<Receiver<()>, String> {
     Ok(signalled)
 }
 
-/// Starts a thread that sends SIGTERM to this process when standard input closes. Install the signal handler first.
+/// Starts a thread that sends SIGTERM to this process when standard input closes. Call `signals` first.
 fn end_with_stdin() -> Result<(), String> {
     let wait = || {
         // Treat a read error like EOF, because this thread can then no longer detect when the parent process exits.

@@ -3,8 +3,8 @@
 //! The methods of [`Metrics`] count requests, deletions and the like when they happen. Current values, such as queue
 //! depths and the size of the graph, are read from [`Sources`] at each scrape.
 //!
-//! Every label has a fixed set of values, or one value per served kind. Names, namespaces and UIDs of objects are never
-//! labels.
+//! Every label has a fixed set of values, or one value per served kind. The name of the leader election Lease is the
+//! only object name in a label.
 
 use std::fmt;
 use std::sync::{Arc, Mutex};
@@ -134,7 +134,7 @@ pub struct Metrics {
     patches: Family<Labels<1>, Counter>,
     patch_conflicts: Family<Labels<1>, Counter>,
     leaders: Family<Labels<1>, Gauge>,
-    /// Watches that could not resume from their resourceVersion and had to relist.
+    /// Relists: all completed lists of a watched resource except its first.
     pub watch_restarts: Counter,
     /// Lists and watches that failed and will be retried.
     pub watch_failures: Counter,
@@ -226,7 +226,7 @@ impl Metrics {
         self.request_duration.get_or_create(&[("verb", verb.into())]).observe(duration.as_secs_f64());
     }
 
-    /// Sends a request, and records its status code and its duration.
+    /// Calls `send`, and records the status code and the duration of its request.
     pub fn measure<T>(
         &self,
         verb: &'static str,

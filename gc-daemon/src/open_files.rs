@@ -16,9 +16,8 @@ const WANTED: u64 = 1 << 17;
 /// The highest soft limit that macOS accepts, regardless of the hard limit.
 #[cfg(unix)]
 const WANTED_ON_MACOS: u64 = 10_240;
-/// The file descriptors reserved for everything except watches, in-flight requests and searches for dependents. Up to
-/// about 40 are needed: standard streams, the HTTP server and its connections, lists in progress, discovery, and the
-/// pipes of a credential plugin.
+/// The file descriptors reserved for the standard streams, the plain HTTP server and its connections, lists in
+/// progress, discovery, and the pipes of a credential plugin. Together, these need up to about 40.
 const OTHER_FILES: u64 = 48;
 
 /// Raises the soft limit on open files to what the daemon may need, up to the hard limit.
@@ -60,14 +59,14 @@ pub(crate) fn for_searches(limit: u64) -> u64 {
     (limit / 8).min(128)
 }
 
-/// The number of watches that fit into `limit`, after file descriptors are reserved for `requests_in_flight` requests,
-/// searches and all other uses.
+/// The number of watches that fit into `limit`, after file descriptors are reserved for searches, for `OTHER_FILES`,
+/// and for `connections` (in-flight requests, and clients of the secure port).
 ///
 /// # Errors
 ///
 /// Returns a one-line message if no file descriptors are left for watches.
-pub(crate) fn watches_max(limit: u64, requests_in_flight: usize) -> Result<usize, String> {
-    let reserved = OTHER_FILES.saturating_add(requests_in_flight as u64).saturating_add(for_searches(limit));
+pub(crate) fn watches_max(limit: u64, connections: usize) -> Result<usize, String> {
+    let reserved = OTHER_FILES.saturating_add(connections as u64).saturating_add(for_searches(limit));
     match limit.saturating_sub(reserved) {
         0 => Err(format!("{reserved} files are needed before anything can be watched: {}", too_few(limit))),
         left => Ok(usize::try_from(left).unwrap_or(usize::MAX)),

@@ -8,7 +8,7 @@ use std::time::Duration;
 #[cfg(unix)]
 use rustix::time::{ClockId, clock_gettime};
 
-/// Options for a file that only its owner may read. On Windows, it inherits the permissions of its directory.
+/// Options for a file that only its owner may read. On Windows, the file inherits its directory's permissions.
 pub fn private_file() -> OpenOptions {
     let options = &mut File::options();
     #[cfg(unix)]

@@ -86,8 +86,8 @@ impl Permits {
         if is_contended { self.request_ended.notify_all() } else { self.request_ended.notify_one() }
     }
 
-    /// Returns a reply that makes the attempt retry later. Call this if the attempt needs an owner, and another
-    /// worker's read of that owner is taking too long. `resource` is the owner's resource.
+    /// Returns a reply that makes an attempt retry later. Call this if the attempt has waited too long for another
+    /// worker's read of an owner. `resource` is the owner's resource.
     pub fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
         let now = self.start.elapsed();
         let (delay, should_warn) = lock(&self.breaker).postpone(resource, now);

@@ -70,7 +70,7 @@ pub struct GraphChanges {
 }
 
 impl GraphChanges {
-    /// The metrics of the queue.
+    /// The current metrics. The depth is the number of objects that were sent but have not been applied yet.
     pub fn metrics(&self) -> Snapshot {
         let mut metrics = lock(&self.received).clone();
         // Read `sent` last, so that it is never smaller than the number of received objects.
@@ -175,12 +175,12 @@ impl Readers {
 pub struct Watch {
     /// The thread, which also exits when the client is shut down.
     pub thread: JoinHandle<()>,
-    /// Nothing is sent on this channel. Dropping it ends the watch.
+    /// Dropping this sender ends the watch. It never sends a message.
     stop: Sender<()>,
 }
 
 impl Watch {
-    /// Starts the thread, which calls `handle` for each event until it returns `Break`.
+    /// Starts the thread, which calls `handle` for each event until `handle` returns `Break`.
     ///
     /// # Errors
     ///
@@ -211,8 +211,8 @@ impl Watch {
 struct EventSender {
     /// The bounded channel to the event loop. It fills up if events arrive faster than they are applied to the graph.
     sender: Sender<Received>,
-    /// Limits the number of queued large events: this channel is used as a semaphore, with one message per event. An
-    /// object may have megabytes of metadata, so a limit on the total number of events would not be enough (F3).
+    /// A semaphore that holds one message per queued large event. An object may have megabytes of metadata, so a limit
+    /// on the total number of events would not be enough (F3).
     large: Sender<()>,
     changes: Arc<GraphChanges>,
 }

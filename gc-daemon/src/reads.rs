@@ -214,7 +214,7 @@ pub struct ThreadShares {
     flows: Mutex<Vec<u64>>,
 }
 
-/// A guard for an attempt that uses threads of [`ThreadShares`].
+/// A guard that keeps an attempt registered in [`ThreadShares`].
 #[derive(Debug)]
 pub struct ThreadShare<'s> {
     shares: &'s ThreadShares,
@@ -230,7 +230,7 @@ impl ThreadShares {
 }
 
 impl ThreadShare<'_> {
-    /// This attempt's current share of a total of `threads` threads. The result is at least 1.
+    /// How many of the `threads` this attempt may use now. The result is at least 1.
     pub fn thread_limit(&self, threads: usize) -> usize {
         let flows = lock(&self.shares.flows);
         let namespaces = HashSet::<&u64>::from_iter(flows.iter()).len();
@@ -266,7 +266,7 @@ mod tests {
         let SharedRead::Send(reading) = reads.begin(&owner("a")) else { panic!("nobody reads it yet") };
         assert!(matches!(reads.begin(&owner("b")), SharedRead::Send(_)), "another owner is not waited for");
         std::thread::scope(|scope| {
-            // A thread that starts after the read has ended gets `SharedRead::Send` instead of `SharedRead::Ended`.
+            // Accept `Send` too, because a thread may start only after the read has ended.
             let wait = || matches!(reads.begin(&owner("a")), SharedRead::Ended | SharedRead::Send(_));
             let workers = [(); 3].map(|()| scope.spawn(wait));
             assert!(!workers.iter().any(|it| it.is_finished()), "while it is being read nobody goes on");

@@ -26,13 +26,13 @@ const QUEUE_BYTES_MAX: usize = 64 << 20;
 /// The size limit of a file, not counting the snapshot at its start. If the snapshot is larger than this, the
 /// snapshot's size is the limit instead. The snapshot is therefore at most half of a full file.
 const FILE_BYTES_MAX: usize = 64 << 20;
-/// This many of the newest files are always kept. Older files are kept too, while the total size is within
+/// This many of the newest files are always kept. Older files are kept as long as all closed files together fit into
 /// `2 * FILES_MIN * FILE_BYTES_MAX`. Each restart begins a new file, so keeping only a fixed number of files would lose
 /// the history after a few restarts.
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
-/// The base size of any queued entry. `estimate_bytes` adds the variable parts, such as object metadata.
+/// The approximate base size of a queued entry. `estimate_bytes` adds the variable parts, such as object metadata.
 const ENTRY_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.
 const REFERENCE_BYTES: usize = 200;
@@ -215,16 +215,15 @@ struct Files {
     directory: PathBuf,
     bytes_max: usize,
     file: Option<BufWriter<File>>,
-    /// The size of the snapshot at the start of the open file.
-    start_bytes: usize,
-    /// The size of the lines after the snapshot.
+    snapshot_bytes: usize,
+    /// The size of the open file without its snapshot.
     bytes: usize,
 }
 
 impl Files {
     fn new(directory: &Path, bytes_max: usize) -> io::Result<Files> {
         fs::create_dir_all(directory)?;
-        Ok(Files { directory: directory.to_owned(), bytes_max, file: None, start_bytes: 0, bytes: 0 })
+        Ok(Files { directory: directory.to_owned(), bytes_max, file: None, snapshot_bytes: 0, bytes: 0 })
     }
 
     /// Deletes the oldest files if there are too many or they are too large, and begins a new file. Returns its path.
@@ -248,7 +247,7 @@ impl Files {
         if let Entry::Start(start) = &start.what {
             start.graph().try_for_each(|what| self.write(&Line { at, what }))?;
         }
-        (self.start_bytes, self.bytes) = (self.bytes, 0);
+        (self.snapshot_bytes, self.bytes) = (self.bytes, 0);
         Ok(path)
     }
 
@@ -265,11 +264,11 @@ impl Files {
     }
 
     fn is_full(&self) -> bool {
-        self.bytes_max.max(self.start_bytes) < self.bytes
+        self.bytes_max.max(self.snapshot_bytes) < self.bytes
     }
 
     fn is_overfull(&self) -> bool {
-        2 * self.bytes_max.max(self.start_bytes) < self.bytes
+        2 * self.bytes_max.max(self.snapshot_bytes) < self.bytes
     }
 }
 

@@ -49,8 +49,8 @@ const TICK: Duration = Duration::from_secs(1);
 /// How long a watch must keep failing before a warning is logged. The delay avoids warnings after an API server
 /// restart, when all watches fail briefly.
 const UNWATCHED_WARNING_AFTER: Duration = Duration::from_secs(60);
-/// The maximum number of blocked Orphan deletions that are reported per tick. The same limit applies separately to the
-/// cascades that `--cascade-limit` holds. Later ticks report the rest.
+/// Each tick reports at most this many blocked Orphan deletions, and this many held cascades. Later ticks report the
+/// rest.
 const REPORTED_WAITS_MAX: usize = 20;
 /// Additional workers for each queue. The requests of one resource can occupy `--concurrent-gc-syncs` workers. If that
 /// resource stops responding, the spare workers still serve the other resources (F1).
@@ -189,7 +189,7 @@ struct Loop<'a> {
     lease_monitor: Option<MonitorId>,
     /// Only the leader adds effects to the queues. A standby discards them.
     is_leader: bool,
-    /// Flags that name resources, each with its list of names. The names still have to be checked against discovery.
+    /// The resource names from the flags that still have to be checked against discovery, grouped by flag.
     unchecked_names: Vec<(&'static str, Vec<String>)>,
     /// Pending warnings, one for each resource in `unchecked_names` that the API server does not serve.
     unserved: Vec<String>,
@@ -201,7 +201,6 @@ impl Loop<'_> {
     /// Applies `first` and a limited number of queued watch events, and takes the state lock only once for all of them.
     fn handle_events(&mut self, first: Received, events: &Receiver<Received>) {
         let mut state = self.shared.state();
-        // Holding this lock blocks metrics scrapes until the events are applied.
         let mut received_metrics = lock(&self.shared.sources.changes.received);
         let mut last = Instant::now();
         let (mut next, mut objects) = (Some(first), 0);
@@ -243,7 +242,7 @@ impl Loop<'_> {
         self.apply_output();
     }
 
-    /// Changes the state, and records the change (R5d).
+    /// Applies `entry` to the state, and adds it to the recording (R5d).
     fn change(&mut self, state: &mut State, entry: Entry) {
         entry.apply(state, &mut self.builder, &mut self.output);
         self.shared.record(state, || entry);
@@ -310,8 +309,8 @@ impl Loop<'_> {
             self.shared.state().unfinished(&mut self.output.effects);
             info!("this instance leads and has {} objects to check", self.output.effects.len());
             self.apply_output();
-            // Post the Events for malformed objects now. A standby cannot post Events, and these objects are not
-            // reported a second time.
+            // Post the Events for the malformed objects that this instance found on standby. The graph builder does
+            // not report these objects again.
             for (object, why) in &self.malformed {
                 self.context.recorder.malformed(object.clone(), why);
             }
@@ -545,7 +544,7 @@ impl Loop<'_> {
         2 * (self.context.flags.concurrent_gc_syncs + SPARE_WORKERS)
     }
 
-    /// The name of a required thread that has ended.
+    /// The name of a required thread that has ended, if any.
     fn ended_thread(&self) -> Option<String> {
         threads::first_ended(&self.workers).or_else(|| self.controllers.ended_thread())
     }
@@ -592,14 +591,13 @@ impl Loop<'_> {
         }
     }
 
-    /// Reports cascading deletions that are held by `--cascade-limit`, and resumes the cascades that a user has
-    /// approved (R5).
+    /// Reports the cascades that `--cascade-limit` holds, and resumes those that a user has released (R5).
     fn recheck_cascades(&mut self) {
         if !self.builder.is_collecting() {
             return;
         }
         self.inherit_cascades();
-        // Only the leader resumes approved cascades. A former leader still rechecks its held cascades, to drop any that
+        // Only the leader resumes released cascades. A former leader still rechecks its held cascades, to drop any that
         // the new leader has completed.
         let releases = if self.is_leader { self.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
@@ -697,8 +695,8 @@ impl Loop<'_> {
         others.extend(self.readers.stop());
         self.context.end_stop(workers, others);
         let leadership = &self.context.leadership;
-        // Save the held cascades in the Lease, unless it still has cascades from the previous leader that this instance
-        // has not loaded. Saving would overwrite those.
+        // Save the held cascades in the Lease, unless this would overwrite cascades of the previous leader that this
+        // instance has not loaded yet.
         if leadership.inherited_cascades().is_empty() {
             leadership.save_cascades(&self.shared.state().cascades_to_save());
         }

@@ -57,13 +57,13 @@ const DEPENDENTS_MAX: usize = 10_000;
 /// dependents. This limits memory, because the result has a copy of the name for each owner (F3).
 const NAME_BYTES_PER_DEPENDENT: usize = 256;
 
-/// How long a search result is kept if the workers have stopped taking owners, for example after a change of leader.
-/// Results do not expire if a worker has taken any owner from the queue within this time. Otherwise, with a long queue,
-/// every result could expire before it is used, and no owner would ever finish.
+/// A search result expires at this age, but only if no worker has taken an owner from the queue for just as long, for
+/// example after a change of leader. Otherwise, in a long queue, every result could expire before it is used, and no
+/// owner would ever finish.
 const RESULT_VALID_FOR: Duration = Duration::from_secs(30);
 /// A search result counts as large if it has dependents, or if its attempt takes more memory than this; see
 /// `Schedule::large_results`.
-const SMALL_ATTEMPT_BYTES: usize = 4 << 10;
+const LARGE_RESULT_BYTES: usize = 4 << 10;
 
 /// The retry delay for the owners of a search whose thread could not be started or panicked.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -90,8 +90,8 @@ struct Schedule {
     /// The pending search of each namespace, oldest first.
     next: VecDeque<Search>,
     running: Vec<RunningSearch>,
-    /// When the last search started, for each namespace that was searched within `REPEATED_WITHIN`. All other
-    /// namespaces have priority, so that one tenant's repeated searches cannot starve them (F2).
+    /// The start time of the latest search in each namespace, kept for `REPEATED_WITHIN`. Namespaces without an entry
+    /// have priority, so that one tenant's repeated searches cannot starve them (F2).
     recent: HashMap<String, Instant>,
     /// The owners with a large result that no worker has taken yet, by namespace. No search starts in a namespace while
     /// it is in this map, so large results cannot pile up (F3).
@@ -221,7 +221,7 @@ impl Schedule {
                 self.owners.remove(uid);
                 continue;
             };
-            if !found.dependents.is_empty() || SMALL_ATTEMPT_BYTES < owner.attempt.memory_bytes() {
+            if !found.dependents.is_empty() || LARGE_RESULT_BYTES < owner.attempt.memory_bytes() {
                 self.large_results.entry_ref(&search.namespace).or_default().push(uid.clone());
             }
             owner.attempt.searched(found);

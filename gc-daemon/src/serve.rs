@@ -1,9 +1,9 @@
 //! A small HTTP server for health checks, metrics and the debug graph.
 //!
 //! It uses only the standard library, httparse and rustls, because its task is simple: it needs no request bodies, each
-//! page is a string, and each connection is closed after one response. There are two such servers. The *plain port* has
-//! no TLS and no authentication, and listens only on a loopback address (see
-//! [`flags`](crate::flags::Flags::metrics_bind_address)). The *secure port* has both (R13).
+//! page is a string, and each connection is closed after one response. There are two such servers. The *secure port*
+//! has TLS and authentication (R13). The *plain port* has neither, and listens only on a loopback address (see
+//! [`flags`](crate::flags::Flags::metrics_bind_address)).
 
 pub mod access;
 pub mod certificate;
@@ -52,15 +52,14 @@ const HEAD_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
 const HEADERS_MAX: usize = 64;
 /// The time limit for reading from a client, counted from when its connection was accepted. It covers the TLS
-/// handshake, the request's head, and draining unread input.
+/// handshake, the request's head, and `discard_unread_input`.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// If a client reads nothing for this long, its connection is closed.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time limit for a whole response. It stops clients that read very slowly from occupying a connection.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
-/// The maximum number of bytes that are drained after the request's head, for example an unwanted body. If a connection
-/// is closed with unread input, the client may lose the response.
-const IGNORED_BYTES_MAX: usize = 64 * 1024;
+/// Limits the input that `discard_unread_input` reads after the request's head, for example an unwanted body.
+const DISCARDED_BYTES_MAX: usize = 64 * 1024;
 /// The back-off after a failed `accept`. The usual cause is too many open files, so an immediate retry would fail, too.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The interval between the server-sent events that update the live page.
@@ -143,8 +142,7 @@ pub struct Security {
 }
 
 /// Renders the graph in DOT format: the connected components of the given UIDs, or the whole graph if the slice is
-/// empty. It runs on the connection's thread, so it is allowed to be slow. Tests replace it with a function that
-/// panics or returns a huge page.
+/// empty. Tests replace it with a function that panics or returns a huge page.
 pub type GraphDot = Arc<dyn Fn(&[Uid]) -> String + Send + Sync>;
 
 /// A running server. Dropping it stops the server.
@@ -230,16 +228,15 @@ impl Connection {
     }
 }
 
-/// Picks the connection to evict: the oldest connection of the client with the most connections. Ignores connections
-/// that are being served a page (`has_slot`).
-fn oldest_of_largest_client(connections: &Connections) -> Option<(u64, &Connection)> {
+/// The oldest connection of the client with the most connections. Ignores connections that are being served a page.
+fn connection_to_evict(connections: &Connections) -> Option<(u64, &Connection)> {
     let waiting = || connections.iter().filter(|(_, it)| !it.has_slot);
     let count = |client: IpAddr| waiting().filter(|(_, it)| it.client == client).count();
     let (id, connection) = waiting().max_by_key(|(id, it)| (count(it.client), Reverse(**id)))?;
     Some((*id, connection))
 }
 
-/// Expands a wildcard address (`0.0.0.0` or `::`) to the addresses in `any`, with the same port.
+/// Expands a wildcard address (`0.0.0.0` or `::`) to the addresses in `any`. Returns any other address unchanged.
 fn expand_wildcard(address: SocketAddr, any: [IpAddr; 2]) -> Vec<SocketAddr> {
     let ips = if address.ip().is_unspecified() { any.to_vec() } else { vec![address.ip()] };
     ips.into_iter().map(|ip| SocketAddr::new(ip, address.port())).collect()
@@ -254,7 +251,6 @@ impl Shared {
                     _ if self.is_stopping() => break,
                     Ok((stream, client)) => (Arc::new(stream), client.ip()),
                     // The client closed the connection early (ECONNABORTED), or there are too few file descriptors.
-                    // Continue with the next connection.
                     Err(e) => {
                         log::debug!("accepting a connection: {e}");
                         std::thread::sleep(ACCEPT_PAUSE);
@@ -285,7 +281,7 @@ impl Shared {
         let waited = self.changed.wait_timeout_while(lock(&self.connections), pause, is_full);
         let (mut connections, _) = waited.unwrap_or_else(PoisonError::into_inner);
         if is_full(&mut connections)
-            && let Some((oldest, connection)) = oldest_of_largest_client(&connections)
+            && let Some((oldest, connection)) = connection_to_evict(&connections)
         {
             connection.close();
             connections.remove(&oldest);
@@ -445,7 +441,7 @@ fn send(stream: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
 fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()> {
     let mut buffer = [0; 1024];
     let mut dropped = 0;
-    while dropped < IGNORED_BYTES_MAX && start.elapsed() < HEAD_TIMEOUT {
+    while dropped < DISCARDED_BYTES_MAX && start.elapsed() < HEAD_TIMEOUT {
         // Wait only briefly, because some clients keep the connection open after they have read the response.
         stream.set_read_timeout(Some(Duration::from_millis(500)))?;
         match stream.read(&mut buffer)? {

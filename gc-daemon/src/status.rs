@@ -43,7 +43,7 @@ pub struct Status {
     pub queues: Vec<QueueStatus>,
 }
 
-/// One section of the page: the total number of problems, and a sample of them.
+/// One section of the page: the total number of problems, and up to `NAMED_MAX` of them.
 #[derive(Debug, Default, Serialize)]
 pub struct Problems {
     count: usize,
@@ -208,7 +208,7 @@ impl Failures {
         };
         let message = format!("has failed {count} times and will be tried again: {error}");
         let since = failures.remove(uid).map_or_else(current_time, |(_, before)| before.since);
-        // When the map is full, evict the object whose last failure is the oldest. It may no longer exist.
+        // When the map is full, evict the object with the oldest last failure, because it may have been deleted.
         let oldest = failures.iter().min_by_key(|(_, (failed_at, _))| *failed_at).map(|(uid, _)| uid.clone());
         if let Some(oldest) = oldest.filter(|_| NAMED_MAX <= failures.len()) {
             failures.remove(&oldest);

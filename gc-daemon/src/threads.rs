@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use log::warn;
 
-/// The stack size of threads that [`spawn`] and the HTTP servers start. It is small, because there can be thousands of
-/// threads.
+/// The stack size of the threads that this module and the HTTP servers start. It is small, because there can be
+/// thousands of threads.
 pub(crate) const STACK_BYTES: usize = 512 << 10;
 
 /// Advice for the operator of a process that needs more threads.
@@ -55,8 +55,8 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(
     results.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Locks a mutex and ignores poisoning. All shared data is changed in steps that leave it consistent, and the other
-/// threads have to continue after a panic.
+/// Locks a mutex and ignores poisoning, so that the other threads continue after a panic. This is safe because each
+/// change leaves the shared data consistent.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -38,8 +38,8 @@ const ORPHAN_TURN: Duration = Duration::from_secs(1);
 /// The check of an owner scans all references to it. An owner with many references is therefore requeued with this
 /// delay per reference, so that the scans take about 1% of the time at most.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The minimum retry delay for an owner with many references. The references may name the owner by more coordinates
-/// than the cache of absent owners can hold. The owner is then checked endlessly, so the checks must be infrequent.
+/// The minimum retry delay for an owner with many references. If these references use more different coordinates than
+/// the cache of absent owners can hold, the checks of the owner never end, so they must be infrequent.
 const RECHECK_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
@@ -53,9 +53,9 @@ const OWNER_READERS: usize = 8;
 /// How long an attempt keeps its slot in `Shared::brief_attempts` if other namespaces wait for one. This is enough to
 /// read hundreds of ordinary owners.
 const BRIEF_TIME_MAX: Duration = Duration::from_secs(1);
-/// Limits the retries after conflicts, because each retry may read all owners again (F2). After more conflicts than
-/// this, a long delete attempt is requeued, and so is an orphan attempt that must yield its worker. One retry is
-/// allowed because it is cheap: it uses the cached proofs of absence.
+/// Limits the retries after conflicts, because each retry may read all owners again (F2). The limit applies to long
+/// delete attempts, and to orphan attempts that must yield their worker. The first retry is cheap, because it uses the
+/// cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
 /// An object with more owner references than this is large, and uses the slots in `Shared::large_attempts`. A response
 /// with such an object takes up to 15 MB (F3), and reading its owners can take minutes (F2).
@@ -184,7 +184,7 @@ impl Shared {
                     );
                     self.context.recorder.invalid_owner_reference(&invalid);
                 }
-                // The state has already handled this effect.
+                // `gc_core::State` handles this effect itself.
                 Effect::Absent(_) => {}
             }
         }
@@ -307,8 +307,8 @@ impl Shared {
         self.send(&Request::Read(target.clone()), Reason::DependentsDone, parts)
     }
 
-    /// Reads the object of an attempt, or postpones the attempt if another worker is reading the same name. Waiting for
-    /// that read could occupy all workers.
+    /// Checks whether the object of a virtual node exists. Postpones the attempt if another worker is reading the same
+    /// name, because waiting for that read could occupy all workers.
     fn read_item(&self, item: &Target, parts: Parts<'_>) -> Reply {
         let Some(_reading) = self.item_reads.try_begin(item) else {
             let retry_after = self.item_reads.postpone(&item.namespace, self.now());
@@ -497,8 +497,8 @@ fn parts_to_read(needs_owner_references: bool) -> Parts<'static> {
     if needs_owner_references { Parts::Metadata } else { Parts::WithoutOwners }
 }
 
-/// Counts the owner reads of one attempt. Holds the attempt's slot in one of the `LongAttempts`, which it needs if it
-/// reads many owners or if its object is large (F2).
+/// Counts the owner reads of one attempt, and holds its slot. An attempt needs a slot in a `LongAttempts` if it reads
+/// many owners or if its object is large (F2).
 #[derive(Default)]
 struct ReadBudget<'s> {
     owner_reads: usize,
@@ -628,7 +628,7 @@ fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Rep
     Ok(shared.read(target, Parts::Metadata))
 }
 
-/// The outcome for an owner that has yielded its worker: an immediate retry, unless a dependent needs a delay.
+/// The outcome for an owner that has yielded its worker: an immediate retry, unless a release failed or was postponed.
 fn after_yield(releases: Vec<(Uid, Outcome)>) -> Outcome {
     let mut outcomes = releases.into_iter().map(|(_, outcome)| outcome);
     let failure = outcomes.find(|it| matches!(it, Outcome::Retry(_) | Outcome::RetryAfter(..)));

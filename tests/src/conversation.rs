@@ -50,7 +50,8 @@ pub const RECORDED: &[(&str, &str)] = &[
     ("status", include_str!("../tests/wire/status.txt")),
 ];
 
-/// The maximum number of attempts for a request with `until=CODE`. A real server needs time to establish a CRD.
+/// A request with `until=CODE` is repeated until its response has that status code, at most this many times. A real
+/// server needs time to establish a CRD.
 const ATTEMPTS_MAX: u32 = 100;
 
 /// An API server, simulated or real.
@@ -66,9 +67,8 @@ pub trait Server {
     fn wait(&mut self);
 
     /// Handles the line `! compact` in a conversation: compacts the history, so that a watch from an old
-    /// resourceVersion fails with 410. The default does nothing, which is enough for a real server. The conversation
-    /// watches a custom resource from a resourceVersion that is older than its CRD, and a real server rejects
-    /// such a watch.
+    /// resourceVersion fails with 410. The default does nothing. A real server returns the 410 without compaction,
+    /// because the conversation watches a custom resource from a resourceVersion that is older than its CRD.
     fn forget_history(&mut self) {}
 }
 
@@ -159,8 +159,7 @@ pub fn differences<S: Server>(connect: impl Fn() -> S) -> String {
     all
 }
 
-/// Formats the lines that differ between the recorded and the replayed conversation, each with the request that it
-/// belongs to.
+/// Formats each line that differs between the recorded and the replayed conversation, together with its request.
 fn difference(recorded: &str, now: &str) -> String {
     let (mut recorded, mut now) = (recorded.lines(), now.lines());
     let (mut request, mut text) = ("", String::new());
@@ -260,7 +259,7 @@ fn decoded(request: &Request, body: &[u8]) -> String {
     lines.iter().map(|line| format!("{line}\n")).collect()
 }
 
-/// Reads a whole watch response. Returns the converted events, and how the response ended.
+/// Reads a whole watch response. Returns the result of `convert` for each event, and how the response ended.
 pub(crate) fn read_watch<T>(
     format: Format,
     body: impl Read,

@@ -1,4 +1,4 @@
-//! Encodes objects, lists and watch events in protobuf, for test servers and for requests to a real one.
+//! Encodes objects, lists and watch events in protobuf, for test servers and for requests to a real API server.
 //!
 //! Like kube-apiserver 1.36, the encoder writes fields in the order of their numbers and does not omit empty strings.
 //!
@@ -257,8 +257,7 @@ impl Writer {
         self.varint(value.cast_unsigned());
     }
 
-    /// Writes a nested message. Its length prefix is inserted last, because the length is known only after `content`
-    /// has run.
+    /// Writes a nested message. The length prefix is inserted after `content` has run, when the length is known.
     fn message(&mut self, field: u64, content: impl FnOnce(&mut Writer)) {
         self.varint(field << 3 | 2);
         let start = self.0.len();

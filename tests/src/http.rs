@@ -1,6 +1,6 @@
 //! Serves the simulated API server over HTTP/1.1, for kubectl, curl and gc-client.
 //!
-//! It listens on the loopback address only, without TLS, and starts one thread for each connection (at most
+//! The server listens on the loopback address only, without TLS, and starts one thread for each connection (at most
 //! [`MAX_CONNECTIONS`]). Dropping the [`Front`] closes all connections and joins all threads.
 //!
 //! ```
@@ -201,8 +201,7 @@ struct Connection<'a> {
 struct Head {
     /// The request without its body. `None` if API servers do not support the method.
     request: Option<Request>,
-    /// The length of the body.
-    length: usize,
+    body_length: usize,
     keep_alive: bool,
 }
 
@@ -210,10 +209,10 @@ impl Connection<'_> {
     fn serve(&mut self) -> io::Result<()> {
         self.stream.set_nodelay(true)?;
         while let Some(head) = self.read_head()? {
-            if head.length > MAX_BODY_BYTES {
+            if head.body_length > MAX_BODY_BYTES {
                 return self.refuse(413, "Request entity too large: limit is 3145728");
             }
-            let body = self.read_exactly(head.length)?;
+            let body = self.read_exactly(head.body_length)?;
             let Some(request) = head.request else {
                 return self.refuse(405, "the server does not allow this method on the requested resource");
             };
@@ -379,7 +378,8 @@ fn parse_head(bytes: &[u8]) -> io::Result<Option<(Head, usize)>> {
     let length = header("content-length").map_or(Ok(0), |length| length.parse());
     let length = length.map_err(|_| io::Error::new(ErrorKind::InvalidData, "a strange Content-Length"))?;
     let closes = header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
-    Ok(Some((Head { request, length, keep_alive: parsed.version == Some(1) && !closes }, head_length)))
+    let keep_alive = parsed.version == Some(1) && !closes;
+    Ok(Some((Head { request, body_length: length, keep_alive }, head_length)))
 }
 
 /// Formats the status line and headers. Without a length, the body is chunked.

@@ -235,9 +235,9 @@ fn s7_list_never_spans_a_restore() {
     "#]]);
 }
 
-/// Found by simulation. The owner reference of `child` has a wrong name, so a worker removes the reference (not shown
-/// in the script). A restore undoes this patch before its watch event arrives. In the relist, `child` looks unchanged,
-/// so the graph builder must requeue it when it detects the restore.
+/// Found by simulation. The only owner reference of `child` has a wrong name, so a worker deletes `child` (not shown in
+/// the script). A restore undoes this write before its watch event arrives. In the relist, `child` looks unchanged, so
+/// the graph builder must requeue it when it detects the restore.
 #[test]
 fn s7_restore_rechecks_objects_changed_by_workers() {
     check(&expect![[r#"

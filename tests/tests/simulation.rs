@@ -1,7 +1,7 @@
 //! Runs the first seeds of the simulation, and checks that the simulation detects known bugs that are injected on
 //! purpose ("mistakes").
 //!
-//! Seeds that found a bug are not kept here, because every change to gc-daemon or the simulation changes what a seed
+//! Seeds that found a bug are not kept here, because a change to the collector or the simulation changes what a seed
 //! does. Instead, each bug has a regression test next to the fixed code, with the comment "found by simulation". Bugs
 //! in gc-graph are covered by its property tests (`gc-graph/src/tests/properties.rs`).
 
@@ -36,8 +36,8 @@ fn same_seed_repeats_the_same_run() {
     }
 }
 
-/// Checks that the simulation finds the known bugs that can be injected into its client. The other known bugs require
-/// edits to the source of gc-core, so `cargo xtask simulate --mistakes` checks those.
+/// Checks that the simulation finds the known bugs that it can inject without editing gc-core. `cargo xtask simulate
+/// --mistakes` checks the other known bugs.
 #[test]
 fn historical_mistakes_are_found() {
     let soon = KNOWN.iter().filter(|known| known.edits.is_empty());
@@ -45,8 +45,8 @@ fn historical_mistakes_are_found() {
     assert_eq!(missed, []);
 }
 
-/// Known bugs are injected by replacing pieces of source code, which `tests/src/simulation/known.rs` quotes. If this
-/// test fails, one of these pieces has changed: update its quote.
+/// `tests/src/simulation/known.rs` quotes the code of gc-core that it edits to inject known bugs. If this test fails,
+/// that code has changed: update the quote.
 #[test]
 fn known_mistakes_match_the_code() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();

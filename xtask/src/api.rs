@@ -62,7 +62,7 @@ impl Api {
         Ok(self.get(path)?.map_or(Poll::Done(()), |object| Poll::NotYet(object["metadata"].to_string())))
     }
 
-    /// Returns a plain-text response, for example of `/metrics`.
+    /// Sends a GET request, for example to `/metrics`, and returns the response body as text.
     pub fn text(&self, path: &str) -> Result<String> {
         let response = self.send(Method::GET, path, "*/*", "", b"")?;
         let text = String::from_utf8_lossy(&response.body).into_owned();
@@ -107,7 +107,7 @@ impl Api {
         self.delete_with(path, &options)
     }
 
-    /// Sends a DELETE request with any `meta/v1` DeleteOptions. Returns whether the object existed.
+    /// Sends a DELETE request with the given `meta/v1` DeleteOptions. Returns whether the object existed.
     pub fn delete_with(&self, path: &str, options: &Value) -> Result<bool> {
         Ok(self.call(&Method::DELETE, path, "application/json", Some(options))?.is_some())
     }
@@ -166,7 +166,7 @@ impl Api {
         Ok(kinds::reference_to(resource, &self.create_bare(resource, namespace, &metadata)?, false))
     }
 
-    /// Creates a CustomResourceDefinition. The server needs a moment until it serves the resource.
+    /// Creates a CustomResourceDefinition. Does not wait until the resource is served.
     pub fn create_definition(&self, definition: &Value) -> Result<()> {
         self.create(&kinds::custom_resource_definition().path("", ""), definition).map(drop)
     }
@@ -177,7 +177,7 @@ impl Api {
         self.wait_until_served(resource)
     }
 
-    /// Requests a token for a service account. `spec` is that of the TokenRequest.
+    /// Requests a token for a service account. `spec` is the `spec` field of the TokenRequest.
     pub fn create_token(&self, namespace: &str, account: &str, spec: &Value) -> Result<String> {
         let path = kinds::service_account().path(namespace, account) + "/token";
         let request =

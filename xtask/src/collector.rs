@@ -70,8 +70,8 @@ impl Duty {
     const TTL: &str = "ttl-after-finished-controller";
     const NAMESPACE: &str = "namespace-controller";
 
-    /// The value of kube-controller-manager's flag `--controllers`.
-    fn of_reference(&self) -> String {
+    /// The value of `--controllers` for kube-controller-manager. `daemon_flags` builds on it.
+    fn controllers(&self) -> String {
         match self {
             Duty::Garbage => Duty::GARBAGE.into(),
             Duty::Ttl => Duty::TTL.into(),
@@ -81,8 +81,8 @@ impl Duty {
     }
 
     /// The gc-daemon flags that enable and configure these controllers.
-    fn of_daemon(&self) -> Vec<OsString> {
-        let mut controllers = self.of_reference();
+    fn daemon_flags(&self) -> Vec<OsString> {
+        let mut controllers = self.controllers();
         if let Duty::Both(_) = self {
             controllers += ",volcano-gc-controller";
         }
@@ -98,7 +98,7 @@ impl Duty {
     }
 
     /// Whether kube-controller-manager's log shows that all controllers have started. No HTTP endpoint reports this.
-    fn is_begun(&self, log: &str) -> bool {
+    fn has_started(&self, log: &str) -> bool {
         let collects = log.contains("roceeding");
         // The log does not say which controller's caches have synced, so wait for the caches of all controllers.
         let count = |words: &str| log.matches(words).count();
@@ -114,7 +114,7 @@ impl Duty {
 
 /// The program that runs as the collector.
 pub enum Program {
-    /// gc-daemon.
+    /// The path of gc-daemon.
     Daemon(PathBuf),
     /// kube-controller-manager, with only the controllers that are tested.
     Reference(Reference),
@@ -157,7 +157,7 @@ impl Launcher {
         self.start_with(|_| {})
     }
 
-    /// Like [`Launcher::start`]. `change` applies only to this collector.
+    /// Like [`Launcher::start`]. `change` modifies the settings for this collector only.
     pub fn start_with(&mut self, change: impl FnOnce(&mut Settings)) -> Result<Collector> {
         let mut collector = self.spawn_with(change)?;
         collector.wait_until_ready()?;
@@ -203,7 +203,9 @@ fn daemon(binary: &Path, port: u16, settings: &Settings) -> (Command, Config) {
     } else {
         tied(binary)
     };
-    command.args(["--metrics-bind-address", &address, "-v", &verbosity.to_string()]).args(duty.of_daemon());
+    command
+        .args(["--metrics-bind-address", &address, "-v", &verbosity.to_string()])
+        .args(duty.daemon_flags());
     (command, Config::plain(&format!("http://{address}")))
 }
 
@@ -212,7 +214,7 @@ impl Reference {
     /// Writes that configuration to `own_kubeconfig`.
     fn prepare(&self, port: u16, own_kubeconfig: &Path, duty: &Duty) -> Result<(Command, Config)> {
         let mut command = tied(&self.binary);
-        command.args(["--controllers", &duty.of_reference(), "-v", "2"]);
+        command.args(["--controllers", &duty.controllers(), "-v", "2"]);
         command.args(["--bind-address", "127.0.0.1", "--secure-port", &port.to_string()]);
         command.args(["--authorization-always-allow-paths", "/healthz,/metrics"]);
         command.arg("--authentication-kubeconfig").arg(&self.admin_kubeconfig);
@@ -232,7 +234,7 @@ impl Collector {
         let ready = eventually_to(READY_PRECISION, "the collector is ready", READY_DEADLINE, || {
             process.check_alive()?;
             Ok(match api.text(path) {
-                Ok(_) if !*is_reference || duty.is_begun(&process.whole_log()) => Poll::Done(()),
+                Ok(_) if !*is_reference || duty.has_started(&process.whole_log()) => Poll::Done(()),
                 Ok(_) => Poll::NotYet("healthy, but not at work".into()),
                 Err(failure) => Poll::NotYet(failure.to_string()),
             })
@@ -273,7 +275,7 @@ impl Collector {
     }
 }
 
-/// Holds the collector of a test, which may kill it and start it again.
+/// Holds a collector that a test may kill and start again.
 pub struct Supervisor {
     pub collector: Option<Collector>,
     pub launcher: Launcher,
@@ -340,7 +342,7 @@ mod tests {
         let collects = "Waiting for caches to sync\nCaches are synced\nProceeding to collect garbage\n";
         let begins = "Starting TTL after finished controller\nWaiting for caches to sync\n";
         let both = Duty::Both(None);
-        let begun = |log: &str| [Duty::Garbage, Duty::Ttl, both.clone()].map(|duty| duty.is_begun(log));
+        let begun = |log: &str| [Duty::Garbage, Duty::Ttl, both.clone()].map(|duty| duty.has_started(log));
         assert_eq!(begun(collects), [true, false, false]);
         assert_eq!(begun(&format!("{collects}{begins}")), [true, false, false]);
         assert_eq!(begun(&format!("{collects}{begins}Caches are synced\n")), [true, true, true]);

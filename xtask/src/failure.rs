@@ -56,13 +56,12 @@ impl From<gc_client::ConfigError> for Failure {
 
 /// An extension trait that adds context to the error of a `Result`.
 pub trait Doing<T> {
-    /// Converts the error into a [`Failure`], and prefixes its message with the text that `words` returns. That text
-    /// should say what failed.
-    fn doing(self, words: impl FnOnce() -> String) -> Result<T>;
+    /// Converts the error into a [`Failure`], and prefixes its message with the text that `what_failed` returns.
+    fn doing(self, what_failed: impl FnOnce() -> String) -> Result<T>;
 }
 
 impl<T, E: fmt::Display> Doing<T> for Result<T, E> {
-    fn doing(self, words: impl FnOnce() -> String) -> Result<T> {
-        self.map_err(|error| Failure(format!("{}: {error}", words())))
+    fn doing(self, what_failed: impl FnOnce() -> String) -> Result<T> {
+        self.map_err(|error| Failure(format!("{}: {error}", what_failed())))
     }
 }

@@ -20,7 +20,7 @@ pub enum Poll<T> {
 }
 
 impl Poll<()> {
-    /// `Done` if a request has succeeded, otherwise `NotYet` with its error.
+    /// `Done` if `result` is `Ok`, otherwise `NotYet` with the error message.
     pub fn done_if_ok<T>(result: Result<T>) -> Poll<()> {
         result.map_or_else(|failure| Poll::NotYet(failure.to_string()), |_| Poll::Done(()))
     }

@@ -77,7 +77,6 @@ impl Process {
 
     /// Sends SIGKILL and waits until the process has exited.
     pub fn kill(&mut self) {
-        // Both calls fail only if the process has already exited.
         self.child.kill().ok();
         self.child.wait().ok();
     }

@@ -186,7 +186,7 @@ fn command(seed: u64, options: &Options) -> String {
     command
 }
 
-/// Totals of all seeds so far.
+/// Totals of the seeds that have passed so far.
 struct Progress {
     start: Instant,
     last_printed: Instant,

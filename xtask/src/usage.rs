@@ -44,10 +44,10 @@ impl Process {
         cpu_of(&stat).ok_or_else(|| Failure::new(format!("{path} is not understood")))
     }
 
-    /// Sleeps for `over`, and returns the CPU usage during that time as a share of one core.
-    pub fn cpu_share(&self, over: Duration) -> Result<f64> {
+    /// Sleeps for `duration`, and returns the CPU usage during that time as a share of one core.
+    pub fn cpu_share(&self, duration: Duration) -> Result<f64> {
         let (start, before) = (Instant::now(), self.cpu()?);
-        interrupt::sleep(over)?;
+        interrupt::sleep(duration)?;
         let used = self.cpu()?.saturating_sub(before);
         Ok(used.as_secs_f64() / start.elapsed().as_secs_f64())
     }

@@ -1,4 +1,4 @@
-//! The limit on mass deletion (R5). Most tests hold cascades that contain more than three objects, or any Namespace.
+//! The limit on mass deletion (R5). In most tests, a cascade is held if it has over three objects or any Namespace.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -186,7 +186,7 @@ fn r5_a_resource_can_have_a_lower_limit() {
     "#]]);
 }
 
-/// The cascade is allowed with two objects, and then grows. The first count covers only two deletions.
+/// The cascade has two objects when it is first counted, and then grows. That count allows only two deletions.
 #[test]
 fn r5_allowed_cascade_is_counted_again_after_its_deletions() {
     check_with_cascade_limits(expect![[r#"
@@ -661,7 +661,7 @@ fn r5f_api_that_returns_empty_is_one_cascade() {
     "#]]);
 }
 
-/// A tenant refers to the UID of the absent owner `a` with an unserved kind, so the owner's virtual node is never
+/// A tenant's reference has the UID of the absent owner `a` but an unserved kind, so the owner's virtual node is never
 /// removed. The owner's other dependents must still count as restored objects.
 #[test]
 fn r5e_owner_that_stays_virtual_counts() {
@@ -905,7 +905,7 @@ fn r5_slow_reads_remove_no_held_reference() {
     "#]]);
 }
 
-/// Runs script lines that are separated by `;`. A list in brackets must not contain spaces.
+/// Runs script lines that are separated by `;`.
 fn play(world: &mut World, script: &str) {
     for line in script.split(';') {
         world.line(line);
@@ -943,7 +943,7 @@ fn r5_suggested_release_works_after_a_refused_one() {
     assert_eq!(world.state.held_cascades(1)[0].release(), None, "users paste the release into a shell");
 }
 
-/// Only a cluster-scoped owner that has existed makes a cascade cluster-wide, because a tenant can invent owners.
+/// A cascade is cluster-wide only if a watch has shown its cluster-scoped owner, because a tenant can invent owners.
 #[test]
 fn r5g_cluster_wide_cascades_are_saved_first() {
     let mut world = World::with_cascade_limits("");
@@ -977,8 +977,8 @@ fn r5_r1b_time_or_new_limits_end_an_allowance() {
     }
 }
 
-/// gc-daemon calls `recheck_cascades` only if `has_cascades_to_recheck`, so that must be true until nothing is left to
-/// recount or to free.
+/// Unless there are releases, gc-daemon calls `recheck_cascades` only while `has_cascades_to_recheck` returns true. So
+/// that function must return true until nothing is left to recount or to free.
 #[test]
 fn r5_f3_cascades_are_rechecked_until_forgotten() {
     let mut world = World::build("", options(&[limit(None, 2), limit(Some(RESTORED), 2)]));
@@ -1015,7 +1015,7 @@ fn r5e_one_release_is_enough_for_restored_objects() {
     assert!(is_deleted(&mut world, "1"));
 }
 
-/// Each count reads the whole graph, so namespaces are counted one after another.
+/// Each count of restored objects reads the whole graph, so two counts must be at least 200 ms apart.
 #[test]
 fn r5e_counts_are_spaced_and_old_waits_expire() {
     check_with_restore_limit(expect![[r#"
@@ -1077,7 +1077,7 @@ fn r5f_other_kinds_cannot_pose_as_a_definition() {
     assert!(is_deleted(&mut world, "1"));
 }
 
-/// A watch shows `b` and `c` after the first search. Each search reads the whole graph, so the next one waits.
+/// The owners `b` and `c` enter the graph after it was searched for Widgets. The next search must wait five seconds.
 #[test]
 fn r5f_late_owners_are_searched_every_five_seconds() {
     for (seconds, is_held) in [(4, false), (5, true)] {

@@ -857,13 +857,13 @@ fn s7_g9_finding_from_before_a_restore_is_discarded() {
     "#]]);
 }
 
-/// The exhaustive search in tests/src/simulation skips states that print the same.
+/// The exhaustive search in tests/src/simulation compares states by their text, so a restore must change that text.
 #[test]
 fn s7_printed_state_shows_a_restore() {
     assert_ne!(World::new("").state.print_memory(), World::new("restored").state.print_memory());
 }
 
-/// New objects of a resource that is listed by namespace are missing from the graph, and may be dependents of `c`.
+/// Widgets are listed by namespace instead of watched, so the graph may lack new Widgets that are dependents of `c`.
 #[test]
 fn s11_d9_unseen_dependents_need_foreground_deletion() {
     for (finalizers, end) in [("", "deleted (Foreground)"), ("orphan", "deleted (Orphan)")] {
@@ -890,7 +890,8 @@ fn r4_dry_run_and_missing_reply_end_the_attempt() {
     }
 }
 
-/// A refused read lets an owner count as existing (O1). For a stored object, the next answer may be decodable.
+/// If a read is refused, the owner counts as existing (O1). An undecodable response counts as a refusal only if the
+/// kind cannot be watched. For other kinds, the next response may be decodable.
 #[test]
 fn o1_undecodable_answer_is_final_for_unwatchable_kinds() {
     let error = Error::Decode { request: "GET /".into(), cause: "no UID".into() };
@@ -901,7 +902,7 @@ fn o1_undecodable_answer_is_final_for_unwatchable_kinds() {
     assert!(matches!(replies, [Reply::Failed(_), Reply::Refused(_)]), "{replies:?}");
 }
 
-/// gc-daemon limits reads of virtual items and of many owners, and decodes owner references only if they are needed.
+/// gc-daemon uses these methods to limit reads, and to skip owner references that the attempt does not need.
 #[test]
 fn f2_f3_attempts_describe_the_request_in_flight() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting

@@ -12,7 +12,6 @@ use jiff::Timestamp;
 
 use super::world::{World, check_from_graph};
 
-/// Runs the lines of a script. Lists of owners must be separated by commas.
 fn run(world: &mut World, script: &str) {
     for line in script.lines() {
         world.line(line);
@@ -298,7 +297,7 @@ fn r5b_f3_memory_stays_near_the_limit() {
     }
 }
 
-/// An error in the accounting of bytes would add up, until the journal is always empty or exceeds its limit.
+/// Errors in the journal's byte count would accumulate, until the journal is always empty or exceeds its limit.
 #[test]
 fn r5b_f3_eviction_frees_exactly_what_was_added() {
     let mut world = world_with_journal(10_000);
@@ -426,7 +425,7 @@ fn r5h_largest_recent_cascades_are_kept() {
     assert_eq!(sizes(&world, Duration::MAX), ["ns/old 3", "ns/new 2"]);
     assert_eq!(sizes(&world, SIZES_KEPT), ["ns/new 2"]);
 
-    // When the table is full, the next cascade evicts the expired ones and then the smallest, until half remain.
+    // The journal keeps 512 sizes. One more evicts the expired ones and then the smallest, until half remain.
     (2..512).for_each(|n| cascade(&mut world, &format!("small{n}"), 1));
     assert_eq!(sizes(&world, Duration::MAX).len(), 512);
     cascade(&mut world, "last", 1);

@@ -218,8 +218,8 @@ fn g9_wrongly_named_virtual_owner_is_read_again() {
     "#]]);
 }
 
-/// API servers limit a JSON patch to 10,000 operations, and each removed reference takes two. So to remove more than
-/// 1,000 references, the attempt reads the dependent and replaces the whole list.
+/// API servers limit the number of operations in a JSON patch. To remove more than 1,000 references, the attempt
+/// therefore reads the dependent and replaces the whole list.
 #[test]
 fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     for (owners, reads) in [(1_000, 0), (1_001, 1)] {
@@ -235,7 +235,7 @@ fn f2_dependent_of_thousands_of_orphaned_owners_is_patched() {
     }
 }
 
-/// Batches bound memory: a waiting dependent takes a few bytes, but one that is being orphaned takes hundreds.
+/// Batches limit memory use. A dependent takes a few bytes while it waits, but hundreds while it is being orphaned.
 #[test]
 fn o1_at_most_1000_dependents_are_released_at_once() {
     let mut script = "both cm/o @ns uid=o finalizers=[orphan] deleting".to_owned();
@@ -666,8 +666,8 @@ fn d3_owner_is_confirmed_after_all_other_reads() {
     assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
 }
 
-/// The graph has not seen that twelve owners are in foreground deletion. Confirming them one by one would use up
-/// the attempt's ten decisions.
+/// Twelve owners are in foreground deletion, but the graph does not show this yet. If the attempt tried to confirm them
+/// one by one, it would reach its limit of ten decisions.
 #[test]
 fn d8_failed_confirmation_distrusts_the_following_owners() {
     let stale: String = (0..12).map(|i| format!("graph cm/s{i} @ns uid=s{i}\nlive cm/s{i} @ns uid=s{i} finalizers=[foregroundDeletion] deleting\n")).collect();
@@ -679,7 +679,7 @@ fn d8_failed_confirmation_distrusts_the_following_owners() {
     assert!(matches!(world.attempt("d"), Outcome::Forget(Why::Deleted(_))));
 }
 
-/// The limit of 500 references also applies to the patches of a `DeleteAttempt`.
+/// A `DeleteAttempt` also switches to a JSON patch if the object has more than 500 owner references.
 #[test]
 fn f2_d8_object_with_many_owners_gets_json_patch() {
     for (owners, is_strategic) in [(500, true), (502, false)] {
@@ -820,7 +820,7 @@ fn d13_duplicate_finalizers_are_removed_in_one_operation() {
     assert!(transcript.contains(r#"patch ns/o o v1 replace finalizers=["hold"]"#), "{transcript}");
 }
 
-/// The cycle is `a`, `b`, `c`. References that do not block count towards the limit too.
+/// `a`, `b` and `c` form a cycle. The non-blocking references of `b` also count towards the limit of the search.
 #[test]
 fn d3_cycle_search_visits_ten_thousand_references() {
     for (others, end) in [(9_998, Why::ReferencesUnblocked(1)), (9_999, Why::WaitsForDependents)] {
@@ -868,8 +868,8 @@ fn d8_ten_failed_confirmations_end_the_attempt() {
     assert_eq!(attempt(10), Outcome::Retry("the owners of configmaps ns/d keep changing".into()));
 }
 
-/// With up to 16 references, the release checks each owner. With more, it leaves the dependent to a `DeleteAttempt`,
-/// unless the reference to a kind that is not served in any version keeps the dependent alive.
+/// A `ReleaseAttempt` checks each owner if there are at most 16. If there are more, it leaves the dependent to a
+/// `DeleteAttempt`, unless an owner whose kind is not served in any version keeps the dependent alive.
 #[test]
 fn o1_release_checks_at_most_sixteen_owners() {
     for (last, release) in [
@@ -888,8 +888,8 @@ fn o1_release_checks_at_most_sixteen_owners() {
     }
 }
 
-/// An owner that changes during every search must still lose its finalizer. Only failed searches appear in the
-/// transcript, so one kind cannot be listed, and the owner does not wait for that kind.
+/// An owner that changes during every search must still lose its finalizer. The transcript omits searches that succeed
+/// and find nothing, so the test makes each search fail (`unlisted w`) and sets `orphan_wait_limit` to zero.
 #[test]
 fn o3_search_is_repeated_for_five_conflicts() {
     let owner = "both cm/o @ns uid=o finalizers=[orphan] deleting\nunlisted w";
@@ -939,7 +939,7 @@ fn f3_waiting_orphan_attempt_estimates_its_memory() {
     assert_eq!(attempt.found(), Some(&found), "a recording needs the result");
 }
 
-/// Skipping coordinates holds the state lock. After 64 of them, the owner is queued for another read instead.
+/// Coordinates that are known to be absent are skipped under the state lock. After 64, the owner is requeued instead.
 #[test]
 fn f2_g9_at_most_64_absent_coordinates_are_skipped() {
     for (names, virtual_nodes) in [(64, 0), (65, 1)] {

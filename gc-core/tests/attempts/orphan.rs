@@ -96,8 +96,8 @@ fn o1_dependent_that_has_lost_another_owner_stays() {
     "#]]);
 }
 
-/// The server refuses to read the dependent's other owner, as it does for a TokenReview. This must not block the Orphan
-/// deletion of `o`.
+/// The server refuses the read of the dependent's other owner, as it would if that owner were a TokenReview. This must
+/// not block the Orphan deletion of `o`.
 #[test]
 fn o1_an_unreadable_owner_does_not_keep_another() {
     check(expect![[r#"
@@ -322,8 +322,8 @@ fn o2_owner_ignores_kinds_without_remaining_dependents() {
     "#]]);
 }
 
-/// The version of dependent `2` is not served. During the attempt, `2` is deleted, and a dependent appears in a served
-/// version of the same kind. The owner must be retried, because no remaining dependent has the unserved version.
+/// The API version of dependent `2` is not served. During the attempt, `2` is deleted, and a dependent appears in a
+/// served version of the same kind. The owner must be retried instead of waiting for the unserved version.
 #[test]
 fn o2_owner_waits_for_no_unserved_version_without_dependents() {
     check(expect![[r#"
@@ -603,8 +603,8 @@ fn o1_references_with_an_orphaned_uid_are_all_removed() {
     "#]]);
 }
 
-/// A 404 in another version is enough to remove a reference from an orphaned dependent. It is no proof of absence, so
-/// `e` must stay (D7).
+/// The owner `unseen` is read in another version than its references name, and the server answers 404. This is enough
+/// to remove the reference from the orphaned dependent `d`. It does not prove absence, so `e` must stay (D7).
 #[test]
 fn o1_d7_404_in_another_version_deletes_nothing() {
     check(expect![[r#"

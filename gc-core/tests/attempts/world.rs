@@ -38,14 +38,15 @@
 //! received 46 ago               the following watch events were received this many seconds ago
 //! ```
 //!
-//! A UID and a resourceVersion are printed as `c v5`, and each patch appends `'`. `configmaps` is not printed.
+//! The output `c v5` means UID `c` and resourceVersion 5. Each patch appends `'` to the resourceVersion. Requests for
+//! ConfigMaps are printed without the resource name.
 //!
 //! Kinds: `cm` (v1 ConfigMap), `node` and `ns` (v1 Node and Namespace, cluster-scoped), `w` (example.com/v1 Widget,
 //! without support for strategic merge patches), `v0` (example.com/v0 Widget, a version that is no longer served).
 //! `cs` (v1 ComponentStatus) cannot be watched.
 //! These are not served: `old` and `old1` (old.example.com/v0 and v1 Old), `late` (late.example.com/v1 Late),
-//! `template` (template.openshift.io/v1 Template) and `crd` (apiextensions.k8s.io/v1 CustomResourceDefinition). `!`
-//! sets blockOwnerDeletion, and `*` sets controller.
+//! `template` (template.openshift.io/v1 Template) and `crd` (apiextensions.k8s.io/v1 CustomResourceDefinition).
+//! After an owner reference, `!` sets blockOwnerDeletion, and `*` sets controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

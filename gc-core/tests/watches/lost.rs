@@ -4,8 +4,8 @@ use expect_test::expect;
 
 use super::view::check;
 
-/// All watches are disconnected before collection starts, and only one has reconnected when the initial lists time out.
-/// Collection must not start yet, because another watch may still detect a restore from a backup.
+/// Two watches are disconnected before collection starts, and only one has reconnected when the initial lists time out.
+/// Collection must not start yet, because the other watch may still detect a restore from a backup.
 #[test]
 fn s4_s7_collection_starts_after_all_watches_reconnect() {
     check(expect![[r#"

@@ -2,7 +2,7 @@
 //!
 //! Each script line has entries separated by `; `. An entry sets the time in seconds, delivers a discovery response or
 //! a watch event, or runs an attempt. Only the last entry of a line may produce output.
-//! `show status` prints the state of the builder. `show notices` prints the minor notices of the previous entry.
+//! `show status` prints the state of the `GraphBuilder`. `show notices` prints more details about the previous entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

@@ -4,7 +4,7 @@ use gc_client::Status;
 use gc_graph::OwnerReference;
 use std::cell::RefCell;
 
-/// Longer than any of these tests takes on a busy machine. Only a failing test waits this long.
+/// How long a test waits for the recorder's thread. Only a failing test waits this long, even on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn object(namespace: &str, name: &str, uid: &str) -> Coordinate {

@@ -38,8 +38,8 @@ pub struct NamespaceController {
     terminations: Mutex<HashMap<Uid, Termination>>,
     kinds: KindsCache,
     status: Mutex<WatchStatus>,
-    /// The wall-clock time at `start`. The method `now` adds the time since `start` to this value. The result never
-    /// goes backwards, as gc-core requires, and can also be used as the timestamp of a status condition.
+    /// The wall-clock time at `start`. `now()` counts on from this value with a monotonic clock, because gc-core needs
+    /// a time that never goes backwards and also serves as the timestamp of status conditions.
     start_since_epoch: Duration,
     start: Instant,
 }
@@ -113,8 +113,8 @@ impl NamespaceController {
                 let uid = Uid::new(meta.uid);
                 unlisted.remove(&uid);
                 let mut terminations = lock(&self.terminations);
-                // Queue each namespace only once. Later events, such as our own status updates, can be ignored, because
-                // the worker rereads the namespace.
+                // Queue each namespace only once. Later events, for example from this controller's status updates, can
+                // be ignored, because each attempt rereads the namespace.
                 if !terminations.contains_key(&uid) {
                     debug!("namespace {} is being deleted", meta.name);
                     let delay = self.context.flags.namespace_finalize_delay;

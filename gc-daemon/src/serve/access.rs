@@ -14,7 +14,7 @@ use super::Answer;
 use crate::threads::lock;
 
 /// How long a granted permission is cached, as in kube-controller-manager.
-const PERMISSION_LASTS: Duration = Duration::from_secs(10);
+const PERMISSION_TTL: Duration = Duration::from_secs(10);
 /// The maximum number of cached permissions. There are usually a few clients, with a few pages each. Even with the
 /// longest possible tokens, the cache takes less than 1 MB.
 const PERMISSIONS_MAX: usize = 100;
@@ -29,9 +29,9 @@ const REVIEWS_PER_RESPONSE_MAX: u32 = 20;
 /// How long the result of a [`Viewer`]'s access review is cached, whether access was granted or denied. The live page
 /// gets 15 updates in this time, each with up to 20 reviews. It can therefore show objects that need up to 300
 /// different reviews.
-const DECISION_LASTS: Duration = Duration::from_secs(30);
+const DECISION_TTL: Duration = Duration::from_secs(30);
 /// The capacity of the cache `Access::decisions`. It exceeds the number of reviews that the rate limit allows within
-/// [`DECISION_LASTS`].
+/// [`DECISION_TTL`].
 const DECISIONS_MAX: usize = 1_000;
 
 /// Asks the API server who may read which page.
@@ -41,7 +41,7 @@ pub struct Access {
     /// Denials are not cached, so that a new permission works at once, and so that nobody can fill the cache with
     /// invalid tokens.
     allowed: Mutex<HashMap<(String, String), (Instant, Value)>>,
-    /// The cached results of the access reviews of [`Viewer`], keyed by the serialized spec.
+    /// Caches what a [`Viewer`] may see. Maps the JSON spec of a SubjectAccessReview to its time and its result.
     decisions: Mutex<HashMap<String, (Instant, bool)>>,
 }
 
@@ -75,7 +75,7 @@ impl Viewer<'_> {
     fn may(&self, field: &str, attributes: Value) -> bool {
         let Viewer::User { access, user, now, reviews_left } = self else { return true };
         let spec = access_review(user, field, attributes);
-        let counts = |since: &Instant| now.saturating_duration_since(*since) < DECISION_LASTS;
+        let counts = |since: &Instant| now.saturating_duration_since(*since) < DECISION_TTL;
         if let Some((_, is_allowed)) =
             lock(&access.decisions).get(&spec.to_string()).filter(|it| counts(&it.0))
         {
@@ -127,7 +127,7 @@ impl Access {
             return Err(Answer::error(401, "send a token in the header: Authorization: Bearer TOKEN"));
         };
         let permission = (token.to_owned(), path.to_owned());
-        let counts = |since: &Instant| now.saturating_duration_since(*since) < PERMISSION_LASTS;
+        let counts = |since: &Instant| now.saturating_duration_since(*since) < PERMISSION_TTL;
         let viewer =
             |user| Viewer::User { access: self, user, now, reviews_left: REVIEWS_PER_RESPONSE_MAX.into() };
         if let Some((_, user)) = lock(&self.allowed).get(&permission).filter(|it| counts(&it.0)) {

@@ -13,7 +13,7 @@ use crate::threads::lock;
 
 /// The minimum interval between reloads of the certificate and key files. The delay is harmless, because certificates
 /// are rotated long before they expire.
-const READ_EVERY: Duration = Duration::from_secs(10);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The certificate and its key, either loaded from files or self-signed.
 pub struct Certificate {
@@ -47,7 +47,7 @@ impl Certificate {
         let mut current = lock(&self.current);
         let (config, read_at) = &mut *current;
         if let Some(files) = &self.files
-            && READ_EVERY <= now.saturating_duration_since(*read_at)
+            && RELOAD_INTERVAL <= now.saturating_duration_since(*read_at)
         {
             *read_at = now;
             match files.read() {

@@ -1,6 +1,6 @@
 //! The YAML file of `--ttl-config`. It lists resources whose objects are deleted some time after they have finished.
 //!
-//! Each error message is a single line that names the file, the profile and the key (R7).
+//! Each error message is a single line that names the file and, where possible, the profile and the key (R7).
 
 use gc_client::Fields;
 use gc_core::ttl::{FinishedSpec, Profile, ProfileSpec, SecondsSpec, TtlSpec};
@@ -110,9 +110,8 @@ fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, Strin
     Profile::new(&spec)
 }
 
-/// Sets `spec.min` to `MIN_AGE_S` where the file omits it, and rejects TTLs in the file that are below the minimum. For
-/// a resource with a built-in profile, `spec.min` is left unchanged, because users set a TTL on each job and may choose
-/// zero. The TTLs in the file are checked for such a resource too, with `MIN_AGE_S` as the default minimum.
+/// Rejects TTLs in the file that are below `min`, which defaults to `MIN_AGE_S`. Also stores this default in
+/// `spec.min`, except for a resource with a built-in profile: there, users set a TTL on each job and may choose zero.
 fn set_min_age(spec: &mut ProfileSpec, is_built_in: bool) -> Result<(), String> {
     let min = SecondsSpec {
         success: spec.min.success.or(Some(MIN_AGE_S)),

@@ -14,7 +14,7 @@ use crate::metrics::{Labels, register};
 pub struct TtlMetrics {
     /// The deletion delay histogram that kube-controller-manager also exports. It has no labels and covers only
     /// `batch/v1` Jobs.
-    of_batch_jobs: Family<Labels<0>, Histogram>,
+    batch_job_lateness: Family<Labels<0>, Histogram>,
     lateness: Family<Labels<1>, Histogram>,
     outcomes: Family<Labels<2>, Counter>,
     jobs: Family<Labels<2>, Gauge>,
@@ -29,20 +29,20 @@ impl TtlMetrics {
     pub fn register(registry: &mut Registry) -> TtlMetrics {
         let name = "ttl_after_finished_controller_job_deletion_duration_seconds";
         let help = "The time it took to delete the job since it became eligible for deletion";
-        let of_batch_jobs = register(registry, name, help, lateness_histograms());
+        let batch_job_lateness = register(registry, name, help, lateness_histograms());
         let help = "The time it took to delete an object since its TTL had expired, by profile";
         let lateness = register(registry, "gc_ttl_deletion_duration_seconds", help, lateness_histograms());
         let help = "How attempts at objects whose TTL had expired ended, by profile and outcome";
         let outcomes = register(registry, "gc_ttl_attempts", help, Family::default());
         let help = "Finished objects that wait for their TTL, by profile and state; a second old at most";
         let jobs = register(registry, "gc_ttl_jobs", help, Family::default());
-        TtlMetrics { of_batch_jobs, lateness, outcomes, jobs }
+        TtlMetrics { batch_job_lateness, lateness, outcomes, jobs }
     }
 
     /// Initializes the time series of a profile to zero.
     pub fn begin(&self, profile: &str) {
         if profile == Profile::batch_job().name() {
-            drop(self.of_batch_jobs.get_or_create(&[]));
+            drop(self.batch_job_lateness.get_or_create(&[]));
         }
         drop(self.lateness.get_or_create(&[("profile", profile.into())]));
         for outcome in ["deleted", "refused"] {
@@ -59,7 +59,7 @@ impl TtlMetrics {
     pub fn late(&self, profile: &str, lateness_ms: i64) {
         let seconds = lateness_ms as f64 / 1e3;
         if profile == Profile::batch_job().name() {
-            self.of_batch_jobs.get_or_create(&[]).observe(seconds);
+            self.batch_job_lateness.get_or_create(&[]).observe(seconds);
         }
         self.lateness.get_or_create(&[("profile", profile.into())]).observe(seconds);
     }

@@ -117,8 +117,8 @@ fn f2_named_uid_does_not_delay_its_object() {
     are_collected(&world, "secrets", |_| true);
 }
 
-/// Each response for a dependent with over 1,000 owners can take megabytes. So such dependents in one namespace must be
-/// patched one at a time.
+/// Dependents with over 1,000 owners must be patched one at a time in each namespace, because each response can take
+/// megabytes.
 #[test]
 fn f3_large_dependents_are_released_one_by_one() {
     const FIRST_PATCH_TAKES: Duration = Duration::from_millis(1_800);
@@ -242,9 +242,9 @@ fn f2_owners_with_one_name_share_their_reads() {
     assert!(world.count(Method::Get, "/api/v1/namespaces/tenant/pods/same") < 2 * 200);
 }
 
-/// Reading one of the tenant's owners takes 400 ms, which is too short to trip the circuit breaker. The other namespace
-/// must still be collected in time. With plain round-robin, each of its deletions would wait for such a read, for half
-/// a minute in all.
+/// Reading one of the tenant's owners takes 400 ms, which is too short to trip the circuit breaker. The objects in the
+/// other namespace must still be collected in time. With plain round-robin, each of their deletions would wait for such
+/// a read, for half a minute in all.
 #[test]
 fn f2_slow_attempts_leave_workers_for_others() {
     let dependents = (0..300).map(|n| format!("\ncm/dependent-{n} @others owners=[cm/owner]"));
@@ -260,8 +260,8 @@ fn f2_slow_attempts_leave_workers_for_others() {
     others_are_collected(&world);
 }
 
-/// Each response for an owner with over 1,000 owners of its own can take megabytes. So such owners in one namespace
-/// must be read one at a time.
+/// Owners that have over 1,000 owners of their own must be read one at a time in each namespace, because each response
+/// can take megabytes.
 #[test]
 fn f3_large_orphaning_owners_are_read_one_by_one() {
     const FIRST_READ_TAKES: Duration = Duration::from_millis(1_800);

@@ -1,4 +1,4 @@
-//! The daemon must report dangerous mistakes in flags and configuration files.
+//! What the daemon reports: mistakes in flags, files and credentials, and its deletions.
 
 use expect_test::expect;
 use gc_tests::sim::{ApiServer, FaultRule};

@@ -151,8 +151,8 @@ fn s6_two_daemons_at_once_do_no_harm() {
 }
 
 /// While the API server refuses to list a kind, an owner must keep its finalizer `orphan`, because it may have unseen
-/// dependents of that kind. `cargo xtask chaos --only mixed` found this bug: the daemon removed the finalizer too
-/// early, and the next daemon deleted such a dependent.
+/// dependents of that kind. In a bug that `cargo xtask chaos --only mixed` found, the daemon removed the finalizer too
+/// early, and deleted such a dependent after a restart.
 #[test]
 fn o3_s6_an_orphaned_owner_waits_for_a_refused_kind() {
     let mut world =

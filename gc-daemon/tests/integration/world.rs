@@ -33,7 +33,7 @@ impl World {
         world
     }
 
-    /// Like [`World::with`], for objects that may be of the custom kind Thing.
+    /// Like [`World::with`], but defines the custom kind Thing first, so that `text` can contain Things.
     pub fn with_things(text: &str, flags: &[&str]) -> World {
         World::with("", flags, |server| load_with_things(server, text))
     }
@@ -157,7 +157,7 @@ impl World {
         self.daemon.metric(&name).unwrap_or(0.0)
     }
 
-    /// The daemon's requests, in the order of the responses.
+    /// The daemon's requests, oldest first. Includes those whose response is still delayed.
     pub fn requests(&self) -> Vec<LogEntry> {
         let is_ours = |entry: &&LogEntry| entry.user_agent.starts_with(DAEMON);
         self.server(|server| server.requests().filter(is_ours).cloned().collect())

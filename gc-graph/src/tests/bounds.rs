@@ -30,8 +30,8 @@ fn g2_references_fit_up_to_the_limit() {
     assert!(!fits(limits, "cm/a @ns owners=[cm/x]\ncm/b @ns owners=[cm/x, cm/y, cm/z]"));
 }
 
-/// `Store::fits` reserves two aliases per reference: one for the reference itself, and one in case the reference
-/// changes the coordinates of the owner's node.
+/// An alias stores the coordinates of a reference that differ from its owner's. `Store::fits` reserves two aliases per
+/// reference: one for the reference itself, and one in case the coordinates of the owner's node change.
 #[test]
 fn g2_written_coordinates_fit_up_to_the_limit() {
     let script =

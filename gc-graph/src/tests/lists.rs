@@ -6,8 +6,8 @@ use super::{apply, check};
 use crate::fixture::Fixture;
 use crate::{Graph, SourceId};
 
-/// prometheus-operator#6298: an owner that is missing from a relist becomes absent at its last known coordinate. A
-/// dependent that is missing from the same relist is not queued.
+/// prometheus-operator#6298: an owner that is missing from a relist counts as deleted, and its dependent `b` is queued.
+/// The dependent `a` is not queued, because it is missing from the relist too.
 #[test]
 fn s5_object_missing_in_new_list_is_deleted() {
     check(expect![[r#"

@@ -35,8 +35,8 @@ fn world(text: &str) -> Graph {
     fixture.graph
 }
 
-/// Runs the script of changes in `expect`, and compares the results with the same text. To add a test, write only the
-/// changes and let `UPDATE_EXPECT=1 cargo test` fill in the rest.
+/// Runs the changes in `expect`, and checks that the effects and nodes in `expect` match the results. To add a test,
+/// write only the changes and let `UPDATE_EXPECT=1 cargo test` fill in the rest.
 ///
 /// Each change is followed by `=>` and its effects; long effects go on an indented line. The nodes of the graph follow
 /// after `---`. Nodes that match their last observation are listed by UID only.

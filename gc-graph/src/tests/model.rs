@@ -15,8 +15,8 @@ pub(super) struct Model {
     waited: BTreeMap<Uid, usize>,
 }
 
-/// The graph may defer queueing an owner only if the owner has at least this many references. The model counts the
-/// references before a change plus those after it. See `Store::should_queue_owner`.
+/// The graph may defer queueing an owner only if its references before and after a change add up to at least this
+/// number. See `Store::should_queue_owner`.
 const REFERENCES_MIN: usize = 8;
 
 #[derive(Clone)]

@@ -99,7 +99,7 @@ fn answers(graph: &Graph) -> String {
 
 proptest! {
     /// After each random change, the graph and the model must have the same nodes and return the same effects.
-    /// Compacting the store must not change the result of any query.
+    /// Rebuilding the store must not change the result of any query.
     #[test]
     fn graph_matches_the_model(script in prop::collection::vec((change(), any::<bool>()), 0..40)) {
         let (mut graph, mut model) = (Graph::new(), Model::default());

@@ -25,7 +25,8 @@ fn wait_until<T: Eq + Hash + Clone>(queue: &Queue<T>, condition: impl Fn(&State<
     }
 }
 
-/// The number of sleeping followers, and of sleeping timekeepers (0 or 1).
+/// Counts the threads that sleep in `get`: `(followers, timekeepers)`. The timekeeper is the one thread that waits for
+/// the next due time. The followers sleep until they are woken.
 fn sleeping_getters<T>(state: &State<T>) -> (usize, usize) {
     let keeps_time = state.timekeeper.as_ref().is_some_and(|keeper| !keeper.woken);
     (state.sleeping_followers, usize::from(keeps_time))
@@ -205,7 +206,7 @@ fn q1_follower_replaces_a_timekeeper_that_wakes_itself() {
         for _ in 0..2 {
             scope.spawn(|| {
                 let _guard = queue.get().unwrap();
-                inside.wait(); // Neither is done before both are handed out.
+                inside.wait(); // Keep the guard until both threads have an item.
             });
         }
     });

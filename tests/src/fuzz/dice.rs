@@ -1,7 +1,7 @@
 //! Derives pseudo-random values from the bytes of a fuzz input, so that structured inputs can be stored, mutated and
 //! shrunk as plain bytes.
 
-/// Turns the bytes of a fuzz input into numbers, booleans and strings. When the input is exhausted, it reads zeros.
+/// Turns the bytes of a fuzz input into numbers, booleans and strings. Bytes past the end of the input count as zeros.
 #[derive(Debug)]
 pub struct ByteSource<'b>(&'b [u8]);
 

@@ -105,8 +105,8 @@ fn check(input: &[u8]) -> Result<String, String> {
     Ok(format!("{found} {} {} {} {}", list.0.len(), error_text(&list.1), watch.0.len(), error_text(&watch.1)))
 }
 
-/// Checks that the extracted `values` equal those that serde_json finds in `input`. Skips paths in `metadata`: there
-/// the decoder reads every occurrence of a duplicate key, but serde_json keeps only the last.
+/// Checks that the extracted `values` equal those that serde_json finds in `input`. Skips paths in `metadata`, where
+/// the decoder reads every occurrence of a duplicate key but serde_json keeps only the last.
 fn as_in_the_document(input: &[u8], values: &[Field]) -> Result<(), String> {
     let Ok(document) = serde_json::from_slice::<Value>(input) else { return Ok(()) };
     for (path, found) in PATHS.iter().zip(values) {

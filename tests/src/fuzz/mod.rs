@@ -3,7 +3,7 @@
 //! A [`Target`] describes a parser, and a property that must hold for *any* input ([`Target::check`]). No instrumented
 //! build is needed: the fuzzer starts with valid inputs (recorded responses and encoded objects) and mutates them. It
 //! keeps every input with a new outcome, and mutates that further. `cargo test` runs a few hundred cases of each
-//! target, `cargo xtask fuzz` as many as you like.
+//! target. Use `cargo xtask fuzz` for longer runs.
 //!
 //! A failure report contains the target, the property, the error, the minimized failing input, and the command
 //! that runs this input again.

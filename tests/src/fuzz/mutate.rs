@@ -2,8 +2,8 @@
 
 use crate::random::Random;
 
-/// The maximum size of a mutated input. An input of this size can still exceed the decoders' size limits, because a
-/// length prefix in the input can claim any size.
+/// The maximum size of a mutated input. Small inputs are enough to test the decoders' size limits, because a length
+/// prefix in the input can claim any size.
 const INPUT_BYTES_MAX: usize = 48 << 10;
 /// The maximum number of copies that one mutation inserts when it repeats a fragment, such as `[`.
 const REPEATED_MAX: u32 = 3_000;

@@ -12,7 +12,7 @@ use super::Target;
 use super::mutate::{mutate, shrink};
 use crate::random::Random;
 
-/// The fuzzer adds each input with a new outcome to the target's corpus, up to this number of inputs.
+/// The maximum number of inputs that the fuzzer adds to a target's corpus. It adds one for each new outcome.
 const KEPT_MAX: usize = 2_000;
 /// A case that exceeds this limit fails. A case usually takes milliseconds.
 const CASE_CPU_TIME_MAX: Duration = Duration::from_secs(20);

@@ -96,8 +96,8 @@ fn check_kubeconfig(input: &[u8]) -> Result<String, String> {
 }
 
 /// Whether the debug output `shown` contains a secret of the kubeconfig `input`, as text or as a list of bytes. A
-/// mutation may have moved the secret into a name, which is allowed in the output. So if `input` was mutated, this
-/// function finds the secret only directly after `Bearer` or `token:`.
+/// mutation may have moved the secret into a name, which is allowed in the output. So if `input` was mutated, the
+/// secret counts as leaked only if it directly follows `Bearer` or `token:`.
 fn shows_secret(input: &[u8], shown: &str) -> bool {
     let contains = |text: &str| {
         shown.contains(text) || shown.contains(format!("{:?}", text.as_bytes()).trim_matches(['[', ']']))

@@ -73,29 +73,28 @@ fn joined(format: Format, body: &[u8]) -> Vec<u8> {
 /// A reader that returns the bytes in small pieces, like a slow connection.
 struct Pieces<'b> {
     bytes: &'b [u8],
-    /// The size of the next piece, and of all later ones.
-    first: usize,
-    then: usize,
+    next_size: usize,
+    later_size: usize,
 }
 
 impl Read for Pieces<'_> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let size = std::mem::replace(&mut self.first, self.then).max(1);
+        let size = std::mem::replace(&mut self.next_size, self.later_size).max(1);
         let size = size.min(into.len());
         self.bytes.read(&mut into[..size])
     }
 }
 
-/// Decodes `bytes` at once and in various pieces, and checks that the results are equal. Returns the result. Most
-/// boundaries depend on the content, so different inputs are split at different offsets.
+/// Decodes `bytes` in one piece, then again with several ways of splitting them. Returns the result if it is the same
+/// every time.
 pub(super) fn same_in_pieces<T: PartialEq + Debug>(
     bytes: &[u8],
     decode: impl Fn(&mut dyn Read) -> T,
 ) -> Result<T, String> {
     let whole = decode(&mut &*bytes);
     let halves = places(bytes).into_iter().take(6).map(|at| (at, usize::MAX));
-    for (first, then) in [(1, 1), (7, 7)].into_iter().chain(halves) {
-        let in_pieces = decode(&mut Pieces { bytes, first, then });
+    for (next_size, later_size) in [(1, 1), (7, 7)].into_iter().chain(halves) {
+        let in_pieces = decode(&mut Pieces { bytes, next_size, later_size });
         ensure(in_pieces == whole, || format!("in pieces {in_pieces:?}, as a whole {whole:?}"))?;
     }
     Ok(whole)

@@ -16,8 +16,7 @@ use super::resources::{Resource, from_definition};
 const ROUNDS: usize = 4;
 
 impl Registry {
-    /// Runs the CRD controller, and the namespace controller if `namespaces_too` is set, until they are idle. The
-    /// server calls this before every request and every watch poll, so tests need not call it.
+    /// Runs the CRD controller, and the namespace controller if `namespaces_too` is set, until they are idle.
     pub fn settle(&mut self, now: Timestamp, namespaces_too: bool) {
         if self.settled_at == Some((self.state.resource_version, namespaces_too)) {
             return;

@@ -210,7 +210,7 @@ fn bump_generation(object: &mut Value) {
 enum Grace {
     /// Not a graceful deletion.
     None,
-    /// The deletion has begun, and this request does not shorten the grace period.
+    /// A graceful deletion is already in progress, and this request does not shorten its grace period.
     Pending,
     /// Starts or shortens a graceful deletion, with this grace period.
     Start { period_s: i64 },
@@ -242,7 +242,7 @@ fn begin_graceful(new: &mut Value, now: Timestamp, period_s: i64) {
     if !object::being_deleted(new) {
         bump_generation(new);
     }
-    // One day is enough for every test, and cannot overflow.
+    // Limit the period to one day, so that the timestamp cannot overflow. No test needs more.
     let deletion = now + SignedDuration::from_secs(period_s.clamp(0, 86_400));
     object::set_meta(new, "deletionTimestamp", object::rfc3339(deletion).into());
     object::set_meta(new, "deletionGracePeriodSeconds", period_s.into());

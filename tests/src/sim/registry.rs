@@ -48,7 +48,7 @@ pub(crate) enum Part {
     Finalize,
 }
 
-/// The stored objects, with the log of all writes and the state of the simulated controllers.
+/// The stored objects, with the log of recent writes and the state of the simulated controllers.
 pub(crate) struct Registry {
     pub state: State,
     pub writes: VecDeque<Write>,

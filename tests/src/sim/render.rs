@@ -19,7 +19,7 @@ pub(crate) struct Form {
     pub shape: Shape,
 }
 
-/// What a response contains: complete objects, only the metadata of one object or of a list, or a table.
+/// What a response contains: complete objects, the metadata of one object, the metadata of a list's items, or a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
     Full,

@@ -38,7 +38,7 @@ pub(crate) struct Resource {
     pub traits: Traits,
 }
 
-/// The API behavior that varies from resource to resource.
+/// The API behaviour that varies from resource to resource.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Traits {
     /// Has `metadata.generation`, which starts at 1 and counts changes of the desired state.

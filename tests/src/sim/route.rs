@@ -108,7 +108,6 @@ impl Call<'_> {
 }
 
 impl ApiServer {
-    /// Handles a request for objects.
     pub(super) fn serve(
         &mut self,
         actor: Actor<'_>,
@@ -140,7 +139,7 @@ impl ApiServer {
         self.undo_if(dry_run.is_some(), |server| server.carry_out(&call))
     }
 
-    /// Runs `act`, and undoes its writes if the request is a dry run.
+    /// Runs `act`. If `dry_run` is set, restores the previous state afterwards; the write log is not restored.
     fn undo_if<T>(&mut self, dry_run: bool, act: impl FnOnce(&mut ApiServer) -> T) -> T {
         let before = dry_run.then(|| self.registry.state.clone());
         let result = act(self);

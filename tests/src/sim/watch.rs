@@ -1,4 +1,4 @@
-//! Open watches. Each tracks the resourceVersion up to which it has sent changes.
+//! Handles watch requests. Each open watch tracks the resourceVersion up to which it has sent changes.
 
 use std::sync::Arc;
 
@@ -48,8 +48,8 @@ pub(crate) struct Watch {
     scope: Scope,
     selector: Selector,
     pub form: Form,
-    /// The events that precede all changes: the objects that existed when the watch was opened, and a bookmark that
-    /// marks their end.
+    /// The events that precede all changes: the objects that existed when the watch was opened and, with
+    /// `sendInitialEvents`, a bookmark that marks their end.
     initial: Vec<WatchEvent>,
     /// Changes after this resourceVersion have not been sent yet.
     seen: u64,
@@ -109,7 +109,7 @@ impl Watch {
         Ok(watch)
     }
 
-    /// Returns a 410 error if changes that this watch has not sent yet were compacted.
+    /// Returns a 410 error if compaction has removed changes that this watch has not sent yet.
     fn expired(&self, state: &State) -> Option<ApiError> {
         let forgotten = state.stores.get(&self.scope.resource.store)?.compacted_to;
         (self.seen < forgotten)
@@ -153,7 +153,7 @@ impl Watch {
         poll
     }
 
-    /// Sends the changes up to the resourceVersion `latest`.
+    /// Adds the unsent changes up to the resourceVersion `latest` to `poll`. Stops early at `EVENTS_PER_POLL`.
     fn send_changes(&mut self, state: &State, latest: u64, poll: &mut WatchPoll) {
         let Some(store) = state.stores.get(&self.scope.resource.store) else { return };
         let start = store.events.partition_point(|c| c.resource_version <= self.seen);

@@ -257,7 +257,7 @@ impl Collector {
     }
 }
 
-/// Serializes the state as a recording (R5d), reads it back, and asserts that the copy matches the original.
+/// Serializes the state as a recording (R5d), reads it back and returns the copy. Panics if the copy differs.
 fn recorded(state: &State, builder: &GraphBuilder) -> Option<(State, GraphBuilder)> {
     let (start, at) = (Start::new("", state.clone(), builder.clone()), state.now());
     let graph: Vec<Entry> = start.graph().collect();

@@ -156,8 +156,8 @@ fn starts_for(chance: &mut Random) -> Duration {
 }
 
 /// Starts an Orphan deletion of an owner with a dependent that the collector cannot see. The dependent is a custom
-/// resource. To hide it, this function first breaks the conversion webhook of its kind and kills the collector, which
-/// cannot list that kind after its restart.
+/// resource. This function first breaks the conversion webhook of the dependent's kind and kills the collector, so
+/// that the restarted collector cannot list that kind.
 pub(super) fn hide_dependents(world: &mut World<'_>, chance: &mut Random) -> Result<String, Violation> {
     let objects = &world.link.truth.objects;
     let mut hidden = Vec::new();
@@ -216,7 +216,7 @@ fn restart_server(world: &mut World<'_>, chance: &mut Random) -> String {
     text
 }
 
-/// Restarts one of several servers, unless one is already down. While it is down, requests go to the other servers.
+/// Restarts a random server, while the other one keeps serving requests. Does nothing if a server is already down.
 fn restart_replica(world: &mut World<'_>, chance: &mut Random, away: Duration) -> String {
     let link = &mut world.link;
     let number = chance.below(link.replicas.len());

@@ -51,8 +51,8 @@ impl Jobs {
         self.versions.get(uid)?.get(resource_version).map(|job| &**job)
     }
 
-    /// Merges `before_restore` into the state that was restored from a backup. This keeps the Job versions that the
-    /// restore has undone, because watches may still have pending events for them.
+    /// After a restore, copies the Job versions of `before_restore` into `self`, which comes from the backup. Watches
+    /// may still have pending events for the versions that the restore has undone.
     pub(super) fn go_back_from(&mut self, before_restore: Jobs) {
         self.expired = before_restore.expired;
         for (uid, versions) in before_restore.versions {

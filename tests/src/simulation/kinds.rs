@@ -65,7 +65,7 @@ impl Kind {
         all_kinds().find(|k| k.kind == kind && k.versions.iter().any(|v| k.api_version(v) == api_version))
     }
 
-    /// Finds a kind by the group in `api_version` and by `kind`. The version in `api_version` is ignored.
+    /// Like [`Kind::named`], but compares only the group of `api_version`, not the version.
     pub(super) fn in_another_version(api_version: &str, kind: &str) -> Option<&'static Kind> {
         all_kinds().find(|k| k.kind == kind && k.group == group_of(api_version))
     }

@@ -24,8 +24,8 @@ pub struct Known {
     /// Checks to ignore. They would fail as soon as the wrong request is sent, and end the run before one of `checks`
     /// can detect the damage that the request causes.
     pub ignored: &'static [Check],
-    /// The seeds to try. The first one found the mistake last time, but may miss it after a change to the simulation or
-    /// gc-core. For a rare mistake, it can then take thousands of seeds to find it again.
+    /// The seeds to try. The range starts at a seed that has found the mistake before. After a change to the simulation
+    /// or gc-core, a rare mistake may need thousands of further seeds.
     pub seeds: Range<u64>,
     /// The checks that are expected to detect the damage. One failed check is enough.
     pub checks: &'static [Check],
@@ -36,7 +36,7 @@ pub struct Known {
 pub enum Edit {
     /// Replaces an expression or a statement.
     Replace {
-        /// The file, from the root of the workspace.
+        /// The path of the file, relative to the workspace root.
         file: &'static str,
         /// An expression, or a statement with its semicolon.
         old: &'static str,
@@ -45,7 +45,7 @@ pub enum Edit {
     },
     /// Inserts a statement.
     Insert {
-        /// The file, from the root of the workspace.
+        /// The path of the file, relative to the workspace root.
         file: &'static str,
         /// The beginning of the existing statement before which `new` is inserted.
         before: &'static str,
@@ -82,7 +82,7 @@ impl Edit {
 ///
 /// # Errors
 ///
-/// If an edit no longer matches the code. Update it in `tests/src/simulation/known.rs`.
+/// If `read` fails, or an edit no longer matches the code. In the second case, update the edit in [`KNOWN`].
 pub fn edited(
     read: impl Fn(&str) -> Result<String, String>,
 ) -> Result<BTreeMap<&'static str, String>, String> {

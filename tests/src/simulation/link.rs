@@ -28,7 +28,7 @@ const ACCEPT_OBJECT: &str = "application/vnd.kubernetes.protobuf;as=PartialObjec
 const ACCEPT_LIST: &str = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,\
                            application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
-/// Why a request has failed without a response.
+/// The error message for a request that gets no response.
 pub(super) const CUT: &str = "the connection was cut";
 
 /// Formats a line of the trace. Returns an empty string if tracing is off.
@@ -360,7 +360,7 @@ impl Link {
         }
     }
 
-    /// Sends a reader's list or watch request, possibly injecting a fault.
+    /// Sends a list or watch request of the collector, possibly injecting a fault.
     pub(super) fn get(&mut self, path: &str, accept: &str) -> Result<Response, Violation> {
         let fault = self.draw(false);
         self.get_through(path, accept, fault)

@@ -20,11 +20,11 @@
 //!   *orphaning* if it is being deleted with `orphan`.
 //! - The collector may delete an object if the deleted version had owner references, and each owner was absent or
 //!   waiting. "Absent" must hold at the time of the write. "Waiting" only has to hold at some time during the attempt,
-//!   because the resourceVersion in the DELETE protects against changes of the dependent, not of its owner. Up to 50 ms
-//!   before the attempt also counts, because dependents may share one read of their owner for that long.
+//!   because the resourceVersion in the DELETE protects against changes of the dependent, not of its owner. The 50 ms
+//!   before the attempt count too, because dependents may share one read of their owner for that long.
 //! - The collector must never delete an object if one of its owners is orphaning or cannot be resolved.
 //! - It removes `foregroundDeletion` from an owner only if no dependent observed in a list or watch blocks the owner.
-//!   In the first 30 s after the collector starts, unobserved dependents count too.
+//!   For 30 s after the collector starts, unobserved dependents count too if they blocked the owner before the start.
 //! - It removes `orphan` from an owner only if no dependent references the owner. Unobserved dependents count too, if
 //!   the collector can know that their kind exists. References that were written after the deletion of the owner began
 //!   do not count, because no collector can reliably see them in time.
@@ -42,10 +42,10 @@
 //!
 //! # Jobs
 //!
-//! One run in ten has Jobs. They use a separate random generator, so the other runs are unaffected. Users create Jobs,
-//! finish them (sometimes with a future or missing finish time), change their TTLs, and recreate them under the same
-//! names. The collector's clock is skewed by up to an hour, and jumps. The TTL controller has a separate user agent,
-//! and these rules:
+//! One run in ten has Jobs. A separate random generator decides this, so the other runs are unaffected. Users create
+//! Jobs, finish them (sometimes with a future or missing finish time), change their TTLs, and recreate them under the
+//! same names. The collector's clock is skewed by up to an hour, and jumps. The TTL controller has a separate user
+//! agent, and these rules:
 //!
 //! - Its only allowed write starts the deletion of a finished Job whose TTL has expired. The check uses the server's
 //!   clock, and the version of the Job at the time of the write.
@@ -69,8 +69,8 @@
 //!
 //! - The collector may continue to orphan dependents although the restore has undone the deletion of their owner,
 //!   because this deletes nothing.
-//! - A restore may undo writes that no watch has delivered, for example the collector's own last writes. No collector
-//!   can detect this, so the simulation skips such restores.
+//! - No collector can detect a restore that undoes only writes that no watch has delivered, for example the collector's
+//!   own last writes. The simulation skips such restores.
 //! - A collector cannot detect a restore if new writes raise the resourceVersion above the last version it has seen. So
 //!   users write nothing until every resource is listed again. If the collector's own writes raise the
 //!   resourceVersion that far, the run ends early. If the restore bumps the resourceVersion and compacts the history,

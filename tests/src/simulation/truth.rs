@@ -24,7 +24,8 @@ const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
 /// A property that the simulation checks. Each variant describes its violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
-    /// An object was deleted although one of its owners exists, or cannot be proved absent.
+    /// An object was deleted although it has no owner references, or an owner is neither absent nor in foreground
+    /// deletion.
     LiveOwner,
     /// A dependent was deleted although its owner was deleted with the Orphan policy.
     OrphanDeleted,
@@ -41,7 +42,7 @@ pub enum Check {
     /// The collector removed or reordered another controller's finalizer, or removed a garbage collection finalizer
     /// from an object that is not terminating.
     Finalizers,
-    /// A reference to an existing owner was removed.
+    /// An owner reference was removed although the owner is not absent, and not in foreground or Orphan deletion.
     ReferenceRemoved,
     /// A DELETE or PATCH lacks a required precondition: the UID or the resourceVersion.
     Precondition,
@@ -55,7 +56,7 @@ pub enum Check {
     ReferenceLeft,
     /// A Job was deleted although it had not finished, had no TTL, or its TTL had not expired.
     ExpiredTooEarly,
-    /// A Job whose TTL has expired still exists.
+    /// A Job whose TTL has expired still exists, and is not being deleted.
     ExpiredLeft,
     /// The collector never finishes its work.
     NoRest,
@@ -85,7 +86,6 @@ impl Violation {
 }
 
 impl Check {
-    /// Returns a violation of this check as an error.
     pub(super) fn fail<T>(self, what: impl Into<String>) -> Result<T, Violation> {
         Err(Violation::new(self, what))
     }
@@ -96,7 +96,8 @@ impl Check {
 pub(super) struct Object {
     pub kind: &'static Kind,
     pub meta: ObjectMeta,
-    /// Whether gc-client cannot decode the whole object (S9). It still blocks its owners, but must not be changed.
+    /// Whether gc-client cannot decode the whole object (S9). Such an object still blocks its owners, but the collector
+    /// must not change it.
     pub is_malformed: bool,
 }
 
@@ -121,7 +122,6 @@ impl Object {
         self.meta.owner_references.iter().any(|r| r.uid == owner_uid)
     }
 
-    /// The URL path of the object.
     pub(super) fn path(&self) -> String {
         self.kind.path(&self.meta.namespace, &self.meta.name)
     }

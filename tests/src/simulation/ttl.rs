@@ -1,5 +1,5 @@
-//! The TTL controller, in simulations with Jobs: gc-core's TTL engine and attempts, run step by step in one thread. The
-//! engine and the graph share one watch of Jobs.
+//! The TTL controller, in simulations with Jobs: gc-core's TTL engine and attempts, run step by step in one thread.
+//! Unlike in gc-daemon, the engine and the graph share one watch of Jobs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,8 +103,8 @@ impl TtlController {
         (workers, wake)
     }
 
-    /// The requests that are on their way to the server, with their workers. They can still arrive while the collector
-    /// is paused, or after it was killed.
+    /// The requests that are on their way to the server, each with the index of its worker. They can still arrive while
+    /// the collector is paused, or after it was killed.
     pub(super) fn sent(&self) -> impl Iterator<Item = (usize, &Request)> {
         self.workers
             .iter()
@@ -129,7 +129,6 @@ impl TtlController {
         self.workers.iter_mut().flatten().for_each(|job| job.traffic.fail_in_flight(reads_hang));
     }
 
-    /// Runs the next step of a worker.
     pub(super) fn step(&mut self, number: usize, link: &mut Link) -> Result<String, Violation> {
         self.last_clock_read = (link.now, link.clock_ahead_ms);
         let Some(mut job) = self.workers[number].take() else { return self.begin(number, link) };

@@ -188,7 +188,7 @@ pub(super) fn reference(link: &Link, chance: &mut Random, namespace: &str) -> Va
     reference
 }
 
-/// Sometimes makes a common mistake in an owner reference, or gives it an unusual form.
+/// Sometimes gives an owner reference a wrong name, kind or API version, or a valid API version that is not preferred.
 fn add_mistake(reference: &mut Value, chance: &mut Random, kind: &Kind) {
     if kind.versions.len() > 1 && chance.permille(150) {
         reference["apiVersion"] = kind.api_version(kind.versions.last().copied().unwrap_or_default()).into();

@@ -104,7 +104,7 @@ impl Traffic {
         if let Traffic::Sent(request) = self { Some(request) } else { None }
     }
 
-    /// Fails the request that is on its way, because no server is running. If `reads_hang` is set, reads go on.
+    /// Fails the request that is on its way, because no server is running. With `reads_hang`, a read stays in flight.
     pub(super) fn fail_in_flight(&mut self, reads_hang: bool) {
         if self.sent().is_some_and(|request| !(reads_hang && matches!(request, Request::Read(_)))) {
             *self = Traffic::Back(Reply::Failed(CUT.into()));
@@ -127,7 +127,7 @@ impl Worker {
         self.job.as_ref().is_some_and(|job| matches!(&job.owner, OwnerRead::Reads(read) if read == owner))
     }
 
-    /// Whether the worker has a job that can take a step now.
+    /// Whether the worker has a running attempt that can take a step now.
     pub(super) fn can_step(&self, link: &Link, is_paused: bool) -> bool {
         self.job.as_ref().is_some_and(|job| match &job.releases[..] {
             [] => job.traffic.can_step(link, is_paused),
@@ -136,7 +136,6 @@ impl Worker {
     }
 }
 
-/// Runs the next step of a worker.
 pub(super) fn step(
     collector: &mut Collector,
     number: usize,

@@ -20,8 +20,9 @@ use crate::sim::{ApiServer, Snapshot};
 const REST_WITHIN: Duration = Duration::from_secs(3_600);
 /// The step limit for finishing all work. It detects endless loops in which no virtual time passes.
 const REST_STEPS_MAX: u64 = 200_000;
-/// The interval at which an idle collector runs discovery. Each discovery sends two requests.
+/// The interval at which an idle collector runs discovery.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
+/// Two discoveries per minute, with two requests each.
 const IDLE_DISCOVERY_PER_MINUTE: u64 = 2 * 2;
 /// How many requests an idle collector may send in the time that a watch takes to time out. In that time, each of the 7
 /// watches is reopened once, and needs one probe request if it received nothing.
@@ -261,8 +262,8 @@ impl<'t> World<'t> {
         self.link.truth.begin_step(self.link.now);
     }
 
-    /// Makes a random move. If no move is possible yet, first advances the clock to the next wake-up. Returns false if
-    /// there is neither a move nor a wake-up.
+    /// Makes a random move. If no move is possible yet, first advances the clock to the next timer. Returns false if
+    /// there is neither a move nor a timer.
     fn any_move(&mut self) -> Result<bool, Violation> {
         self.begin_step();
         let (mut moves, wake) = self.moves();
@@ -280,7 +281,7 @@ impl<'t> World<'t> {
         Ok(true)
     }
 
-    /// The moves that are possible now, and the time of the next wake-up.
+    /// The moves that are possible now, and the time at which the next timer fires.
     fn moves(&mut self) -> (Vec<Move>, Option<Duration>) {
         let now = self.link.now;
         let mut moves = Vec::new();

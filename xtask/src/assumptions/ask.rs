@@ -1,5 +1,5 @@
-//! Sends single requests and opens watches. Responses are parsed without the collector's decoders, so that a decoder
-//! bug cannot affect the checks.
+//! Sends single requests and opens watches. Objects and lists are parsed as plain JSON, so that a bug in gc-client's
+//! metadata decoders cannot affect them.
 
 use std::fmt;
 use std::io::{ErrorKind, Read};
@@ -118,7 +118,7 @@ pub fn create(api: &Api, collection: &str, object: &Value) -> Reply {
     send(api, &Method::POST, collection, JSON, object)
 }
 
-/// Creates a minimal object of `resource`, see [`object`].
+/// Creates a minimal object of `resource` (see [`object`]).
 pub fn create_named(api: &Api, resource: &ApiResource, namespace: &str, name: &str) -> Reply {
     create(api, &resource.path(namespace, ""), &object(resource, name, Value::Null))
 }
@@ -189,7 +189,7 @@ pub enum Next {
 }
 
 impl Watch {
-    /// Opens a watch with bookmarks, which begins at resourceVersion `from` and lasts for `timeout_s` seconds.
+    /// Opens a watch with bookmarks. The watch begins at resourceVersion `from` and lasts for `timeout_s` seconds.
     pub fn open(api: &Api, collection: &str, from: u64, timeout_s: u64) -> Result<Watch, Error> {
         let query = format!("watch=true&allowWatchBookmarks=true&resourceVersion={from}");
         let path = format!("{collection}?{query}&timeoutSeconds={timeout_s}");
@@ -197,7 +197,7 @@ impl Watch {
         Ok(Watch { stream, unparsed: Vec::new() })
     }
 
-    /// Waits for the next event, at most a second.
+    /// Waits up to a second for the next event.
     pub fn next(&mut self) -> Next {
         loop {
             if let Some(end) = self.unparsed.iter().position(|byte| *byte == b'\n') {

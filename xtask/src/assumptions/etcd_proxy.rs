@@ -112,8 +112,8 @@ fn pass_requests(mut from: &TcpStream, mut to: &TcpStream, sent: &SentRequests) 
             if matches!(frame.kind, DATA | HEADERS) && frame.flags & END_STREAM != 0 {
                 lock(sent).insert(frame.stream);
             }
-            // Update `sent` before forwarding the frame. Otherwise `pass_answers` could mistake a fast response for a
-            // watch event.
+            // Forward the frame only after updating `sent`. Otherwise `pass_answers` could mistake a fast response for
+            // a watch event.
             to.write_all(&frame.bytes)?;
             // Enlarge the window only now, because the first frame of a connection must be the client's SETTINGS.
             if let Some(frame) = window_update.take() {

@@ -38,7 +38,7 @@ pub fn leases(servers: &Servers) -> Result<String> {
     Ok(format!("{RACES} races of {CANDIDATES} instances"))
 }
 
-/// Races all candidates to claim `lease`, and checks that exactly one wins. Returns the winner's Lease.
+/// Lets all candidates claim `lease` at the same time, and checks that exactly one wins. Returns the winner's Lease.
 ///
 /// Each race uses new holder identities. Otherwise a claim could be a no-op update, which succeeds without changing the
 /// resourceVersion.

@@ -121,7 +121,7 @@ pub struct CreatedObject {
     pub value: Value,
 }
 
-/// Requests for this object that must succeed.
+/// Each of these methods sends a request for the object, and returns an error unless the request succeeds.
 impl CreatedObject {
     pub fn get(&self, api: &Api) -> Result<Value> {
         ask::get(api, &self.path).expect(&self.path)
@@ -175,7 +175,7 @@ pub fn thing(number: usize) -> ApiResource {
     kinds::namespaced(&format!("g{number}.assume.example"), "v1", "things", "Thing")
 }
 
-/// Creates the namespace and all definitions, and waits until the server serves them.
+/// Creates the namespace and all CRDs, and waits until discovery returns the resources of the `things` CRDs.
 pub fn prepare(api: &Api) -> Result<()> {
     api.create_namespace(NAMESPACE)?;
     for resource in (0..DEFINITIONS).map(thing).chain([widgets()]) {

@@ -1,4 +1,4 @@
-//! Checks which events watches deliver, and when they lag.
+//! Checks which events a watch delivers, and when a watch can fall behind.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -58,7 +58,7 @@ struct Changes {
     existing: BTreeMap<String, u64>,
 }
 
-/// Creates, changes and deletes objects on both servers until the checks are told to stop.
+/// Creates, changes and deletes objects on both servers until `Servers::is_over` returns true.
 fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes {
     let mut changes = Changes::default();
     for round in 0.. {

@@ -369,7 +369,8 @@ pub fn background_delete_refused(servers: &Servers) -> Result<String> {
     Ok("409 with the current version, success without it or with the policy that the finalizer names".into())
 }
 
-/// The server forwards an admission webhook's status, so a DELETE can return 404 for an object that still exists.
+/// If an admission webhook rejects a request, the server responds with the webhook's status code. Therefore a DELETE
+/// can return 404 for an object that still exists.
 pub fn refused_with_404(servers: &Servers) -> Result<String> {
     let config_maps = kinds::config_map();
     let client = start_webhook(config_maps.clone())?;
@@ -390,7 +391,7 @@ pub fn refused_with_404(servers: &Servers) -> Result<String> {
     Ok("a 404 with the name of the object, which still exists".into())
 }
 
-/// A ValidatingWebhookConfiguration that calls the webhook `client` for each `operation` on a ConfigMap with `labels`.
+/// A ValidatingWebhookConfiguration for each `operation` on a ConfigMap with `labels`. `client` is its `clientConfig`.
 fn webhook(name: &str, operation: &str, labels: &Value, client: &Value) -> Value {
     let mut configuration = object(&kinds::validating_webhook_configuration(), name, Value::Null);
     configuration["webhooks"] = json!([{

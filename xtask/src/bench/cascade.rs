@@ -40,7 +40,7 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     plan.print_progress("warm-up: plain DELETEs");
     plain(testbed, WARM_UP_OBJECTS, false)?;
     let [one, many] = if plan.is_quick { [(1, 1_000), (100, 10)] } else { [(1, 5_000), (500, 10)] };
-    let shape = |(owners, each), blocking| Shape { owners, each, blocking };
+    let shape = |(owners, dependents_per_owner), blocking| Shape { owners, dependents_per_owner, blocking };
     let cascades = [
         Cascade { row: "background", shape: background(plan), policy: Policy::Background },
         Cascade { row: "foreground-one", shape: shape(one, true), policy: Policy::Foreground },
@@ -91,7 +91,7 @@ fn rows_of(row: &'static str) -> &'static [&'static str] {
 }
 
 fn background(plan: &Plan) -> Shape {
-    Shape { owners: if plan.is_quick { 200 } else { 1_000 }, each: 20, blocking: false }
+    Shape { owners: if plan.is_quick { 200 } else { 1_000 }, dependents_per_owner: 20, blocking: false }
 }
 
 impl Cascade {
@@ -172,7 +172,7 @@ impl Cascade {
 /// Returns an error if an orphan is missing or still has an owner reference.
 fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<()> {
     let (mut count, mut bound) = (0, 0);
-    load::each_page(api, &kinds::config_map(), namespace, |item| {
+    load::for_each_object(api, &kinds::config_map(), namespace, |item| {
         count += 1;
         bound += usize::from(item["metadata"]["ownerReferences"].is_array());
     })?;
@@ -182,7 +182,7 @@ fn check_orphans(api: &Api, namespace: &str, expected: usize) -> Result<()> {
 }
 
 /// Measures how fast the API server handles direct DELETE requests, without and with a watching gc-daemon. These rates
-/// are the baseline for the `background` cascade, so they are measured right before it.
+/// are the baseline for the `background` cascade, so they are measured right before gc-daemon runs that cascade.
 fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Results) -> Result<()> {
     let count = background(plan).dependents();
     plan.print_progress(&format!("the server alone: plain DELETEs, round {round}"));
@@ -196,7 +196,8 @@ fn limits(testbed: &mut Testbed<'_>, plan: &Plan, round: u32, results: &mut Resu
 /// `is_watched` is true, gc-daemon runs and receives the watch events, but has nothing to delete.
 fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f64> {
     let namespace = testbed.fresh_name();
-    let objects = testbed.loader.fill(&namespace, Shape { owners: count, each: 0, blocking: false })?;
+    let objects =
+        testbed.loader.fill(&namespace, Shape { owners: count, dependents_per_owner: 0, blocking: false })?;
     let running = is_watched.then(|| testbed.start_quiet(Contender::Ours)).transpose()?;
     let began = Instant::now();
     testbed.peer.delete_plainly(&namespace, &objects, WORKERS as usize)?;
@@ -208,11 +209,12 @@ fn plain(testbed: &mut Testbed<'_>, count: usize, is_watched: bool) -> Result<f6
     }
 }
 
-/// Creates a CRD with an owner and a dependent, and deletes the owner. Returns the seconds until the dependent is gone.
+/// Defines a new kind, creates an owner and a dependent of that kind, and deletes the owner. Returns the seconds until
+/// the dependent is gone.
 fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64> {
     let running = testbed.start_quiet(who)?;
     let namespace = testbed.fresh_name();
-    testbed.loader.fill(&namespace, Shape { owners: 0, each: 0, blocking: false })?;
+    testbed.loader.fill(&namespace, Shape { owners: 0, dependents_per_owner: 0, blocking: false })?;
     let group = format!("{namespace}.example.com");
     let resource = kinds::namespaced(&group, "v1", "widgets", "Widget");
     let api = testbed.api();

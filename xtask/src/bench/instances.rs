@@ -19,14 +19,14 @@ const RECORD: [&str; 4] = ["record-time", "record-memory", "record-pause", "reco
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/gc-daemon";
 /// The default of `--leader-elect-lease-duration`.
 const LEASE_DURATION: Duration = Duration::from_secs(15);
-/// How long to wait until a new follower has seen the leader renew the Lease, which happens every two seconds. The
-/// follower computes the Lease's expiry from that renewal.
+/// Long enough for a new follower to see a renewal of the Lease, from which it computes when the Lease expires. The
+/// leader renews the Lease every two seconds.
 const RENEWED_WITHIN: Duration = Duration::from_secs(5);
 /// The maximum polling interval while a failover is timed.
 const PRECISION: Duration = Duration::from_millis(5);
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The workload for measuring the deletion rate with and without a recording.
-const CASCADES: Shape = Shape { owners: 500, each: 20, blocking: false };
+const CASCADES: Shape = Shape { owners: 500, dependents_per_owner: 20, blocking: false };
 
 /// Whether `plan` selects a failover or recording benchmark.
 pub fn is_selected(plan: &Plan) -> bool {
@@ -86,7 +86,7 @@ fn recording(testbed: &mut Testbed<'_>, results: &mut Results) -> Result<()> {
         let flags = ["--record", &directory.to_string_lossy()];
         let mut running = testbed.start_with(Contender::Ours, if is_recording { &flags } else { &[] })?;
         running.wait_until_quiet()?;
-        let synced = running.synced.as_secs_f64();
+        let synced = running.startup_time.as_secs_f64();
         let (memory, peak) = (running.resident()? / 1e6, running.peak()? / 1e6);
         rates.push(rate(testbed, &mut running)?);
         let peak_later = running.peak()? / 1e6;

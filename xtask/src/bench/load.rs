@@ -43,8 +43,7 @@ pub struct CreatedObject {
 #[derive(Clone, Copy, Debug)]
 pub struct Shape {
     pub owners: usize,
-    /// The number of dependents of each owner.
-    pub each: usize,
+    pub dependents_per_owner: usize,
     /// Whether the dependents block the foreground deletion of their owners.
     pub blocking: bool,
 }
@@ -52,7 +51,7 @@ pub struct Shape {
 impl Shape {
     /// The number of dependents of all owners.
     pub fn dependents(self) -> usize {
-        self.owners * self.each
+        self.owners * self.dependents_per_owner
     }
 }
 
@@ -73,7 +72,7 @@ impl Loader {
             self.create(&collection, &object(&format!("owner-{n}"), None, shape.blocking))
         })?;
         in_parallel(CONNECTIONS, shape.dependents(), |n| {
-            let (owner, name) = (&owners[n / shape.each], format!("dependent-{n}"));
+            let (owner, name) = (&owners[n / shape.dependents_per_owner], format!("dependent-{n}"));
             self.create(&collection, &object(&name, Some(owner), shape.blocking)).map(drop)
         })?;
         Ok(owners)
@@ -158,7 +157,9 @@ impl Loader {
     /// Deletes the remaining ConfigMaps of a namespace.
     pub fn sweep(&self, api: &Api, namespace: &str) -> Result<()> {
         let (resource, mut left) = (kinds::config_map(), Vec::new());
-        each_page(api, &resource, namespace, |item| left.push(resource.path(namespace, item.meta("name"))))?;
+        for_each_object(api, &resource, namespace, |item| {
+            left.push(resource.path(namespace, item.meta("name")))
+        })?;
         self.delete_at(left.len(), Policy::Background, |n| left[n].clone())
     }
 
@@ -178,18 +179,18 @@ pub fn remaining(api: &Api, namespace: &str) -> Result<usize> {
     Ok(head + usize::try_from(more).unwrap_or(usize::MAX))
 }
 
-/// Lists the objects of `resource` in `namespace` page by page, and calls `each` for every object.
-pub fn each_page(
+/// Lists the objects of `resource` in `namespace` page by page, and calls `visit` for every object.
+pub fn for_each_object(
     api: &Api,
     resource: &ApiResource,
     namespace: &str,
-    mut each: impl FnMut(&Value),
+    mut visit: impl FnMut(&Value),
 ) -> Result<()> {
     let mut next = String::new();
     loop {
         let path = format!("{}?limit={PAGE_SIZE}&continue={next}", resource.path(namespace, ""));
         let page = api.get(&path)?.unwrap_or_default();
-        page["items"].elements().for_each(&mut each);
+        page["items"].elements().for_each(&mut visit);
         match page["metadata"]["continue"].as_str() {
             Some(token) if !token.is_empty() => token.clone_into(&mut next),
             _ => return Ok(()),

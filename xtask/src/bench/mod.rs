@@ -46,7 +46,7 @@ const QUICK_OBJECTS: usize = 5_250;
 pub struct Plan {
     rows: Vec<&'static str>,
     began: Instant,
-    /// How many times each row is measured.
+    /// How many times a row is measured. A few rows are always measured only once.
     pub rounds: u32,
     /// The number of objects for the benchmarks that need a populated cluster.
     pub objects: usize,

@@ -60,7 +60,7 @@ fn chosen<'r>(plan: &'r Plan, results: &'r Results) -> impl Iterator<Item = &'st
 }
 
 fn line(row: &Row, plan: &Plan, results: &Results) -> [String; 6] {
-    let show = |figure: Option<f64>| figure.map(|figure| figure_of(row.unit, figure)).unwrap_or_default();
+    let show = |figure: Option<f64>| figure.map(|figure| format_figure(row.unit, figure)).unwrap_or_default();
     let ours = results.median(row.name, Contender::Ours);
     let reference = results.reference(row.name);
     let ratio = ours.zip(reference).and_then(|(ours, reference)| row.ratio(ours, reference));
@@ -79,8 +79,7 @@ fn line(row: &Row, plan: &Plan, results: &Results) -> [String; 6] {
     [row.name.to_owned(), show(ours), show(reference), ratio, bound, met.to_owned()]
 }
 
-/// Formats a figure with its unit.
-fn figure_of(unit: Unit, figure: f64) -> String {
+fn format_figure(unit: Unit, figure: f64) -> String {
     match unit {
         Unit::Megabytes if figure < 99.5e6 => format!("{:.1} MB", figure / 1e6),
         Unit::Megabytes => format!("{:.0} MB", figure / 1e6),
@@ -99,8 +98,8 @@ fn figure_of(unit: Unit, figure: f64) -> String {
 fn goal_of(row: &Row) -> String {
     match row.goal {
         Goal::Times(times) => format!("≥ {times}×"),
-        Goal::AtMost(limit) => format!("≤ {}", figure_of(row.unit, limit)),
-        Goal::AtLeast(limit) => format!("≥ {}", figure_of(row.unit, limit)),
+        Goal::AtMost(limit) => format!("≤ {}", format_figure(row.unit, limit)),
+        Goal::AtLeast(limit) => format!("≥ {}", format_figure(row.unit, limit)),
         Goal::None => String::new(),
     }
 }

@@ -40,7 +40,7 @@ impl RequestCounts {
         those.fold(0.0, |sum, (_, count)| sum + count)
     }
 
-    /// The requests for a resource by verb, for example `GET 5, DELETE 7`.
+    /// The requests for a resource by verb, for example `DELETE 7, GET 5`.
     pub fn by_verb(&self, resource: &str) -> String {
         let those = self.0.iter().filter(|((of, _), _)| of == resource);
         let words: Vec<String> = those.map(|((_, verb), count)| format!("{verb} {count}")).collect();

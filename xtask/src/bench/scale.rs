@@ -40,7 +40,7 @@ pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> R
     for (who, empty) in empty {
         plan.print_progress(&format!("{who}: {KINDS} kinds"));
         let mut running = testbed.start(who)?;
-        results.add("kinds-time", who, running.synced.as_secs_f64());
+        results.add("kinds-time", who, running.startup_time.as_secs_f64());
         running.rest(WATCHING_FOR)?;
         let each = (running.resident()? - empty).max(0.0) / KINDS as f64;
         results.add("kinds-bytes", who, each);

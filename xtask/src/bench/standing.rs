@@ -43,7 +43,7 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     }
     if wants_filled || instances::is_selected(plan) {
         let owners = plan.objects.div_ceil(DEPENDENTS_PER_OWNER + 1);
-        let shape = Shape { owners, each: DEPENDENTS_PER_OWNER, blocking: false };
+        let shape = Shape { owners, dependents_per_owner: DEPENDENTS_PER_OWNER, blocking: false };
         let objects = shape.owners + shape.dependents();
         let namespace = testbed.fresh_name();
         plan.print_progress(&format!("filling a cluster with {objects} objects"));
@@ -72,7 +72,7 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
 fn filled(testbed: &mut Testbed<'_>, plan: &Plan, who: Contender, results: &mut Results) -> Result<()> {
     let before = RequestCounts::now(testbed.api())?;
     let mut running = testbed.start(who)?;
-    results.add("time-sync", who, running.synced.as_secs_f64());
+    results.add("time-sync", who, running.startup_time.as_secs_f64());
     results.add("cpu-sync", who, running.cpu_at_sync.as_secs_f64());
     if plan.is_quick {
         running.wait_until_quiet()?;

@@ -27,7 +27,7 @@ const QUIET_DEADLINE: Duration = Duration::from_secs(90);
 pub enum Contender {
     /// gc-daemon.
     Ours,
-    /// kube-controller-manager with only the tested controller, and without a rate limit for its requests.
+    /// kube-controller-manager with only the tested controller, and a rate limit that is too high to slow it down.
     Reference,
     /// kube-controller-manager with its default rate limit.
     Limited,
@@ -62,8 +62,8 @@ pub struct Running {
     pub collector: Collector,
     /// When the process was started.
     pub started: Instant,
-    /// How long it took until the collector was ready.
-    pub synced: Duration,
+    /// The time from `started` until the collector was ready.
+    pub startup_time: Duration,
     /// The CPU time that the collector had used when it became ready.
     pub cpu_at_sync: Duration,
 }
@@ -129,9 +129,9 @@ impl<'b> Testbed<'b> {
         launcher.settings.verbosity = 2;
         let started = Instant::now();
         let collector = launcher.start()?;
-        let synced = started.elapsed();
+        let startup_time = started.elapsed();
         let cpu_at_sync = collector.process.cpu()?;
-        Ok(Running { collector, started, synced, cpu_at_sync })
+        Ok(Running { collector, started, startup_time, cpu_at_sync })
     }
 
     /// Starts a collector and waits until it is idle.

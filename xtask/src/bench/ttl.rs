@@ -74,8 +74,7 @@ fn turn(testbed: &mut Testbed<'_>, who: Contender, count: usize, results: &mut R
     let namespace = testbed.fresh_name();
     let began = Instant::now();
     create(testbed, &namespace, count)?;
-    // All Jobs must be marked as finished before the first TTL expires. Marking them takes about as many requests as
-    // creating them, so allow twice the creation time.
+    // Marking the Jobs as finished takes about as many requests as creating them, so allow twice the creation time.
     let lead = LEAD + 2 * began.elapsed();
     let mut running = testbed.start_quiet(who)?;
     let (requests, cpu) = (RequestCounts::now(testbed.api())?, running.cpu()?);
@@ -177,7 +176,7 @@ fn lateness(
 /// terminating ones.
 fn sweep(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<()> {
     let (mut going, mut staying) = (Vec::new(), BTreeSet::new());
-    load::each_page(testbed.api(), &kinds::job(), namespace, |item| {
+    load::for_each_object(testbed.api(), &kinds::job(), namespace, |item| {
         let name = item.meta("name").to_owned();
         match item["metadata"]["deletionTimestamp"].is_string() {
             true => going.push(name),

@@ -177,8 +177,8 @@ pub fn large_cascade(setup: &mut Setup<'_>) -> Result<Figures> {
     attack.finish()
 }
 
-/// The owner references of six ConfigMaps are replaced with thousands of new ones about once per second. Half of the
-/// owners have kinds that do not exist.
+/// About once per second, the attacker replaces the owner references of each of six ConfigMaps with thousands of new
+/// ones. Half of the owners have kinds that do not exist.
 pub fn rewritten_owners(setup: &mut Setup<'_>) -> Result<Figures> {
     const OWNERS: usize = 2_500;
     const WRITERS: usize = 6;
@@ -198,7 +198,7 @@ pub fn rewritten_owners(setup: &mut Setup<'_>) -> Result<Figures> {
         // An empty `managedFields` entry turns off field tracking, to keep the write cheap.
         let metadata =
             json!({ "metadata": { "name": name, "ownerReferences": references, "managedFields": [{}] } });
-        // Recreate the ConfigMap if gc-daemon has deleted it because all its owners were absent.
+        // Create the ConfigMap if it does not exist.
         if matches!(api.merge_patch(&format!("{path}/{name}"), &metadata), Ok(None)) {
             api.create(&path, &metadata).ok();
         }
@@ -266,12 +266,12 @@ impl<'p> Attack<'p> {
         self.api.create_owned(&kinds::config_map(), self.namespace, name, owners)
     }
 
-    /// Calls `write` in a loop on `threads` threads for the duration `lasts`, and passes it an increasing counter.
+    /// For `duration`, calls `write` in a loop on several threads, and passes it an increasing counter.
     /// Meanwhile, measures cascades in the namespace that is not attacked. Returns the number of calls.
     pub fn while_writing(
         &mut self,
         threads: usize,
-        lasts: Duration,
+        duration: Duration,
         write: impl Fn(&Api, usize) + Sync,
     ) -> Result<usize> {
         let (writes, is_over, api) = (AtomicUsize::new(0), AtomicBool::new(false), self.api.clone());
@@ -286,7 +286,7 @@ impl<'p> Attack<'p> {
                 outcome = outcome.and(threads::spawn_scoped(scope, &format!("writer-{i}"), writer).map(drop));
             }
             let start = Instant::now();
-            while outcome.is_ok() && start.elapsed() < lasts {
+            while outcome.is_ok() && start.elapsed() < duration {
                 outcome = self.measure();
             }
             is_over.store(true, Ordering::Relaxed);
@@ -387,7 +387,7 @@ impl<'p> Attack<'p> {
             return Err(Failure::new(format!("{figures}\n# its logs: {}", self.dir.display())));
         }
         self.notes.push(figures);
-        Ok(Figures { faults: self.notes, peak_bytes, ..Figures::default() })
+        Ok(Figures { notes: self.notes, peak_bytes, ..Figures::default() })
     }
 }
 

@@ -65,7 +65,7 @@ pub fn long_list(setup: &mut Setup<'_>) -> Result<Figures> {
         })?;
         let (took, cpu) = (start.elapsed(), collector.process.cpu()?);
         figures.recovered = figures.recovered.max(Some((took, DEADLINE)));
-        figures.faults.push(format!(
+        figures.notes.push(format!(
             "{list:?}: {} MiB in {:.1} s, {:.1} s of CPU, peak {} MiB",
             server.sent.load(Ordering::Relaxed) >> 20,
             took.as_secs_f64(),

@@ -77,7 +77,7 @@ const LONG: (usize, Duration) = (4_000, Duration::from_secs(60));
 pub fn run(flags: &flags::Chaos) -> Result<bool> {
     let mut chosen = suite::choose(ALL, |scenario| scenario.name, &flags.suite.only)?;
     if flags.suite.list {
-        chosen.iter().for_each(|scenario| println!("{:<22} {}", scenario.name, scenario.sentence));
+        chosen.iter().for_each(|scenario| println!("{:<22} {}", scenario.name, scenario.description));
         return Ok(true);
     }
     if flags.suite.only.is_empty() && flags.minutes.is_none() {

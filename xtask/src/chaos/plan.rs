@@ -11,9 +11,7 @@ use crate::random::Random;
 /// The kinds of the objects in a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// `v1` ConfigMap, namespaced.
     ConfigMap,
-    /// `v1` Secret, namespaced.
     Secret,
     /// A namespaced custom resource.
     Widget,

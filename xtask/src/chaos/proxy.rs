@@ -176,8 +176,7 @@ impl Shared {
         let mut piece = [0; PIECE_BYTES];
         while !connection.is_closed() {
             let count = match from.read(&mut piece) {
-                // The server has closed the connection. Keep the client's side open, so that the client does not
-                // notice.
+                // The server has closed a silent connection. Keep the client's side open, so the client cannot tell.
                 Ok(0) if is_from_server && connection.is_silent.load(Ordering::Relaxed) => {
                     thread::sleep(TICK);
                     continue;

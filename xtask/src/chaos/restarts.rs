@@ -65,7 +65,7 @@ pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures> {
     let start = Instant::now();
     let mut scene = Scene::new(setup)?;
     let mut figures = Figures::default();
-    figures.faults.push(format!("{DEFINITIONS} definitions in {:.0} s", start.elapsed().as_secs_f64()));
+    figures.notes.push(format!("{DEFINITIONS} definitions in {:.0} s", start.elapsed().as_secs_f64()));
     let start = Instant::now();
     for round in 0..setup.restarts {
         let restart = [Restart::Server, Restart::Together, Restart::Apart][round as usize % 3];
@@ -76,8 +76,8 @@ pub fn restarts(setup: &mut Setup<'_>) -> Result<Figures> {
         figures.peak_bytes = figures.peak_bytes.max(scene.daemon.running()?.process.peak_bytes()?);
     }
     let (rounds, families) = (setup.restarts, setup.restarts as usize * OWNERS);
-    figures.faults.push(format!("{rounds} rounds of restarts in {:.0} s", start.elapsed().as_secs_f64()));
-    figures.faults.push(format!("{families} orphaned objects alive, {families} owners went last"));
+    figures.notes.push(format!("{rounds} rounds of restarts in {:.0} s", start.elapsed().as_secs_f64()));
+    figures.notes.push(format!("{families} orphaned objects alive, {families} owners went last"));
     Ok(figures)
 }
 

@@ -85,8 +85,8 @@ pub struct ScenarioRun<'s, 'g> {
 /// The results that are printed after a scenario.
 #[derive(Default)]
 pub struct Figures {
-    /// Descriptions of the faults, and other notes about the run.
-    pub faults: Vec<String>,
+    /// Notes about the run, such as descriptions of the faults.
+    pub notes: Vec<String>,
     /// How many objects had to be deleted, and how many had to stay.
     pub objects: (usize, usize),
     /// The time from the last fault or user request until the recovery was complete, and the limit for this time.
@@ -103,7 +103,7 @@ pub struct Figures {
 
 impl fmt::Display for Figures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.faults.join(", "))?;
+        write!(f, "{}", self.notes.join(", "))?;
         if self.objects != (0, 0) {
             write!(f, "; {} objects gone, {} alive", self.objects.0, self.objects.1)?;
         }
@@ -224,7 +224,7 @@ impl ScenarioRun<'_, '_> {
 
     /// Adds a note, such as the description of a fault, to the printed results.
     pub fn note(&mut self, what: impl Into<String>) {
-        self.figures.faults.push(what.into());
+        self.figures.notes.push(what.into());
     }
 
     /// Creates garbage and waits until it is deleted.
@@ -256,12 +256,11 @@ impl ScenarioRun<'_, '_> {
         Ok(())
     }
 
-    /// Waits for the duration `lasts` during a fault. Fails if gc-daemon's CPU usage shows that it retries in a busy
-    /// loop.
-    pub fn quiet(&mut self, lasts: Duration) -> Result<()> {
-        let settling = UNTIL_QUIET.min(lasts / 2);
+    /// Waits for `duration` while a fault is active. Fails if gc-daemon's CPU usage shows a busy retry loop.
+    pub fn quiet(&mut self, duration: Duration) -> Result<()> {
+        let settling = UNTIL_QUIET.min(duration / 2);
         sleep(settling)?;
-        let share = self.daemon.running()?.process.cpu_share(lasts.saturating_sub(settling))?;
+        let share = self.daemon.running()?.process.cpu_share(duration.saturating_sub(settling))?;
         let most = self.figures.quiet_cpu.unwrap_or_default().max(share);
         self.figures.quiet_cpu = Some(most);
         ensure(share <= QUIET_CPU_MAX, || {
@@ -278,23 +277,23 @@ impl ScenarioRun<'_, '_> {
 
 /// Injects faults.
 impl ScenarioRun<'_, '_> {
-    /// Sends SIGKILL to a process, and starts it again after the time `away`.
-    pub fn kill(&mut self, victim: Victim, away: Duration) -> Result<()> {
+    /// Sends SIGKILL to a process, and starts it again after `downtime`.
+    pub fn kill(&mut self, victim: Victim, downtime: Duration) -> Result<()> {
         match victim {
             Victim::Daemon => {
                 self.note_peak()?;
                 self.daemon.kill();
-                sleep(away)?;
+                sleep(downtime)?;
                 return self.daemon.respawn();
             }
             Victim::Etcd => {
                 self.setup.rig.etcd.kill();
-                self.quiet(away)?;
+                self.quiet(downtime)?;
                 self.setup.rig.restart_etcd()?;
             }
             Victim::ApiServer => {
                 self.setup.rig.apiserver.kill();
-                self.quiet(away)?;
+                self.quiet(downtime)?;
                 self.setup.rig.restart_apiserver()?;
             }
         }
@@ -302,9 +301,9 @@ impl ScenarioRun<'_, '_> {
     }
 
     /// Pauses a process with SIGSTOP, and resumes it with SIGCONT.
-    pub fn pause(&mut self, victim: Victim, lasts: Duration) -> Result<()> {
+    pub fn pause(&mut self, victim: Victim, duration: Duration) -> Result<()> {
         self.signal(victim, "STOP")?;
-        let outcome = if victim == Victim::Daemon { sleep(lasts) } else { self.quiet(lasts) };
+        let outcome = if victim == Victim::Daemon { sleep(duration) } else { self.quiet(duration) };
         self.signal(victim, "CONT")?;
         outcome
     }

@@ -10,13 +10,14 @@ use crate::failure::{Failure, Result};
 use crate::interrupt::sleep;
 
 /// The limit for the random wait before a fault. It is short, so that the users are still active when the fault begins.
+/// In `mixed`, a killed process also stays down for this long.
 const FAULT_DELAY_MAX: Duration = Duration::from_millis(1_500);
 
 pub struct Scenario {
     /// The name that `--only` selects.
     pub name: &'static str,
-    /// The description that `--list` prints.
-    pub sentence: &'static str,
+    /// Printed by `--list`.
+    pub description: &'static str,
     pub run: Run,
     /// Long scenarios run only with `--minutes`, or if `--only` selects them.
     pub is_long: bool,
@@ -73,18 +74,18 @@ pub const ALL: &[Scenario] = &[
 
 const fn alone(
     name: &'static str,
-    sentence: &'static str,
+    description: &'static str,
     run: fn(&mut Setup<'_>) -> Result<Figures>,
 ) -> Scenario {
-    Scenario { name, sentence, run: Run::Alone(run), is_long: false }
+    Scenario { name, description, run: Run::Alone(run), is_long: false }
 }
 
-const fn with_users(name: &'static str, sentence: &'static str, fault: Fault) -> Scenario {
-    Scenario { name, sentence, run: Run::WithUsers(fault), is_long: false }
+const fn with_users(name: &'static str, description: &'static str, fault: Fault) -> Scenario {
+    Scenario { name, description, run: Run::WithUsers(fault), is_long: false }
 }
 
-const fn long(name: &'static str, sentence: &'static str, fault: Fault) -> Scenario {
-    Scenario { is_long: true, ..with_users(name, sentence, fault) }
+const fn long(name: &'static str, description: &'static str, fault: Fault) -> Scenario {
+    Scenario { is_long: true, ..with_users(name, description, fault) }
 }
 
 /// gc-daemon, etcd and the API server are each killed once and paused once, in random order. gc-daemon must recover

@@ -34,11 +34,11 @@ const ROUND: Duration = Duration::from_secs(30);
 const OBJECTS: (usize, Duration) = (2_000, Duration::from_secs(10));
 /// The number of kinds that are defined and removed in a round.
 const NEW_KINDS: usize = 3;
-/// The allowed growth of resident memory. A leak of ten bytes per object exceeds this limit in half an hour.
+/// The allowed growth of resident memory. In a run of half an hour, a leak of 20 bytes per object exceeds this limit.
 const MEMORY_GROWTH_MAX: f64 = (1 << 20) as f64;
 /// The allowed growth of each count, such as threads or open files. The limit is not zero, because retries, and watches
-/// of removed kinds, can last into the next round. A leak of one item every third round exceeds the limit in half an
-/// hour.
+/// of removed kinds, can last into the next round. In a run of half an hour, a leak of one item every second round
+/// exceeds the limit.
 const COUNT_GROWTH_MAX: f64 = 10.0;
 
 /// Runs the soak test for `--minutes`. Returns true if no leak was found.

@@ -151,7 +151,7 @@ fn orphan_under_attack(
 }
 
 /// 750 objects have 30,000 owner references in total, all with the same UID but each with a different invalid name. The
-/// attacker repeatedly adds a reference with that UID to another object and removes it again.
+/// attacker repeatedly gives one more object an owner reference with that UID, and removes the reference again.
 pub fn impossible_names(setup: &mut Setup<'_>) -> Result<Figures> {
     const OBJECTS: usize = 750;
     const NAMES: usize = 40;

@@ -36,14 +36,19 @@ pub struct Users<'p> {
     uids: Vec<Mutex<Vec<String>>>,
     next: AtomicUsize,
     /// The users spread the creation of the families evenly over this time.
-    over: Duration,
+    creation_time: Duration,
 }
 
 impl<'p> Users<'p> {
     /// Creates users that will create and delete `families` in `namespace`.
-    pub fn new(api: &'p Api, namespace: &'p str, families: &'p [Family], over: Duration) -> Users<'p> {
+    pub fn new(
+        api: &'p Api,
+        namespace: &'p str,
+        families: &'p [Family],
+        creation_time: Duration,
+    ) -> Users<'p> {
         let uids = families.iter().map(|_| Mutex::default()).collect();
-        Users { api, namespace, families, uids, next: AtomicUsize::new(0), over }
+        Users { api, namespace, families, uids, next: AtomicUsize::new(0), creation_time }
     }
 
     /// Runs the users in background threads and `fault` on the calling thread, because processes must be started on the
@@ -72,7 +77,7 @@ impl<'p> Users<'p> {
                 return Ok(());
             }
             if turn < self.families.len() {
-                let share = self.over.mul_f64(turn as f64 / self.families.len() as f64);
+                let share = self.creation_time.mul_f64(turn as f64 / self.families.len() as f64);
                 thread::sleep((began + share).saturating_duration_since(Instant::now()));
                 self.create(turn)?;
             }

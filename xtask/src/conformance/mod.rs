@@ -118,7 +118,8 @@ impl Suite {
         Ok(outcome)
     }
 
-    /// Waits until the tests finish. Fails as soon as a server exits, because the remaining tests would only time out.
+    /// Waits until the tests finish. Fails as soon as the API server, kube-controller-manager or the collector exits,
+    /// because the remaining tests would only time out.
     fn wait_for(&mut self, suite: &mut Process) -> Result<ExitStatus> {
         let start = Instant::now();
         let (mut last_printed, mut ran) = (start, start);

@@ -30,7 +30,7 @@ pub struct Circumstances {
     pub has_kill: bool,
     /// A kind whose definition was deleted and will be created again.
     pub unserved: Option<Kind>,
-    /// Whether the burst rejects steps that add an unresolvable owner reference, see `Burst::cannot_be_decided`.
+    /// Whether the burst rejects steps that add an unresolvable owner reference, see `Burst::has_unresolvable`.
     pub rejects_unresolvable: bool,
     /// Namespaces that are being deleted.
     pub ended: BTreeSet<Place>,
@@ -83,7 +83,7 @@ impl Burst {
         }
         match step {
             Step::Create { identity, owners, finalizers, .. } => {
-                let undecidable = self.cannot_be_decided(identity.place, owners);
+                let undecidable = self.has_unresolvable(identity.place, owners);
                 let Circumstances { ended, rejects_unresolvable, .. } = &self.circumstances;
                 if ended.contains(&identity.place) || (undecidable && *rejects_unresolvable) {
                     return false;
@@ -104,7 +104,9 @@ impl Burst {
                     let foreground = *policy == Some(Policy::Foreground);
                     return self.is_untouched(&around)
                         && self.is_confluent(*number, foreground)
-                        && !(self.circumstances.has_kill && foreground && self.has_loose_edges(&around));
+                        && !(self.circumstances.has_kill
+                            && foreground
+                            && self.has_non_blocking_edges(&around));
                 }
                 !self.has(&around, Done::Alone)
             }
@@ -159,10 +161,10 @@ impl Burst {
         let place = object.identity.place;
         // If an object has an unresolvable owner reference, the only allowed change is to remove all its references.
         // The collectors handle other changes differently on purpose, see the script "undecidable" in `intended`.
-        if self.cannot_be_decided(place, &object.owners) && !owners.is_empty() {
+        if self.has_unresolvable(place, &object.owners) && !owners.is_empty() {
             return false;
         }
-        let undecidable = self.cannot_be_decided(place, owners);
+        let undecidable = self.has_unresolvable(place, owners);
         if undecidable && self.circumstances.rejects_unresolvable {
             return false;
         }
@@ -177,7 +179,7 @@ impl Burst {
     pub fn push(&mut self, step: Step) {
         match &step {
             Step::Create { number, identity, owners, finalizers } => {
-                let stuck = !finalizers.is_empty() || self.cannot_be_decided(identity.place, owners);
+                let stuck = !finalizers.is_empty() || self.has_unresolvable(identity.place, owners);
                 self.add_edges(*number, owners);
                 self.done.insert(*number, if stuck { Done::Alone } else { Done::Created });
                 let (owners, finalizers) = (owners.clone(), finalizers.clone());
@@ -195,7 +197,7 @@ impl Burst {
                 self.add_edges(*number, owners);
                 let around = self.around([*number]);
                 let place = self.objects.get(number).map_or(Place::Cluster, |object| object.identity.place);
-                let done = if self.cannot_be_decided(place, owners) || self.may_stall(&around) {
+                let done = if self.has_unresolvable(place, owners) || self.may_stall(&around) {
                     Done::Alone
                 } else if owners.is_empty() || owners.iter().any(|owner| self.is_surely_solid(place, owner)) {
                     Done::Reparented
@@ -281,26 +283,26 @@ impl Burst {
     /// Whether any object in `around` has a non-blocking owner reference. Such a reference causes a race after a
     /// restart: the collector may see an owner in foreground deletion before it sees the dependents. The collector then
     /// processes only the blocking dependents, as long as any exist.
-    fn has_loose_edges(&self, around: &BTreeSet<u32>) -> bool {
+    fn has_non_blocking_edges(&self, around: &BTreeSet<u32>) -> bool {
         self.edges.iter().any(|(dependent, _, blocks)| !blocks && around.contains(dependent))
     }
 
     /// Whether the object is already terminating, or has a finalizer or an unresolvable owner reference that can stall
     /// a cascade.
     fn is_stuck(&self, object: &Object) -> bool {
-        object.deleting || object.is_held() || self.cannot_be_decided(object.identity.place, &object.owners)
+        object.deleting || object.is_held() || self.has_unresolvable(object.identity.place, &object.owners)
     }
 
     fn is_undecidable(&self, number: u32) -> bool {
         self.objects
             .get(&number)
-            .is_some_and(|object| self.cannot_be_decided(object.identity.place, &object.owners))
+            .is_some_and(|object| self.has_unresolvable(object.identity.place, &object.owners))
     }
 
     /// Whether any owner reference is unresolvable: the name is invalid, the kind is not served, or the owner is
     /// namespaced and the dependent is cluster-scoped. The collector never deletes a dependent with such a reference,
     /// even if all its other owners are gone.
-    fn cannot_be_decided(&self, place: Place, owners: &[Reference]) -> bool {
+    fn has_unresolvable(&self, place: Place, owners: &[Reference]) -> bool {
         owners.iter().any(|reference| match reference.named_kind() {
             _ if reference.name.contains(IMPOSSIBLE_NAME) => true,
             None => true,

@@ -51,8 +51,8 @@ impl Class {
 }
 
 /// In a `Definitions` history, the number of the burst that deletes the CRD of widgets. The burst before it removes
-/// other controllers' finalizers, which would block that deletion. The two bursts after it first add owner references
-/// to widgets, and then recreate the CRD.
+/// other controllers' finalizers, which would block that deletion. The burst after it adds owner references to
+/// widgets, and the following burst recreates the CRD.
 const UNDEFINED_IN_BURST: u32 = 4;
 
 /// Generates one history.
@@ -100,7 +100,7 @@ pub enum Feature {
     UndefinedWithObjects,
     /// A namespace was deleted while objects existed in it.
     EndOfNamespace,
-    /// A finalizer of another controller was removed only at the end.
+    /// One of the last bursts removed a single finalizer of another controller, see `Ending::OneByOne`.
     HeldForLong,
     /// The owner references of an object changed after its own deletion, or the deletion of an owner, had begun.
     OwnedWhileDeleting,
@@ -515,7 +515,7 @@ impl Generator {
         self.known_owner(|_, identity| identity.kind == Kind::Widget && identity.place == place)
     }
 
-    /// A reference to a random object that has existed at some time, fits, and was not deleted with the Orphan policy.
+    /// A reference to a random object, existing or deleted, that satisfies `fits`. Skips the objects in `orphaned`.
     fn known_owner(&mut self, fits: impl Fn(u32, &Identity) -> bool) -> Option<Reference> {
         let (number, identity) = any(&mut self.random, &self.identities, |number, identity| {
             fits(number, identity) && !self.orphaned.contains(&number)
@@ -629,7 +629,7 @@ fn opening(random: &mut Random) -> Vec<Vec<Step>> {
     }
 }
 
-/// A random entry of `all` that fits.
+/// A random entry of `all` that satisfies `fits`.
 fn any<'a, T>(
     random: &mut Random,
     all: &'a BTreeMap<u32, T>,

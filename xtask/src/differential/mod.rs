@@ -36,9 +36,9 @@
 //! - *Orphaning new objects*: an owner is deleted with the policy Orphan only if its dependents existed before the
 //!   burst (kubernetes/kubernetes#131307).
 //! - *Half-deleted objects*: an object can stay in the middle of a cascade because of a finalizer or an unresolvable
-//!   owner reference. A burst then has at most one step for this object and all related objects. That step must not
+//!   owner reference. A burst then deletes or changes at most one of the related objects. That step must not
 //!   cause any of the four races that `Burst::is_confluent` describes.
-//! - *Restarts of the collector* cause one more race, see `Burst::has_loose_edges`.
+//! - *Restarts of the collector* cause one more race, see `Burst::has_non_blocking_edges`.
 //! - *Deletion of a definition*: finalizers of other controllers are removed first, because they would block the
 //!   deletion. Unresolvable owner references are created only afterwards.
 //!

@@ -1,5 +1,5 @@
-//! The objects, owner references and steps of a history, and their text format. Objects are identified by their order
-//! of creation, because their UIDs differ between the two servers.
+//! The objects, owner references and steps of a history, and their text format. Objects are numbered in the order of
+//! their creation, and identified by these numbers, because their UIDs differ between the two servers.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -23,7 +23,7 @@ pub const HOLDS: [&str; 2] = ["history.example/x", "history.example/y"];
 /// The finalizer of an object in foreground deletion.
 pub const FOREGROUND: &str = "foregroundDeletion";
 
-/// A name that no object can have, because it is not a valid segment of a URL path.
+/// A name that no object can have, because the API server does not allow `%` in names.
 pub const IMPOSSIBLE_NAME: &str = "im%2Fpossible";
 
 /// The kinds used in histories. They cover built-in and custom kinds, both namespaced and cluster-scoped.
@@ -103,8 +103,8 @@ impl Display for Place {
     }
 }
 
-/// The name of an object on the server. For cluster-scoped objects, it begins with the name of the history, so that
-/// histories do not conflict.
+/// The name of an object on the server. Names of cluster-scoped objects are prefixed with the name of the history, so
+/// that histories do not conflict.
 pub fn full_name(kind_is_namespaced: bool, history: &str, name: &str) -> String {
     if kind_is_namespaced { name.into() } else { format!("{history}-{name}") }
 }
@@ -119,7 +119,7 @@ pub enum Uid {
 }
 
 impl Uid {
-    /// The number of the object, unless it never existed.
+    /// The object's number, or `None` if the object never existed.
     pub fn number(self) -> Option<u32> {
         match self {
             Uid::Object(number) => Some(number),
@@ -266,7 +266,7 @@ pub fn text(snapshot: &Snapshot) -> String {
     snapshot.iter().map(line).collect()
 }
 
-/// For example `cm/a#1 @one owners=[cm/b#2]`.
+/// Formats an object, for example as `cm/a#1 @one owners=[cm/b#2]`.
 fn describe(number: u32, identity: &Identity, owners: &[Reference], finalizers: &[String]) -> String {
     let Identity { kind, place, name } = identity;
     let place = if *place == Place::Cluster { String::new() } else { format!(" {place}") };
@@ -320,7 +320,7 @@ pub enum Step {
     Kill,
     /// Deletes the CRD of [`Kind::Widget`], and with it all widgets. Waits until the collector notices the removal.
     Undefine,
-    /// Recreates the definition of widgets.
+    /// Recreates the CRD of [`Kind::Widget`]. Waits until the collector notices the new CRD.
     Define,
 }
 

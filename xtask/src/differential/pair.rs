@@ -32,7 +32,7 @@ pub struct Pair {
     pub right: Side,
 }
 
-/// The objects on both servers after they have stopped changing.
+/// The objects on both servers, by history, as one poll has found them.
 #[derive(Default, PartialEq)]
 pub struct Settled {
     left: BTreeMap<String, Snapshot>,
@@ -52,7 +52,7 @@ impl Settled {
 }
 
 impl Pair {
-    /// Describes where the logs are.
+    /// [`Side::logs`] of both sides.
     pub fn logs(&self) -> String {
         format!("{}\n{}", self.left.logs(), self.right.logs())
     }
@@ -71,12 +71,12 @@ impl Pair {
         .map(|_| ())
     }
 
-    /// Executes one burst for each history. Bursts are not interleaved, so the steps of each burst run back to back.
+    /// Executes one burst for each history. A burst is a sequence of steps that do not wait for the collector.
     /// Returns an error message for each history in which a server refused a step.
     ///
-    /// If any burst contains a [`Step::Kill`], every burst first runs its steps before the kill. The kill and the
-    /// remaining steps follow. The collectors are then restarted on the calling thread, because a child process dies
-    /// with the thread that started it (see [`crate::process`]).
+    /// Each burst is split at its [`Step::Kill`], if it has one. The first parts of all bursts run before any of the
+    /// second parts. After a kill, this method restarts the collectors on the calling thread, because a child process
+    /// dies with the thread that started it (see [`crate::process`]).
     pub fn execute(&mut self, bursts: &[(String, Vec<Step>)]) -> Result<BTreeMap<String, String>> {
         let is_kill = |step: &Step| *step == Step::Kill;
         let parts = |(history, steps): &(String, Vec<Step>)| {

@@ -25,7 +25,7 @@ struct Deletion {
     predicted: BTreeSet<u32>,
 }
 
-/// Returns a message for each history in which the preview was wrong.
+/// Returns a message for each history in which the preview was wrong, or in which a server refused a step.
 pub fn check(
     pair: &mut Pair,
     program: &Path,

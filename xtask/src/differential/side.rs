@@ -32,7 +32,7 @@ const CONFLICTS_MAX: u32 = 50;
 pub struct Side {
     /// The name of this side in error messages.
     pub name: &'static str,
-    /// Has no collector after [`Step::Kill`].
+    /// Holds the collector, except between a [`Step::Kill`] and the end of its burst.
     pub supervisor: Supervisor,
     histories: BTreeMap<String, Known>,
     /// Whether the kind Widget is defined, see [`Step::Undefine`].
@@ -114,7 +114,7 @@ impl Side {
         [Place::One, Place::Two].into_iter().try_for_each(|place| self.end_namespace(history, place))
     }
 
-    /// Deletes a namespace, ignoring the 409 that the server returns if it is already terminating.
+    /// Deletes a namespace. Succeeds if the namespace is already terminating.
     fn end_namespace(&self, history: &str, place: Place) -> Result<()> {
         let path = kinds::namespace().path("", &place.namespace(history));
         unless_conflict(self.api().delete(&path, Policy::Background))
@@ -142,7 +142,8 @@ impl Side {
         self.histories.get(history).into_iter().flat_map(|known| &known.uids)
     }
 
-    /// The numbers of the objects that `kubectl gc preview delete` predicts will be deleted.
+    /// Runs `kubectl gc preview delete` for the object `number`. Returns the numbers of the objects that would be
+    /// deleted.
     pub fn preview(
         &self,
         program: &Path,
@@ -338,8 +339,8 @@ fn history_of(kind: Kind, item: &Value) -> Option<String> {
     Some(history.to_owned())
 }
 
-/// Treats 409 Conflict as success. It means that the object was replaced by another one with the same name, or is
-/// already being deleted.
+/// Treats 409 Conflict as success. The server returns it if the object was replaced by another one with the same name,
+/// or if a namespace is already terminating.
 fn unless_conflict<T>(result: Result<T>) -> Result<()> {
     match result {
         Err(failure) if failure.is_conflict() => Ok(()),

@@ -42,7 +42,7 @@ pub fn run(flags: &E2e) -> Result<bool> {
     let run_dir = RunDir::new("gc-e2e")?;
     eprintln!("e2e: logs in {} and {}", run_dir.path().display(), rig.dir().display());
     let program = daemon.map_or_else(|| Program::Reference(rig.reference()), Program::Daemon);
-    // Declared last, so that the collector ends before its logs are removed and its server stops.
+    // `supervisor` is dropped first, so the collector exits before its logs are removed and its server stops.
     let mut supervisor = Supervisor::new(Launcher::new(program, rig.daemon_kubeconfig(), run_dir.path()));
     supervisor.launcher.settings.duty = Duty::Both(Some(run_dir.write("ttl-config.yaml", TTL_CONFIG)?));
 
@@ -57,7 +57,7 @@ pub fn run(flags: &E2e) -> Result<bool> {
 }
 
 fn run_scenario(scenario: &Scenario, rig: &Rig, supervisor: &mut Supervisor) -> Result<String> {
-    // Replace a dead collector instead of failing this scenario too. An earlier scenario has already reported its exit.
+    // Start the shared collector whenever it is not running, so that one crash does not fail all later scenarios.
     let is_alive = supervisor.running().is_ok_and(|collector| collector.process.check_alive().is_ok());
     if !is_alive || !scenario.shares_collector {
         supervisor.kill();

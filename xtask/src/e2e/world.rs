@@ -168,7 +168,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Lets the collector catch up with [`World::settle`], then checks that `objects` exist and are not being deleted.
+    /// Calls [`World::settle`], then checks that `objects` exist and are not being deleted.
     pub fn all_stay(&mut self, objects: &[impl Borrow<Object>]) -> Result<()> {
         self.settle()?;
         self.exist(objects)
@@ -244,13 +244,13 @@ impl World<'_> {
         self.start_collector_with(|settings| settings.workers = 2)
     }
 
-    /// Starts an additional collector with `flags`, and waits until it is ready. The collector runs until the caller
-    /// stops or drops it.
+    /// Starts a collector with `flags`, and waits until it is ready. Unlike with [`World::start_collector`], the caller
+    /// owns this collector, and can run several at once.
     pub fn start_instance(&mut self, flags: &[&str]) -> Result<Collector> {
         self.supervisor.launcher.start_with(|settings| settings.add_flags(flags))
     }
 
-    /// Starts an additional gc-daemon with `--dry-run`, and waits until it is ready.
+    /// Like [`World::start_instance`], but runs only the garbage collector, with `--dry-run`.
     pub fn start_dry_run(&mut self) -> Result<Collector> {
         self.supervisor.launcher.start_with(|settings| {
             settings.duty = Duty::Garbage;
@@ -265,7 +265,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Waits until the response of an additional collector for `path` contains `text`. Fails if a request fails.
+    /// Waits until the page `path` of `instance` contains `text`. Fails if a response has a status other than 200.
     pub fn wait_for_instance_page(&mut self, instance: &Collector, path: &str, text: &str) -> Result<()> {
         self.eventually(&format!("{path} says {text:?}"), |_| {
             let page = instance.page(path)?;
@@ -273,8 +273,7 @@ impl World<'_> {
         })
     }
 
-    /// Waits until the collector's response for `path` contains `text`, and returns the response. The HTTP status is
-    /// ignored.
+    /// Waits until the collector's page `path` contains `text`, and returns the page. Ignores the HTTP status.
     pub fn wait_for_page(&mut self, path: &str, text: &str) -> Result<String> {
         let collector = self.supervisor.running()?;
         poll::eventually(&format!("{path} says {text:?}"), DEADLINE, || {
@@ -289,7 +288,7 @@ impl World<'_> {
         self.supervisor.kill();
     }
 
-    /// The sum of all samples of a metric whose labels contain `label`.
+    /// Sums the samples of the collector's metric `name` that have `label`, such as `code="429"`.
     pub fn metric(&mut self, name: &str, label: &str) -> Result<f64> {
         self.supervisor.running()?.metric(name, label)
     }

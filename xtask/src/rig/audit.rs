@@ -15,7 +15,7 @@ use crate::rig::DAEMON_USER;
 /// The prefix of every event in the log.
 const START: &str = r#"{"kind":"Event","apiVersion":"audit.k8s.io/v1","#;
 
-/// Those requests of the collector that the audit policy records. The default policy records only deletions.
+/// The collector's requests in the audit log. The rig's default audit policy records only deletions.
 #[derive(Default)]
 pub struct Audit {
     /// The number of recorded requests of any verb, including watches.

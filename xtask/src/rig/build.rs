@@ -159,7 +159,7 @@ impl Binaries {
     }
 }
 
-/// Returns the binaries that `servers` selects. First builds the storage, kube-apiserver and the programs in `more`,
+/// Returns the binaries that `servers` selects. Builds etcd or kine, kube-apiserver and the programs in `more`,
 /// unless they are cached.
 pub fn binaries_of(servers: &Servers, more: &[Program]) -> Result<Binaries> {
     let Release(version) = servers.kubernetes.clone().unwrap_or_default();

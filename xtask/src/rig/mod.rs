@@ -113,8 +113,8 @@ impl Rig {
         })
     }
 
-    /// Starts a second kube-apiserver with the same users and the same certificate. Does not wait until it is ready. As
-    /// `etcd`, pass [`Rig::etcd_address`] or the address of a proxy in front of etcd.
+    /// Starts a second kube-apiserver with the same users and the same certificate. Does not wait until it is ready.
+    /// `etcd` is either [`Rig::etcd_address`] or the address of a proxy in front of etcd.
     pub fn start_replica(&self, etcd: SocketAddr) -> Result<Replica> {
         let [port] = net::free_ports()?;
         let process = self.config.start_apiserver("replica", "replica-audit.log", etcd, port)?;
@@ -188,7 +188,7 @@ pub struct Replica {
 }
 
 impl ServerConfig {
-    /// Returns an administrator's client, kube-apiserver and the storage.
+    /// Returns an administrator's client, the kube-apiserver process, and the etcd or kine process.
     fn start_servers(&self) -> Result<(Api, Process, Process)> {
         self.write_files()?;
         let etcd = self.start_storage()?;
@@ -240,7 +240,7 @@ impl ServerConfig {
         fs::create_dir_all(&data).doing(|| format!("cannot create {}", data.display()))?;
         let mut kine = tied(self.binaries.path(Program::Kine));
         kine.current_dir(&data).args(["--listen-address", &self.etcd.to_string()]);
-        // Keep no revisions after a compaction, so that tests can make a resourceVersion expire. The default is 1000.
+        // By default, a compaction keeps 1000 old revisions. Keep none, so that tests can expire a resourceVersion.
         kine.args(["--metrics-bind-address", "0", "--compact-min-retain", "0"]);
         Process::start("kine", kine, &self.dir.file("kine.log"))
     }

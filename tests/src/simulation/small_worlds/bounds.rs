@@ -2,7 +2,8 @@
 
 use super::{Bound, Counts, Time};
 
-/// A bound with built-in objects, without finalizers of other controllers or relists, in which no time passes.
+/// The simplest bound for these limits: a built-in kind, no finalizers of other controllers, no relists, and no time
+/// passes.
 pub const fn bound(objects: usize, references_max: usize, deletions_max: u8) -> Bound {
     Bound {
         objects,

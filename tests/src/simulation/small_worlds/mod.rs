@@ -28,8 +28,9 @@
 //!
 //! # The checks
 //!
-//! After each step, the safety rules of the [simulation](super) must hold. They are simpler here, because nobody writes
-//! new references. When the collector has nothing left to do, these conditions must hold:
+//! After each step, the safety rules of the [simulation](super) must hold. Here nobody writes new references, and a
+//! dependent with undelivered events does not block its owner. When the collector has nothing left to do, these
+//! conditions must hold:
 //!
 //! - The graph has the same objects as the server.
 //! - An object that is not being deleted references only owners that exist and are not in foreground or Orphan
@@ -107,7 +108,7 @@ pub struct Bound {
 /// The size of a search.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// The number of worlds: combinations of an ownership graph and the object, if any, with a third-party finalizer.
+    /// The number of worlds.
     pub worlds: u64,
     /// The number of states in these worlds.
     pub states: u64,

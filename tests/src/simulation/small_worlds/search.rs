@@ -42,8 +42,8 @@ struct Node {
     workers: [Option<Job>; WORKERS],
 }
 
-/// The undelivered watch events of one object, oldest first, each stored as a content number. If `ends` is true, the
-/// last event is a `DELETED` event.
+/// The undelivered watch events of one object, oldest first, each stored as a content number (see `server.rs`). If
+/// `ends` is true, the last event is a `DELETED` event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Events {
     contents: [u8; EVENTS_MAX],

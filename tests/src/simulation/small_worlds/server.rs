@@ -179,7 +179,6 @@ impl Server {
         self.content(object, *contents.get(object)?)
     }
 
-    /// The objects that exist.
     pub(super) fn present(&self, contents: Contents) -> impl Iterator<Item = (usize, &Content)> {
         (0..OBJECTS_MAX).filter_map(move |object| Some((object, self.at(contents, object)?)))
     }

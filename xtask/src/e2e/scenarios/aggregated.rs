@@ -1,5 +1,5 @@
-//! Scenarios with aggregated API servers that behave differently from kube-apiserver. Each difference also occurs in
-//! real servers.
+//! Scenarios with fake aggregated API servers. Each one imitates a way in which real aggregated API servers differ
+//! from kube-apiserver.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -94,12 +94,12 @@ struct Store {
     namespace: String,
     objects: Vec<Value>,
     version: u64,
-    /// Whether discovery lists a second resource with the same kind before `resource`. That resource supports only
-    /// `create`.
+    /// Whether discovery also lists a resource that has the same kind but supports only `create`. It comes first in
+    /// the discovery response.
     has_twin: bool,
     /// Overrides the `Date` header of the next successful GET of a single object.
     date: Option<&'static str>,
-    /// How long the server keeps each watch open. It sends no events.
+    /// How long the server keeps each watch open. Watches never deliver events.
     watch_lasts: Duration,
 }
 

@@ -11,8 +11,8 @@ use crate::failure::{Failure, Result};
 use crate::kinds;
 use crate::poll::Poll;
 
-/// The Lease timings are short, so that a release takes effect quickly. A user releases a cascade by annotating the
-/// Lease, and the leader sees the annotation only at its next renewal.
+/// A user confirms (*releases*) a held cascade by annotating the Lease. The leader sees the annotation only when it
+/// renews the Lease, so these flags make the renewals frequent.
 const FLAGS: [&str; 5] = [
     "--leader-elect",
     "--leader-elect-lease-duration=6s",
@@ -173,7 +173,7 @@ fn release_in_log(world: &mut World<'_>, instance: &Collector) -> Result<String>
     })
 }
 
-/// Checks that the annotation that releases a cascade survives a Lease renewal, in which the leader rewrites the whole
+/// Checks that the Lease still has the release annotation after a renewal, in which the leader rewrites the whole
 /// Lease.
 fn keeps_annotation(world: &mut World<'_>, release: &str) -> Result<()> {
     let mut first_version = None;

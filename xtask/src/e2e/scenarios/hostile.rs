@@ -71,9 +71,8 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<()> {
     let (api, namespace) = (world.api().clone(), world.namespace().to_owned());
     let create = |i| api.create_bare(&budgets, &namespace, &json!({ "name": format!("a-{i}") })).map(drop);
     in_parallel(16, PAGE_SIZE - 1, create)?;
-    // The first page has room for one more object, which each round creates. The first round uses the name `c~`, with
-    // an invalid UTF-8 byte in place of `~`. The second round uses the long name, which sorts before `c~` and so
-    // becomes the last name on the page.
+    // Each round creates the object that ends the first page. In the first round, its name is `c~`, with an invalid
+    // UTF-8 byte in place of `~`. In the second round, it has a long name that sorts before `c~`.
     for (round, name) in ["c~".to_owned(), "b".repeat(7_000)].iter().enumerate() {
         let meta =
             EncodeMeta { api_version: "policy/v1", kind: &budgets.kind, name, ..EncodeMeta::default() };
@@ -82,7 +81,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<()> {
         api.create_protobuf(&budgets.path(&namespace, ""), &body)?;
         let owner = world.config_map("owner").create()?;
         // If the collector replaced the invalid byte in the continue token with U+FFFD, the next page would start too
-        // late. It would skip the next two objects, because `é` sorts between the invalid byte and U+FFFD.
+        // late. It would skip `kept` and `garbage`, because `é` sorts between the invalid byte and U+FFFD.
         let kept = world.object(&budgets, &format!("cé-kept-{round}")).owner(&owner).create()?;
         let garbage = world.garbage(&budgets, "cé-garbage").create()?;
         world.start_collector()?;

@@ -1,4 +1,4 @@
-//! Runs the collector with too low a limit on open files.
+//! Runs the collector with a limit on open files that is too low.
 
 use gc_client::ApiResource;
 

@@ -104,7 +104,7 @@ pub const ALL: &[Scenario] = &[
     own("aggregated_resources_of_one_kind", aggregated::two_resources_of_a_kind).not_for_reference(),
     own("aggregated_versions_restart", aggregated::versions_restart).not_for_reference(),
     own("aggregated_wrong_date", aggregated::wrong_date_header).not_for_reference(),
-    // This scenario creates objects whose owners never existed. No collector may run, because it would delete them.
+    // This scenario runs without a collector, which would delete the scenario's objects whose owners never existed.
     Scenario {
         needs_default_release: true,
         ..own("simulator_is_true", simulator::answers_as_the_server_does)

@@ -87,8 +87,8 @@ subjects: [{kind: ServiceAccount, name: tenant, namespace: e2e-live-page}]
 ";
 
 /// R14b: on the secure port, the live page hides the objects that the tenant may not list. In this test, the names of
-/// those objects contain "private". To prove that there is data to hide, each request also goes to the plain HTTP port,
-/// which hides nothing.
+/// those objects contain "private". To prove that there is data to hide, the test also reads the pages from the plain
+/// HTTP port, which hides nothing.
 pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
     world.create_manifests(TENANT)?;
     let other = world.second_namespace()?;
@@ -131,7 +131,7 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
             return Err(Failure::new(format!("{path} shows too much to a tenant: {seen}")));
         }
     }
-    // Each event of this stream repeats the data of `/ui/status`, `/ui/waiting` and `/ui/deletions`.
+    // Each event of the stream `/ui/events` has the data of `/ui/status`, `/ui/waiting` and `/ui/deletions`.
     let mut event = String::new();
     let mut events = BufReader::new(tenant.open("/ui/events", "text/event-stream", DEADLINE)?);
     events.read_line(&mut event).doing(|| "cannot read /ui/events".into())?;
