@@ -104,8 +104,9 @@ pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'
     (owners, verdict)
 }
 
-/// Reads an owner. Returns its `Class`, or `None` if it cannot be looked up, and a description of its state. Unlike the
-/// garbage collector, this function classifies an owner that orphans its dependents as `Solid`.
+/// Reads an owner, and returns its class and a description of its state. The class is `None` if the owner cannot be
+/// looked up. An owner that is being deleted with the Orphan policy is `Solid` here, but `Orphaned` in the garbage
+/// collector.
 pub(crate) fn state_of(
     cluster: &Cluster,
     reference: &OwnerReference,

@@ -11,9 +11,9 @@ use crate::Error;
 /// hundred. It rejects the rest with 429 and a growing `Retry-After`.
 const LISTS_MAX: usize = 16;
 
-/// How long the first list in line waits for a permit before it starts anyway, so that slow lists do not block the
-/// others (S3). A list can take seconds, for example after a server restart. With this value, at most 160 lists per
-/// second start this way, which is fewer than the API server can queue.
+/// How long the next list waits for a permit before it starts without one. Slow lists can hold all permits for seconds,
+/// and must not block the others (S3). One extra list per 6.25 ms adds at most 160 requests in a second; the API server
+/// can queue a few hundred.
 const LIST_WAIT_MAX: Duration = Duration::from_micros(6_250);
 
 /// Enforces a client's concurrency and rate limits. Closing the gate wakes all waiting threads.

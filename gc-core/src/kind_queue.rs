@@ -99,7 +99,7 @@ impl KindQueue {
         self.kinds.shrink_to(2 * self.kinds.len());
     }
 
-    /// The contents in a stable order.
+    /// Formats the waiting items in sorted order, so that tests can compare two states.
     pub(crate) fn print(&self) -> String {
         let mut items: Vec<_> = self.items.iter().collect();
         items.sort();

@@ -239,7 +239,7 @@ impl WatchProgress {
         self.watches.remove(&source);
     }
 
-    /// Replaces the names of the expected kinds that are not served.
+    /// Records the kinds that a CRD or an APIService defines, but that discovery did not return (S8).
     pub(crate) fn set_missing_kinds(&mut self, kinds: &[String]) {
         if self.missing_kinds != kinds {
             self.missing_kinds = kinds.to_vec();

@@ -358,10 +358,11 @@ pub struct Flags {
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
     pub journal_file: Option<PathBuf>,
 
-    /// A directory for a recording of everything that decisions depend on.
+    /// Record the inputs of gc-daemon's decisions in this directory, for debugging.
     ///
-    /// `gc-daemon replay DIR` repeats the decisions on any machine. docs/recording.md describes this. A recording has
-    /// the metadata of all objects, but not their contents. It takes up to 512 MiB, or more with over 200,000 objects.
+    /// `gc-daemon replay DIR` repeats the decisions on any machine. A recording has metadata of all objects, and some
+    /// other fields of Jobs and namespaces; see docs/recording.md. It takes up to 640 MiB, or more with over 200,000
+    /// objects.
     #[arg(long, value_name = "DIR", help_heading = "Operation", value_parser = path)]
     pub record: Option<PathBuf>,
 

@@ -103,7 +103,8 @@ pub struct Shared {
     large_attempts: LongAttempts,
     /// Limits how many owners may keep a worker for longer than [`ORPHAN_TURN`].
     long_orphanings: LongAttempts,
-    /// Divides [`RELEASES_IN_PARALLEL`] among the owners whose dependents are being orphaned.
+    /// Divides the [`RELEASES_IN_PARALLEL`] threads that orphan dependents: first among namespaces, then among the
+    /// owners in each namespace (F2).
     releasing_owners: ThreadShares,
 }
 

@@ -460,8 +460,8 @@ impl Graph {
         self.remove_unreferenced(&touched);
     }
 
-    /// Adds `references` to a node in order, and checks each against its owner. Returns whether the node must be added
-    /// to the attempt-to-delete queue.
+    /// Adds `references` to the node `index`, in order. Returns whether the node must be added to the attempt-to-delete
+    /// queue, for example because an owner is absent, is in foreground deletion, or does not match the reference.
     fn add_references(
         &mut self,
         index: u32,

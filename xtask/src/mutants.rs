@@ -2,8 +2,8 @@
 //! mutants with the list in `tests/mutants.md`.
 //!
 //! Each mutant is first tested with the fast tests of its own crate, which `.cargo/mutants.toml` selects. The surviving
-//! mutants are tested again with all tests of the crate, of gc-tests (the simulation), and of gc-cli, which tests
-//! `gc_core::explain`.
+//! mutants are tested again with all tests of the crate, of gc-tests (the simulation), and of gc-client and gc-cli,
+//! which test `gc_core::api` and `gc_core::explain`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -83,7 +83,7 @@ fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), Failure> {
         let mut slow = mutants(name, &out)?;
         slow.args(["--no-config", "--cap-lints", "true", "--timeout", SLOW_TIMEOUT_S]);
         slow.args(["--test-package", package(name), "--test-package", "gc-tests"]);
-        slow.args(["--test-package", "gc-cli"]);
+        slow.args(["--test-package", "gc-client", "--test-package", "gc-cli"]);
         slow.args(["--cargo-arg=--lib", "--cargo-arg=--tests"]);
         slow.args(missed.iter().map(|mutant| format!("--re=^{}$", escaped(mutant))));
         finish(slow)?;

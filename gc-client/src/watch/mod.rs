@@ -48,8 +48,8 @@ pub struct ReflectorOptions {
     /// The range from which the `timeoutSeconds` of each watch is picked at random. Load balancers drop idle
     /// connections after four minutes (Azure/kars#456), so the range should stay below that.
     pub watch_timeout_s: RangeInclusive<u64>,
-    /// The timeout for the response headers of a watch. An idle watch also checks at this interval whether the caller
-    /// has asked it to stop. Shutting down the client ends the watch at once.
+    /// The timeout for the response headers of a watch, and the interval at which an idle watch checks its `stop`
+    /// channel. A shutdown of the whole client does not wait for this check.
     pub watch_within: Duration,
     /// The idle timeout of a watch. When it expires, the connection may be dead, so the reflector reads the server's
     /// current resourceVersion and opens the watch again. kube-apiserver sends a bookmark about once a minute, but none

@@ -800,9 +800,9 @@ fn s7_owner_in_another_version_is_read_again() {
 fn d7_expired_proof_for_another_scope_deletes_nothing() {
     check_from_graph(expect![[r#"
         graph v0/owner uid=o
+        both cm/child @ns uid=c owners=[v0/owner#o]
         gone v0/owner uid=o
         later 6
-        both cm/child @ns uid=c owners=[v0/owner#o]
         attempt c
         > = waits until the kind Widget of example.com/v0 is served
     "#]]);

@@ -86,7 +86,8 @@ fn t1_backslash_escapes_only_dots() {
 }
 
 /// Checks a table in which each row changes the `batch/v1` Job profile and shows the resulting error. A change is a
-/// JSON Pointer followed by the new value. The value `N*entry` is a list of N entries, with the index in place of `#`.
+/// JSON Pointer followed by the new value. `N*` repeats a value and replaces each `#` in it with the index: `2*"C#"`
+/// means `["C0","C1"]`.
 #[track_caller]
 fn check_changes(table: &Expect) {
     let batch = json!({

@@ -12,7 +12,7 @@ fn s2_missing_resource_is_rediscovered_before_it_ends() {
         DEFINITIONS lists; discovery names DEFINITIONS; show notices
         > discovers: Missing
         discovery names DEFINITIONS widgets; show notices
-        // Only a reader that fails when its resource reappears is replaced.
+        // When a resource reappears, its reader is replaced only if it is failing.
         widgets fails; discovery names DEFINITIONS; discovery names DEFINITIONS widgets
         > watches widgets
         discovery names DEFINITIONS; at 2; discovery names DEFINITIONS; at 3; discovery names DEFINITIONS

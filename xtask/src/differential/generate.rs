@@ -69,8 +69,8 @@ pub struct Generator {
     /// All objects that have ever existed.
     identities: BTreeMap<u32, Identity>,
     next_nobody: u32,
-    /// Objects that were deleted with the Orphan policy. They get no new dependents, because the collectors would treat
-    /// those differently (see the script "late" in `intended`).
+    /// Objects that were deleted with the Orphan policy. They get no new dependents, because gc-daemon keeps such a
+    /// dependent and kube-controller-manager deletes it (see the script "late" in `intended.rs`).
     orphaned: BTreeSet<u32>,
     ended: BTreeSet<Place>,
     /// The situations that have occurred so far.
@@ -100,7 +100,8 @@ pub enum Feature {
     UndefinedWithObjects,
     /// A namespace was deleted while objects existed in it.
     EndOfNamespace,
-    /// One of the last bursts removed a single finalizer of another controller, see `Ending::OneByOne`.
+    /// Another controller's finalizer stayed until the end of the history, and was then removed in a burst of its own
+    /// (`Ending::OneByOne`).
     HeldForLong,
     /// The owner references of an object changed after its own deletion, or the deletion of an owner, had begun.
     OwnedWhileDeleting,

@@ -306,8 +306,8 @@ impl Node {
 }
 
 impl Events {
-    /// Queues the event for a change from the content number `was` to the content number `is`. Returns false if the
-    /// queue is full.
+    /// Queues a watch event. The last two parameters are the object's content numbers (see `server.rs`) before and
+    /// after the change. The event for a deletion carries the content from before. Returns false if the queue is full.
     fn push(&mut self, was: u8, is: u8) -> bool {
         let Some(place) = self.contents.get_mut(usize::from(self.len)) else { return false };
         *place = if is == GONE { was } else { is };
