@@ -783,8 +783,9 @@ fn d8_orphaning_owner_confirms_nothing() {
     assert!(end.to_string().contains("a read did not find owner ConfigMap.v1 ns/lost"), "{end}");
 }
 
-/// Patches of `d` keep conflicting, and the graph lacks its reference to `p`. A patch built from the graph would leave
-/// that reference, which could get `d` deleted if the policy of `p` changes. So the attempt must end with a retry.
+/// Both owners of `d` are deleted with the Orphan policy, but the graph has only the reference to `o`. A patch built
+/// from the graph would keep the reference to `p`, so `d` could be deleted if `p` switches to Background. If patches of
+/// `d` keep conflicting, the attempt for `o` must therefore end with a retry.
 #[test]
 fn o1_busy_dependent_waits_for_its_watch() {
     let objects = "both cm/o @ns uid=o finalizers=[orphan] deleting
