@@ -73,4 +73,7 @@ fn x2_o1_only_orphaning_keeps_objects_without_solid_owners() {
         node/child owners=[node/top, node/waiting!]";
     assert_eq!(preview(objects, "top", Background), "deleted: top misnames child");
     assert_eq!(preview(objects, "top", Orphan), "deleted: top; released: misnames child");
+    let objects =
+        "node/top\nnode/waiting finalizers=[foreground] deleting\nnode/a owners=[node/top, node/waiting]";
+    assert_eq!(preview(objects, "top", Background), "deleted: top a");
 }

@@ -223,7 +223,7 @@ fn f2_policy_changes_queue_many_dependents_only_once() {
         let script: String = (0..dependents).map(|i| format!("cm/{i} @ns owners=[cm/o!]\n")).collect();
         let waits = "cm/o @ns finalizers=[hold, foregroundDeletion] deleting";
         fixture.run(&format!("cm/o @ns\n{script}{waits}\ncm/o @ns finalizers=[hold] {state}")).unwrap();
-        fixture.run("cm/late @ns owners=[cm/o!]").unwrap();
+        apply(&mut fixture, "cm/late @ns owners=[cm/o!]");
         assert_eq!(apply(&mut fixture, waits).len(), effects_len);
     }
 }

@@ -26,6 +26,24 @@ fn s5_object_missing_in_new_list_is_deleted() {
 }
 
 #[test]
+fn s5_every_relist_deletes_missing_objects() {
+    for earlier in 0..=3 {
+        let lists = "relist cm\ncm/a @ns\nlisted cm\n".repeat(earlier);
+        assert!(world(&format!("cm/a @ns\n{lists}relist cm\nlisted cm")).is_empty(), "{earlier}");
+    }
+}
+
+/// After a restore from a backup, an object can lose its deletion timestamp.
+#[test]
+fn s7_restored_dependent_counts_as_idle_again() {
+    let deleting = "cm/o @ns finalizers=[foreground] deleting\ncm/a @ns owners=[cm/o!] deleting";
+    for (restored, is_idle) in [("", false), ("cm/a @ns owners=[cm/o!]", true)] {
+        let graph = world(&format!("{deleting}\n{restored}"));
+        assert_eq!(graph.get(&"o".into()).unwrap().has_idle_blocking_dependents(), is_idle);
+    }
+}
+
+#[test]
 fn s5_interrupted_lists_do_not_keep_an_object() {
     for interruptions in 1..=2 {
         let interrupted = "relist cm\ncm/a @ns\n".repeat(interruptions);

@@ -158,7 +158,7 @@ impl Loader {
     pub fn sweep(&self, api: &Api, namespace: &str) -> Result<()> {
         let (resource, mut left) = (kinds::config_map(), Vec::new());
         for_each_object(api, &resource, namespace, |item| {
-            left.push(resource.path(namespace, item.meta("name")))
+            left.push(resource.path(namespace, item.meta("name")));
         })?;
         self.delete_at(left.len(), Policy::Background, |n| left[n].clone())
     }
