@@ -10,7 +10,7 @@ const INTERVAL: Duration = Duration::from_millis(200);
 /// number of spaces clears the line.
 const WIDTH: usize = 70;
 
-/// Settings for the progress line that [`Scan`] draws.
+/// Settings for the progress line of long scans.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress {
     /// The delay before the indicator appears, so that fast commands show none.
