@@ -208,11 +208,12 @@ mod tests {
     #[test]
     fn x1_finalizers_are_returned_only_if_complete() {
         let mut terminating = Terminating::default();
-        for (count, is_complete) in [(1, true), (FINALIZERS_MAX, false), (FINALIZERS_MAX + 1, false)] {
+        // A list with `FINALIZERS_MAX` entries may have been truncated.
+        for (count, is_returned) in [(1, true), (FINALIZERS_MAX, false), (FINALIZERS_MAX + 1, false)] {
             let finalizers = &vec!["example.com/hold"; count];
             let meta = MetaRef { uid: "a", being_deleted: true, finalizers, ..MetaRef::default() };
             terminating.observe(Duration::ZERO, &meta, false);
-            let expected = is_complete.then(|| vec!["example.com/hold".to_owned()]);
+            let expected = is_returned.then(|| vec!["example.com/hold".to_owned()]);
             assert_eq!(terminating.finalizers(&Uid::new("a")), expected);
         }
     }

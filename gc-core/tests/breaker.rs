@@ -425,7 +425,7 @@ fn f2_slow_namespaces_leave_a_quarter_of_workers() {
 }
 
 #[test]
-fn f3_full_breaker_forgets_only_idle_resources() {
+fn f3_full_breaker_keeps_only_resources_in_flight() {
     let (mut breaker, hanging, busy) = (CircuitBreaker::new(WORKERS), resource("hanging"), resource("busy"));
     breaker.admit(&hanging, ms(0));
     breaker.admit(&busy, ms(0));

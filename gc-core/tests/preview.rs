@@ -53,6 +53,8 @@ fn x2_d3_only_undeletable_dependents_block_for_ever() {
     }
 }
 
+/// In a cluster, `both` stays if `late` is deleted before `orphaning` releases it (O1). The preview assumes the other
+/// order, which deletes more.
 #[test]
 fn x2_d10_finalizer_orphan_ends_the_cascade() {
     let objects = "node/top

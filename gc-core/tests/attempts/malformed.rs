@@ -18,7 +18,7 @@ fn s9_a_malformed_object_is_never_deleted() {
         attempt b
         > read ns/bad -> b malformed
         > = will be tried again: configmaps ns/bad is malformed, and its watch has not shown that yet
-        // A malformed object with another UID shows that the item is gone.
+        // A malformed object with another UID counts as a read that did not find the item.
         live cm/bad @ns uid=other malformed
         attempt b
         > read ns/bad -> other malformed

@@ -628,4 +628,7 @@ fn o1_s7_other_owners_are_checked_after_a_restore() {
          both cm/d @ns uid=d owners=[cm/o#o cm/absent#x]",
     );
     assert_eq!(world.orphan("o").to_string(), "finalizer orphan removed");
+    let transcript = world.transcript();
+    assert!(transcript.contains("read ns/absent"), "{transcript}");
+    assert!(transcript.contains("2 owner references removed"), "{transcript}");
 }

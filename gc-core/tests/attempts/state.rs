@@ -130,7 +130,7 @@ fn d7_state_has_the_kinds_of_latest_discovery() {
 /// The exhaustive simulation skips a state that prints like an earlier one, so it would miss bugs behind a cache that
 /// is not printed.
 #[test]
-fn every_cache_changes_the_printed_state() {
+fn cached_facts_change_the_printed_state() {
     let mut world = World::deciding_from_graph(
         "both cm/f @ns uid=f finalizers=[foregroundDeletion] deleting
          both cm/1 @ns uid=1 owners=[cm/f#f]
