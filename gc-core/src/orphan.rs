@@ -639,7 +639,8 @@ impl ReleaseAttempt {
         OrphaningOwners::all(state, self.owner.clone(), &self.dependent)
     }
 
-    /// Begins to remove the references to `owners`. `version` is an optional resourceVersion precondition.
+    /// Begins to remove the references to `owners`. `version` is the dependent's resourceVersion in the graph. If it is
+    /// set, the patch applies only to that version, so a stale graph causes a conflict.
     fn start_patch(&mut self, state: &mut State, owners: OrphaningOwners, version: Option<u64>) -> Step {
         if self.was_owned && is_owned(state, self.uid(), &self.owner) == Some(false) {
             // The patch for another owner has already removed the reference.

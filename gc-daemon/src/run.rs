@@ -376,7 +376,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Drops the question if the channel is full; see [`QUESTIONS_MAX`].
+    /// Sends a question to the discovery thread, or drops it if the channel is full; see [`QUESTIONS_MAX`].
     fn ask_discovery(&self, question: Question) {
         _ = self.questions.try_send(question);
     }

@@ -82,8 +82,9 @@ fn damage(random: &mut Random, bytes: &mut Vec<u8>, corpus: &[Vec<u8>], words: &
 /// Inserts copies of `fragment`: usually at most `usual_max`, and never so many that `INPUT_BYTES_MAX` is exceeded.
 fn insert_repeated(random: &mut Random, bytes: &mut Vec<u8>, at: usize, fragment: &[u8], usual_max: u32) {
     let most = if random.permille(100) { REPEATED_MAX } else { usual_max };
-    let room = INPUT_BYTES_MAX.saturating_sub(bytes.len()).checked_div(fragment.len()).unwrap_or_default();
-    insert(bytes, at, &fragment.repeat(room.min(random.within(1, most) as usize)));
+    let free_bytes = INPUT_BYTES_MAX.saturating_sub(bytes.len());
+    let copies_max = free_bytes.checked_div(fragment.len()).unwrap_or_default();
+    insert(bytes, at, &fragment.repeat(copies_max.min(random.within(1, most) as usize)));
 }
 
 /// A random range within `0..length`, usually a short one.
