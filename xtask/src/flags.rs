@@ -251,6 +251,9 @@ pub struct Bench {
     /// Measure this gc-daemon instead of building one
     #[arg(long, value_name = "FILE")]
     pub daemon: Option<PathBuf>,
+    /// Compare with this earlier gc-daemon instead of kube-controller-manager; skips the benchmarks of the queue
+    #[arg(long, value_name = "FILE", conflicts_with = "quick")]
+    pub baseline: Option<PathBuf>,
 }
 
 /// `cargo xtask fuzz`

@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use crate::bench::rows::ROWS;
-use crate::bench::testbed::{Contender, Testbed};
+use crate::bench::testbed::{Contender, Daemons, Testbed};
 use crate::cargo::{build_release_daemon, run_optimized};
 use crate::collector::Duty;
 use crate::dirs::{self, RunDir};
@@ -62,8 +62,10 @@ impl Plan {
         let has_floor = |row: &&rows::Row| !flags.quick || row.floor.is_some();
         let all = || ROWS.iter().filter(has_floor).map(|row| row.name).collect();
         let named: Vec<&'static str> = flags.rows.iter().flat_map(|name| rows::named(name)).collect();
+        let mut rows: Vec<_> = if named.is_empty() { all() } else { named };
+        rows.retain(|row| flags.baseline.is_none() || !queue::is_queue(row));
         Ok(Plan {
-            rows: if named.is_empty() { all() } else { named },
+            rows,
             began: Instant::now(),
             rounds: if flags.quick { 1 } else { flags.rounds },
             objects: flags.objects.unwrap_or(if flags.quick { QUICK_OBJECTS } else { OBJECTS }),
@@ -114,14 +116,27 @@ impl Results {
         self.notes.push(note.to_owned());
     }
 
-    /// The median of a contender's samples for a row.
-    pub fn median(&self, row: &'static str, who: Contender) -> Option<f64> {
-        median(self.samples.get(&(row, who))?)
+    /// A contender's results for a row, one per round.
+    pub fn samples(&self, row: &'static str, who: Contender) -> &[f64] {
+        self.samples.get(&(row, who)).map_or(&[], Vec::as_slice)
     }
 
-    /// kube-controller-manager's result for a row.
+    /// The median of a contender's samples for a row.
+    pub fn median(&self, row: &'static str, who: Contender) -> Option<f64> {
+        median(self.samples(row, who))
+    }
+
+    /// The samples that gc-daemon's results for a row are compared with.
+    pub fn reference_samples(&self, row: &'static str) -> &[f64] {
+        match self.samples(row, Contender::Reference) {
+            [] => self.samples(row, Contender::Limited),
+            samples => samples,
+        }
+    }
+
+    /// The median of [`Results::reference_samples`].
     pub fn reference(&self, row: &'static str) -> Option<f64> {
-        self.median(row, Contender::Reference).or_else(|| self.median(row, Contender::Limited))
+        median(self.reference_samples(row))
     }
 }
 
@@ -155,7 +170,8 @@ pub fn run(flags: &flags::Bench) -> Result<bool> {
         None => Ok(()),
     });
     // Print partial results even after a failure, because they took long to measure.
-    print!("{}", report::table(&plan, &results, &report::conditions(rig::DEFAULT_RELEASE, &plan)?));
+    let table = if flags.baseline.is_some() { report::baseline_table } else { report::table };
+    print!("{}", table(&plan, &results, &report::conditions(rig::DEFAULT_RELEASE, &plan)?));
     outcome.inspect_err(|_| dirs::keep())?;
     let below = if plan.is_quick { report::below_floor(&plan, &results) } else { Vec::new() };
     below.iter().for_each(|line| println!("FAILED {line}"));
@@ -170,11 +186,12 @@ fn measure(
     results: &mut Results,
 ) -> Result<()> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
+    let daemons = Daemons { ours: &daemon, baseline: flags.baseline.as_deref() };
     let is_alone =
         |row: &str| row == "binary" || queue::is_queue(row) || scale::is_of_kinds(row) || ttl::is_ttl(row);
     let standing = |row: &str| !is_cascade(row) && !is_alone(row);
     // Each group of rows gets fresh servers, so that earlier groups do not affect it.
-    let testbed = || Testbed::new(binaries.clone(), &daemon, dir.path());
+    let testbed = || Testbed::new(binaries.clone(), daemons, dir.path());
     if plan.rows.iter().any(|row| standing(row)) {
         standing::measure(&mut testbed()?, plan, results)?;
     }
@@ -185,11 +202,11 @@ fn measure(
         scale::kinds(&mut testbed()?, plan, results)?;
     }
     if plan.rows.iter().any(|row| ttl::is_ttl(row)) {
-        let mut testbed = Testbed::with(binaries.clone(), &daemon, dir.path(), ttl::AUDIT_POLICY, Duty::Ttl)?;
+        let mut testbed = Testbed::with(binaries.clone(), daemons, dir.path(), ttl::AUDIT_POLICY, Duty::Ttl)?;
         ttl::measure(&mut testbed, plan, results)?;
     }
     if plan.selects(&["binary"]) {
-        let reference = binaries.path(rig::Program::KubeControllerManager);
+        let reference = flags.baseline.clone().unwrap_or(binaries.path(rig::Program::KubeControllerManager));
         for (who, path) in [(Contender::Ours, &daemon), (Contender::Reference, &reference)] {
             let file = std::fs::metadata(path).doing(|| format!("cannot read {}", path.display()))?;
             results.add("binary", who, file.len() as f64);

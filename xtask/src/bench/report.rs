@@ -33,6 +33,43 @@ pub fn table(plan: &Plan, results: &Results, conditions: &str) -> String {
     let head = ["row", "ours", "reference", "times as good", bound, ""].map(str::to_owned);
     let mut lines = vec![head];
     lines.extend(chosen(plan, results).map(|row| line(row, plan, results)));
+    render(lines, results, conditions)
+}
+
+/// The Markdown table for `--baseline`. It shows the range of each result, so that a change can be told from noise.
+pub fn baseline_table(plan: &Plan, results: &Results, conditions: &str) -> String {
+    let mut lines = vec![["row", "ours", "range", "baseline", "range", ""].map(str::to_owned)];
+    for row in chosen(plan, results) {
+        let (ours, baseline) =
+            (results.samples(row.name, Contender::Ours), results.reference_samples(row.name));
+        let show = |figure| format_figure(row.unit, figure);
+        let [[our_median, our_range], [baseline_median, baseline_range]] = [ours, baseline].map(|samples| {
+            let range = range(samples).map(|(min, max)| format!("{} to {}", show(min), show(max)));
+            [median(samples).map(show), range].map(Option::unwrap_or_default)
+        });
+        let change = change(row, ours, baseline).to_owned();
+        lines.push([row.name.to_owned(), our_median, our_range, baseline_median, baseline_range, change]);
+    }
+    render(lines, results, conditions)
+}
+
+fn range(samples: &[f64]) -> Option<(f64, f64)> {
+    samples.iter().copied().reduce(f64::min).zip(samples.iter().copied().reduce(f64::max))
+}
+
+/// Says whether every round was better, or every round was worse, than all rounds of the baseline.
+fn change(row: &Row, ours: &[f64], baseline: &[f64]) -> &'static str {
+    let Some(((min, max), (baseline_min, baseline_max))) = range(ours).zip(range(baseline)) else {
+        return "";
+    };
+    match (baseline_max < min, max < baseline_min) {
+        (false, false) => "",
+        (is_higher, _) if is_higher == row.more_is_better => "better",
+        _ => "WORSE",
+    }
+}
+
+fn render(mut lines: Vec<[String; 6]>, results: &Results, conditions: &str) -> String {
     let widths: [usize; 6] = std::array::from_fn(|column| {
         lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0)
     });
@@ -161,5 +198,34 @@ mod tests {
         results.add("background", Contender::Ours, 300.0);
         expect!["background: 1.00 times as good as kube-controller-manager, floor 1.2"]
             .assert_eq(&below_floor(&plan, &results).join("\n"));
+    }
+
+    #[test]
+    fn only_ranges_without_overlap_count_as_changes() {
+        let rows = vec!["cpu-sync", "time-sync", "background", "foreground-one", "orphan-one"];
+        let plan = Plan { rows, began: Instant::now(), rounds: 2, objects: 21, is_quick: false };
+        let mut results = Results::default();
+        for (row, ours, baseline) in [
+            ("cpu-sync", [3.0, 4.0], [1.0, 2.0]),
+            ("time-sync", [1.0, 2.0], [3.0, 4.0]),
+            ("background", [700.0, 800.0], [500.0, 600.0]),
+            ("foreground-one", [500.0, 600.0], [700.0, 800.0]),
+            ("orphan-one", [2.0, 4.0], [1.0, 3.0]),
+        ] {
+            ours.into_iter().for_each(|sample| results.add(row, Contender::Ours, sample));
+            baseline.into_iter().for_each(|sample| results.add(row, Contender::Reference, sample));
+        }
+        expect![[r#"
+            | row            | ours   | range            | baseline | range            |        |
+            | -------------- | ------ | ---------------- | -------- | ---------------- | ------ |
+            | cpu-sync       | 3.50 s | 3.00 s to 4.00 s | 1.50 s   | 1.00 s to 2.00 s | WORSE  |
+            | time-sync      | 1.50 s | 1.00 s to 2.00 s | 3.50 s   | 3.00 s to 4.00 s | better |
+            | background     | 750/s  | 700/s to 800/s   | 550/s    | 500/s to 600/s   | better |
+            | foreground-one | 550/s  | 500/s to 600/s   | 750/s    | 700/s to 800/s   | WORSE  |
+            | orphan-one     | 3.00 s | 2.00 s to 4.00 s | 2.00 s   | 1.00 s to 3.00 s |        |
+
+            conditions.
+        "#]]
+        .assert_eq(&baseline_table(&plan, &results, "conditions"));
     }
 }

@@ -225,7 +225,7 @@ pub const ROWS: &[Row] = &[
         "kinds-bytes",
         Unit::Bytes,
         Goal::AtMost(64e3),
-        "Resident memory for each of 2000 custom resources, 20 s after the program is ready. One round.",
+        "Resident memory for each of 2000 custom resources, 20 s after the program is ready.",
     ),
     less("kinds-threads", Unit::Count, Goal::None, "The number of threads then."),
     less("kinds-time", Unit::Seconds, Goal::None, "Time from the start until the program is ready, with these resources."),
@@ -233,7 +233,7 @@ pub const ROWS: &[Row] = &[
         "ttl-late",
         Unit::Milliseconds,
         Goal::Times(0.9),
-        "Median time between the end of a Job's TTL and its deletion. There are 2000 Jobs of 4 KB. 1700 of them expire \
+        "Median time between the end of a Job's TTL and its deletion. There are 2000 Jobs of 3 KB. 1700 of them expire \
          within ten seconds, and exactly these must be deleted.",
     ),
     less("ttl-late-p99", Unit::Milliseconds, Goal::Times(0.9), "The same for the 99th percentile."),

@@ -1,5 +1,6 @@
 //! Measures a cluster with thousands of kinds.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gc_client::ApiResource;
@@ -24,11 +25,11 @@ pub fn is_of_kinds(row: &str) -> bool {
 /// Measures startup time, memory and threads with thousands of kinds. gc-daemon uses one thread and one connection per
 /// kind.
 pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> Result<()> {
-    let mut empty = Vec::new();
+    let mut empty = BTreeMap::new();
     for who in CONTENDERS {
         let mut running = testbed.start(who)?;
         running.rest(WATCHING_FOR)?;
-        empty.push((who, running.resident()?));
+        empty.insert(who, running.resident()?);
     }
     plan.print_progress(&format!("defining {KINDS} kinds"));
     testbed.loader.define(KINDS, resource)?;
@@ -37,12 +38,12 @@ pub fn kinds(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) -> R
     // warm-up keeps this time out of the first program's result.
     plan.print_progress("warm-up");
     testbed.start(Contender::Ours)?.rest(WATCHING_FOR)?;
-    for (who, empty) in empty {
-        plan.print_progress(&format!("{who}: {KINDS} kinds"));
+    for (round, who) in plan.turns() {
+        plan.print_progress(&format!("{who}: {KINDS} kinds, round {round}"));
         let mut running = testbed.start(who)?;
         results.add("kinds-time", who, running.startup_time.as_secs_f64());
         running.rest(WATCHING_FOR)?;
-        let each = (running.resident()? - empty).max(0.0) / KINDS as f64;
+        let each = (running.resident()? - empty[&who]).max(0.0) / KINDS as f64;
         results.add("kinds-bytes", who, each);
         results.add("kinds-threads", who, running.collector.process.threads()? as f64);
     }

@@ -27,7 +27,8 @@ const QUIET_DEADLINE: Duration = Duration::from_secs(90);
 pub enum Contender {
     /// gc-daemon.
     Ours,
-    /// kube-controller-manager with only the tested controller, and a rate limit that is too high to slow it down.
+    /// kube-controller-manager with only the tested controller, and a rate limit that is too high to slow it down. With
+    /// `--baseline`, this is the earlier gc-daemon.
     Reference,
     /// kube-controller-manager with its default rate limit.
     Limited,
@@ -43,6 +44,14 @@ impl fmt::Display for Contender {
     }
 }
 
+/// The gc-daemon programs of a run.
+#[derive(Clone, Copy)]
+pub struct Daemons<'b> {
+    pub ours: &'b Path,
+    /// An earlier gc-daemon that runs instead of kube-controller-manager.
+    pub baseline: Option<&'b Path>,
+}
+
 /// A new API server, and clients that create the objects for a benchmark.
 pub struct Testbed<'b> {
     /// The API server and etcd.
@@ -51,7 +60,7 @@ pub struct Testbed<'b> {
     pub loader: Loader,
     /// A loader that uses the collector's service account, so its requests are subject to RBAC and flow control.
     pub peer: Loader,
-    daemon: &'b Path,
+    daemons: Daemons<'b>,
     dir: &'b Path,
     duty: Duty,
     count: u32,
@@ -70,14 +79,14 @@ pub struct Running {
 
 impl<'b> Testbed<'b> {
     /// Starts the servers.
-    pub fn new(binaries: Binaries, daemon: &'b Path, dir: &'b Path) -> Result<Testbed<'b>> {
-        Testbed::with(binaries, daemon, dir, NO_AUDIT, Duty::Garbage)
+    pub fn new(binaries: Binaries, daemons: Daemons<'b>, dir: &'b Path) -> Result<Testbed<'b>> {
+        Testbed::with(binaries, daemons, dir, NO_AUDIT, Duty::Garbage)
     }
 
     /// Starts the servers with a custom audit policy. `duty` says which controllers the collectors run.
     pub fn with(
         binaries: Binaries,
-        daemon: &'b Path,
+        daemons: Daemons<'b>,
         dir: &'b Path,
         audit_policy: &'static str,
         duty: Duty,
@@ -86,7 +95,7 @@ impl<'b> Testbed<'b> {
         let rig = Rig::start_with(binaries, extras)?;
         let loader = Loader::new(&rig.admin_kubeconfig())?;
         let peer = Loader::new(&rig.daemon_kubeconfig())?;
-        Ok(Testbed { rig, loader, peer, daemon, dir, duty, count: 0 })
+        Ok(Testbed { rig, loader, peer, daemons, dir, duty, count: 0 })
     }
 
     /// A client with the permissions of an administrator.
@@ -114,13 +123,12 @@ impl<'b> Testbed<'b> {
     pub fn start_with(&mut self, who: Contender, more_flags: &[&str]) -> Result<Running> {
         let dir = self.fresh_path();
         fs::create_dir(&dir).doing(|| format!("cannot create {}", dir.display()))?;
-        let program = match who {
-            Contender::Ours => Program::Daemon(self.daemon.into()),
-            Contender::Reference | Contender::Limited => Program::Reference(self.rig.reference()),
-        };
-        let flags: &[&str] = match who {
-            Contender::Reference => &["--kube-api-qps=10000", "--kube-api-burst=10000"],
-            Contender::Ours | Contender::Limited => &[],
+        let reference = Program::Reference(self.rig.reference());
+        let (program, flags): (_, &[&str]) = match (who, self.daemons.baseline) {
+            (Contender::Ours, _) => (Program::Daemon(self.daemons.ours.into()), &[]),
+            (_, Some(baseline)) => (Program::Daemon(baseline.into()), &[]),
+            (Contender::Reference, None) => (reference, &["--kube-api-qps=10000", "--kube-api-burst=10000"]),
+            (Contender::Limited, None) => (reference, &[]),
         };
         let mut launcher = Launcher::new(program, self.rig.daemon_kubeconfig(), &dir);
         launcher.settings.add_flags(&[flags, more_flags].concat());

@@ -12,7 +12,7 @@ use crate::api::Policy;
 use crate::bench::load::CONNECTIONS;
 use crate::bench::median;
 use crate::bench::scale::resource;
-use crate::bench::testbed::{Contender, Testbed};
+use crate::bench::testbed::{Contender, Daemons, Testbed};
 use crate::cargo::{build_release_cli, build_release_daemon};
 use crate::dirs::RunDir;
 use crate::failure::{Doing, Failure, Result};
@@ -31,7 +31,7 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool> {
     let daemon = flags.daemon.clone().map_or_else(build_release_daemon, Ok)?;
     let cli = flags.cli.clone().map_or_else(build_release_cli, Ok)?;
     let dir = RunDir::new("gc-bench-why")?;
-    let mut testbed = Testbed::new(rig::binaries()?, &daemon, dir.path())?;
+    let mut testbed = Testbed::new(rig::binaries()?, Daemons { ours: &daemon, baseline: None }, dir.path())?;
     eprintln!("creating {} objects of {KINDS} kinds", flags.objects);
     let uid = fill(&testbed, flags.objects)?;
     let mut running = testbed.start_with(Contender::Ours, &["--dry-run"])?;
