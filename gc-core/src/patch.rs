@@ -111,13 +111,14 @@ fn merge_one(owner: &str, edit: Edit) -> Value {
 
 /// Creates a strategic merge patch of owner references. `version` is an optional resourceVersion precondition.
 fn strategic(target: &Target, uid: Uid, version: Option<&str>, edits: Vec<Value>) -> Request {
-    let mut metadata = json!({"uid": uid.to_string()});
+    let mut patch = json!({"metadata": {"uid": uid.to_string()}});
+    let metadata = &mut patch["metadata"];
     metadata["ownerReferences"] = edits.into();
     if let Some(version) = version {
         metadata["resourceVersion"] = version.into();
     }
     let (target, change, kind) = (target.clone(), PatchedField::OwnerReferences, PatchType::StrategicMerge);
-    Request::Patch { target, uid, change, kind, body: json!({ "metadata": metadata }).to_string() }
+    Request::Patch { target, uid, change, kind, body: patch.to_string() }
 }
 
 fn edit_one(index: usize, edit: Edit) -> String {

@@ -4,6 +4,10 @@ use std::borrow::Cow;
 
 /// Escapes non-printable characters, such as line breaks, terminal control codes and bidirectional text marks.
 pub fn printable(text: &str) -> String {
+    // Every log line passes through here, and nearly all of them are plain ASCII.
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return text.to_owned();
+    }
     let mut line = String::with_capacity(text.len());
     for c in text.chars() {
         let is_visible = matches!(c, '"' | '\'' | '\\') || c.escape_debug().len() == 1;
@@ -26,6 +30,7 @@ mod tests {
     fn r2b_texts_of_tenants_are_escaped_and_quoted() {
         let text = "é日\\ \"it's\" \u{202e}\u{2028}\u{1b}[31m\n";
         assert_eq!(printable(text), "é日\\ \"it's\" \\u{202e}\\u{2028}\\u{1b}[31m\\n");
+        assert_eq!(["a ~", "a\x1f", "a\x7f"].map(printable), ["a ~", "a\\u{1f}", "a\\u{7f}"]);
         assert_eq!(quoted("apps/v1"), "apps/v1");
         assert_eq!(quoted("v1: run \"x\"\u{202e}"), r#""v1: run \"x\"\u{202e}""#);
     }

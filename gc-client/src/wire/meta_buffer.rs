@@ -7,7 +7,7 @@ use std::ops::Range;
 use gc_core::api::{NAME_BYTES_MAX, append};
 
 use super::source::Source;
-use super::{ItemSink, WireError};
+use super::{ItemSink, Parts, WireError};
 use crate::{Field, Malformed, MetaRef, OwnerReference, OwnerReferenceRef, Status};
 
 /// The size limit for the metadata of one object, in bytes. The size is the length of all strings, plus `ENTRY_BYTES`
@@ -95,9 +95,10 @@ pub(super) struct MetaBuffer {
 const POLICY_FINALIZERS: [&[u8]; 2] = [b"orphan", b"foregroundDeletion"];
 
 impl MetaBuffer {
-    /// Creates a buffer that stores no owner references.
-    pub(super) fn without_owners() -> MetaBuffer {
-        MetaBuffer { skips_owners: true, ..MetaBuffer::default() }
+    /// Creates a buffer for a single object. The initial capacity fits typical metadata, and saves reallocations.
+    pub(super) fn for_object(parts: Parts<'_>) -> MetaBuffer {
+        let skips_owners = matches!(parts, Parts::WithoutOwners);
+        MetaBuffer { text: Vec::with_capacity(256), skips_owners, ..MetaBuffer::default() }
     }
 
     /// Empties the buffer for the next object, but keeps a small allocation.

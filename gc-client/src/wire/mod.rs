@@ -192,12 +192,9 @@ pub(crate) fn read_object_parts<R: Read>(
     reader: R,
     parts: Parts<'_>,
 ) -> Result<(ObjectMeta, Vec<Field>), WireError> {
-    let mut source = Source::of_list(reader);
-    let (mut buffer, fields) = match parts {
-        Parts::Metadata => (MetaBuffer::default(), None),
-        Parts::WithoutOwners => (MetaBuffer::without_owners(), None),
-        Parts::Fields(fields) => (MetaBuffer::default(), Some(fields)),
-    };
+    let mut source = Source::of_object(reader);
+    let mut buffer = MetaBuffer::for_object(parts);
+    let fields = if let Parts::Fields(fields) = parts { Some(fields) } else { None };
     match format {
         Format::Json => json::read_object(&mut source, &mut buffer, fields)?,
         Format::Protobuf if fields.is_some() => return Err(source.malformed(NOT_JSON)),

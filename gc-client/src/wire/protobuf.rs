@@ -17,7 +17,7 @@ use crate::{Malformed, Status};
 /// See apimachinery `pkg/runtime/serializer/protobuf`.
 const MAGIC: [u8; 4] = *b"k8s\0";
 
-/// Stands for the end offset of a message that has no length and extends to the end of the stream.
+/// The sentinel end offset for a message without a length prefix. Such a message ends where the stream ends.
 const OPEN_END: u64 = u64::MAX;
 
 /// Lengths above 1 TiB are treated as corruption. The limit also keeps offsets from overflowing.

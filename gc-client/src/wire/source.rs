@@ -6,11 +6,12 @@ use gc_core::api::append;
 
 use super::WireError;
 
-/// The buffer size for a list or a single object: one full TLS record. Few of these responses are read at once, so
-/// their buffers use little memory.
+/// The buffer size for a list: one full TLS record. Few lists are read at once, so their buffers use little memory.
 const LIST_BYTES: usize = 16 << 10;
 /// The buffer size for a watch. It is small, since there is one watch for each resource, and most are idle.
 const WATCH_BYTES: usize = 1 << 10;
+/// The buffer size for a single object. It is small, because a buffer is allocated and zeroed for every response.
+const OBJECT_BYTES: usize = 2 << 10;
 
 /// A buffered reader for one response body.
 #[derive(Debug)]
@@ -32,6 +33,10 @@ impl<R: Read> Source<R> {
 
     pub(super) fn of_watch(reader: R) -> Source<R> {
         Source::new(reader, WATCH_BYTES)
+    }
+
+    pub(super) fn of_object(reader: R) -> Source<R> {
+        Source::new(reader, OBJECT_BYTES)
     }
 
     fn new(reader: R, normal_size: usize) -> Source<R> {

@@ -128,7 +128,13 @@ impl MetaBatch {
 
 impl From<&MetaRef<'_>> for MetaBatch {
     fn from(meta: &MetaRef<'_>) -> MetaBatch {
-        let mut batch = MetaBatch::default();
+        // Each watch event creates a batch. These capacities fit a typical object with one owner, and save
+        // reallocations.
+        let mut batch = MetaBatch {
+            text: Vec::with_capacity(256),
+            lengths: Vec::with_capacity(8),
+            ..MetaBatch::default()
+        };
         batch.push(meta);
         batch
     }

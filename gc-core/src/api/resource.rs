@@ -47,11 +47,13 @@ impl ApiResource {
     ///
     /// Namespace and name are escaped, to prevent path injection through user-supplied owner references.
     pub fn path(&self, namespace: &str, name: &str) -> String {
-        let mut path = if self.group.is_empty() {
-            format!("/api/{}", self.version)
+        // Most paths fit into this capacity, so the string is allocated only once.
+        let mut path = String::with_capacity(128);
+        if self.group.is_empty() {
+            path.extend(["/api/", &self.version]);
         } else {
-            format!("/apis/{}/{}", self.group, self.version)
-        };
+            path.extend(["/apis/", &self.group, "/", &self.version]);
+        }
         if self.namespaced && !namespace.is_empty() {
             path.push_str("/namespaces/");
             escape_into(&mut path, namespace);
