@@ -221,6 +221,10 @@ fn remove_owner(
         Some(Verdict::Delete { .. }) => {
             "the garbage collector still deletes it, because its other owners are gone, too".into()
         }
+        Some(Verdict::RemoveReferences(references)) if references.len() == others.len() => {
+            let until = stays_until(&target.resource, object);
+            format!("it stays until {until}, because another owner is orphaning it: {states}")
+        }
         _ => format!("it is deleted when its other owners are gone: {states}"),
     };
     if removed.controller == Some(true) && !is_gone {

@@ -84,7 +84,7 @@ pub(crate) fn why_it_stays(
 }
 
 pub(crate) fn has_living_owner(owners: &[Owner<'_>]) -> bool {
-    owners.iter().any(|(_, (class, _))| *class == Some(Class::Solid))
+    owners.iter().any(|(_, (class, _))| matches!(class, Some(Class::Solid | Class::Orphaned)))
 }
 
 /// Reads the owners of an object. Returns the state of each owner, and the verdict that the garbage collector would
@@ -105,8 +105,7 @@ pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'
 }
 
 /// Reads an owner, and returns its class and a description of its state. The class is `None` if the owner cannot be
-/// looked up. An owner that is being deleted with the Orphan policy is `Solid` here, but `Orphaned` in the garbage
-/// collector.
+/// looked up.
 pub(crate) fn state_of(
     cluster: &Cluster,
     reference: &OwnerReference,
@@ -124,7 +123,7 @@ pub(crate) fn state_of(
             (Some(Class::Dangling), "gone; another object has its name now".into())
         }
         Ok(owner) if owner.being_deleted && owner.has_finalizer(ORPHAN_FINALIZER) => {
-            (Some(Class::Solid), "being deleted; its dependents stay".into())
+            (Some(Class::Orphaned), "being deleted; its dependents stay".into())
         }
         Ok(owner) if owner.being_deleted && owner.has_finalizer(FOREGROUND_FINALIZER) => {
             (Some(Class::Waiting), "being deleted; waits for its dependents".into())

@@ -16,6 +16,9 @@ use crate::{graph, json};
 /// If an owner has more than this many dependents of one kind that own nothing themselves, the tree collapses them into
 /// one line. `-o wide` disables this limit.
 const SIBLINGS_MAX: usize = 5;
+/// The maximum number of levels of ancestors that are read in addition to the lists. Each level repeats the requests
+/// for all missing owners, so a long chain could otherwise cause any number of requests.
+const UNLISTED_LEVELS_MAX: usize = 10;
 
 /// Prints the object with its ancestors and descendants. Other dependents of the ancestors are omitted.
 pub(crate) fn tree(
@@ -28,7 +31,7 @@ pub(crate) fn tree(
     let (meta, _) = cluster.read(&target.resource, &target.namespace, &target.name)?;
     let uid = Uid::new(&meta.uid);
     cluster.list_family(&uid);
-    cluster.read_missing_owners();
+    read_ancestors(cluster, &uid);
     let inventory = &cluster.inventory;
     let Some(node) = inventory.graph().get(&uid) else { return Ok(()) };
     let above = ancestors(node);
@@ -63,6 +66,19 @@ pub(crate) fn tree(
         _ => write_rows(cluster, printer.rows, out)?,
     }
     Ok(())
+}
+
+/// Reads the ancestors that no list returned, one level at a time. The lists of a namespace contain neither a
+/// cluster-scoped owner nor the owners above it.
+fn read_ancestors(cluster: &mut Cluster, uid: &Uid) {
+    let count = |inventory: &Inventory| inventory.graph().get(uid).map(|node| ancestors(node).len());
+    for _ in 0..UNLISTED_LEVELS_MAX {
+        let before = count(&cluster.inventory);
+        cluster.read_missing_owners();
+        if count(&cluster.inventory) == before {
+            return;
+        }
+    }
 }
 
 /// Prints the tree as a table, with the status and the age of each object.

@@ -44,6 +44,22 @@ fn x6_release_removes_an_owner() {
 }
 
 #[test]
+fn x6_o1_release_while_another_owner_orphans() {
+    check(&expect![[r#"
+        cm/owner @shop
+        cm/other @shop finalizers=[orphan] deleting
+        cm/child @shop owners=[cm/owner, cm/other]
+        $ release cm/child --owner cm/owner
+        > Remove the owner configmap/owner from configmap/child
+        >   Effect   it stays until somebody deletes it, because another owner is orphaning it: configmap/other (being deleted; its dependents stay)
+        >
+        > Do you want to change it? [y/N] configmap/child was changed.
+        > exit status 0
+        > owners ["other"], finalizers null
+    "#]]);
+}
+
+#[test]
 fn x6_release_from_a_controller_warns_of_adoption() {
     check(&expect![[r#"
         rs/web @shop

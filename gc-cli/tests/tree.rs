@@ -24,6 +24,23 @@ fn x2_tree_shows_owners_and_dependents() {
 }
 
 #[test]
+fn x2_tree_shows_ancestors_above_cluster_scoped_owners() {
+    check(&expect![[r#"
+        node/top
+        node/mid owners=[node/top]
+        node/low owners=[node/mid]
+        cm/child @shop owners=[node/low]
+        $ tree cm/child
+        > NAME                                     STATUS   AGE
+        > node/top                                          3d
+        > └─ node/mid                                       3d
+        >    └─ node/low                                    3d
+        >       └─ configmap/child (this object)            3d
+        > exit status 0
+    "#]]);
+}
+
+#[test]
 fn x2_tree_groups_equal_dependents_and_ends_cycles() {
     let pods: String = (10..90).map(|i| format!("pod/web-{i} @shop owners=[rs/web*!]\n")).collect();
     let world = format!(

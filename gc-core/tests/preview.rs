@@ -79,3 +79,15 @@ fn x2_o1_only_orphaning_keeps_objects_without_solid_owners() {
         "node/top\nnode/waiting finalizers=[foreground] deleting\nnode/a owners=[node/top, node/waiting]";
     assert_eq!(preview(objects, "top", Background), "deleted: top a");
 }
+
+/// The patch that orphans `child` also removes its reference to `waiting`.
+#[test]
+fn x2_o1_orphaned_dependent_does_not_block() {
+    let objects = "node/top
+        node/waiting owners=[node/top] finalizers=[foreground] deleting
+        node/orphaning owners=[node/top] finalizers=[orphan]";
+    for owners in ["node/waiting!, node/orphaning", "node/waiting!, node/orphaning, cm/x"] {
+        let objects = format!("{objects}\nnode/child owners=[{owners}]");
+        assert_eq!(preview(&objects, "top", Background), "deleted: top waiting orphaning; released: child");
+    }
+}

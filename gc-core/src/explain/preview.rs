@@ -221,7 +221,7 @@ impl<'a> Cascade<'a> {
         // Iterate in reverse, so that dependents are removed before their owners. Then one pass is usually enough.
         let inventory = self.inventory;
         for node in waiting.iter().rev().filter_map(|uid| inventory.graph().get(uid)) {
-            if node.blocking_dependents().any(|dependent| self.blocks(dependent)) {
+            if node.blocking_dependents().any(|dependent| self.blocks(dependent, node)) {
                 blocked.push(node);
             } else {
                 self.remove(node, Stage::Gone);
@@ -245,11 +245,15 @@ impl<'a> Cascade<'a> {
         is_changed
     }
 
-    fn blocks(&self, dependent: Node<'a>) -> bool {
+    fn blocks(&self, dependent: Node<'a>, owner: Node<'a>) -> bool {
         let uid = dependent.uid();
+        let keeps_reference =
+            || self.remaining_owners(dependent).any(|(it, _)| Uid::new(&it.uid) == owner.uid());
         match self.stages.get(&uid) {
             Some(Stage::Gone | Stage::Orphaned) => false,
             Some(Stage::Waiting) => !self.unblocking.contains(&uid),
+            // Another owner orphans the dependent, and that patch also removes the reference to `owner` (O1).
+            None if !dependent.is_malformed() && !keeps_reference() => false,
             None => !matches!(self.verdict(dependent), Verdict::RemoveReferences(_)),
         }
     }
@@ -260,7 +264,8 @@ impl<'a> Cascade<'a> {
         loop {
             let count = found.len();
             for node in blocked {
-                let mut blocking = node.blocking_dependents().filter(|it| self.blocks(*it)).map(Node::uid);
+                let mut blocking =
+                    node.blocking_dependents().filter(|it| self.blocks(*it, *node)).map(Node::uid);
                 if blocking.any(|it| !self.stages.contains_key(&it) || found.contains(&it)) {
                     found.insert(node.uid());
                 }
