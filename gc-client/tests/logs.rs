@@ -1,5 +1,4 @@
-//! Checks that the client and its dependencies log no secrets, even at level `trace`. A process has only one logger, so
-//! this is a separate test binary.
+//! Checks what the client and its dependencies log. A process has only one logger, so this is a separate test binary.
 
 // A test fails by panicking.
 #![allow(clippy::unwrap_used)]
@@ -7,12 +6,18 @@
 mod support;
 
 use std::fmt::Write as _;
+use std::ops::ControlFlow;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use gc_client::Request;
+use crossbeam_channel::never;
+use gc_client::{Reflector, ReflectorOptions, Request, WatchEvent};
 use support::pki::{Authority, data};
-use support::{Scratch, Server, json, print_credential};
+use support::{Reply, Scratch, Server, anonymous_client, config_maps, json, print_credential};
+
+const EMPTY_LIST: &str = r#"{"kind":"ConfigMapList","metadata":{"resourceVersion":"9"},"items":[]}"#;
+const CACHE_IS_BEHIND: &str = r#"{"kind":"Status","apiVersion":"v1","code":504,"reason":"Timeout",
+    "message":"Timeout: Too large resource version: 9, current: 5"}"#;
 
 struct Capture(Mutex<String>);
 
@@ -30,10 +35,15 @@ impl log::Log for Capture {
     fn flush(&self) {}
 }
 
+fn capture_logs() {
+    // This fails if another test has already set the logger.
+    let _ = log::set_logger(&CAPTURE);
+    log::set_max_level(log::LevelFilter::Trace);
+}
+
 #[test]
 fn r2_no_secret_is_logged_at_any_level() {
-    log::set_logger(&CAPTURE).unwrap();
-    log::set_max_level(log::LevelFilter::Trace);
+    capture_logs();
     let scratch = Scratch::new();
     let (servers, clients) = (Authority::new("servers"), Authority::new("clients"));
     let leaf = clients.client();
@@ -76,4 +86,33 @@ fn r2_no_secret_is_logged_at_any_level() {
         let line = logged.lines().find(|line| line.contains(secret));
         assert_eq!(line, None, "a secret is in the log");
     }
+}
+
+/// Runs a reflector until the end of its first probe, which takes three seconds. The server answers the check of its
+/// watch cache with `code` and `body`.
+fn probe_slowly(code: u16, body: &'static str) {
+    let list = || json(200, "", EMPTY_LIST);
+    let server = Server::plain(move |seen| match seen.line.as_str() {
+        line if line.contains("watch=true") => json(200, "", ""),
+        line if line.contains("NotOlderThan") => json(code, "", body),
+        line if line.ends_with("?limit=1") => Reply::Late(Duration::from_secs(3), Box::new(list())),
+        _ => list(),
+    });
+    let client = anonymous_client(&server.url());
+    Reflector::new(client, config_maps(), ReflectorOptions::default()).run(&never(), &mut |event| {
+        let is_done = matches!(event, WatchEvent::Resumed | WatchEvent::Failed(_));
+        if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    });
+    assert!(server.lines().iter().any(|line| line.contains("NotOlderThan")), "{:?}", server.lines());
+}
+
+#[test]
+fn s5_only_a_stalled_watch_cache_is_logged() {
+    capture_logs();
+    let warning = "configmaps: the API server's watch cache is stalled";
+    let warnings = || CAPTURE.0.lock().unwrap().matches(warning).count();
+    probe_slowly(200, EMPTY_LIST);
+    assert_eq!(warnings(), 0, "the server is slow, but its cache is up to date");
+    probe_slowly(504, CACHE_IS_BEHIND);
+    assert_eq!(warnings(), 1);
 }

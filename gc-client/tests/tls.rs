@@ -35,7 +35,8 @@ fn start(name: &str, clients: Option<&Authority>) -> (Server, String) {
     (server, cluster)
 }
 
-/// Returns a client, and a function that accepts its next connection. For tests that handle single TLS records.
+/// Returns a client, and a function that accepts the client's next connection. The test acts as the server, so it can
+/// control individual TLS records.
 fn raw_server() -> (Client, impl Fn() -> StreamOwned<ServerConnection, TcpStream>) {
     let authority = Authority::new("right");
     let config = Arc::new(authority.server_config(&["127.0.0.1"], None));

@@ -244,7 +244,7 @@ impl CircuitBreaker {
             self.circuits.get(&target.resource).is_some_and(|circuit| circuit.is_broken_for(namespace, now));
         if !is_broken
             && self.is_slow(namespace, now)
-            && !self.has_place_for_slow(namespace, now)
+            && !self.may_slow_namespace_send(namespace, now)
             && let Some(slow) = self.response_times.get_mut(namespace)
         {
             return slow.postponed.postpone(now);
@@ -361,8 +361,7 @@ impl CircuitBreaker {
         })
     }
 
-    /// Whether this slow namespace may send a request.
-    fn has_place_for_slow(&self, namespace: &str, now: Duration) -> bool {
+    fn may_slow_namespace_send(&self, namespace: &str, now: Duration) -> bool {
         let in_flight = self.circuits.values().flat_map(|circuit| &circuit.in_flight);
         let mut slow: Vec<&str> =
             in_flight.map(|(_, it)| it.as_str()).filter(|it| self.is_slow(it, now)).collect();

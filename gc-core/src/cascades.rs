@@ -26,8 +26,8 @@ use owner_groups::OwnerGroups;
 /// state lock is held while counting. Visiting that many references takes a few milliseconds.
 pub const CASCADE_LIMIT_MAX: usize = 20_000;
 
-/// The maximum number of owners per object whose cascades are checked against the limits. Only a hostile object has
-/// more owners.
+/// Cascade limits are checked for at most this many owners of an object. Further owners are skipped, because only a
+/// hostile object has so many.
 const OWNERS_MAX: usize = 16;
 /// How long the size of an allowed cascade is cached. During this time, as many objects as were counted may be deleted
 /// without a recount. Restored objects use [`RESTORE_LASTS`] instead.

@@ -166,6 +166,7 @@ impl DeleteAttempt {
             Stage::Delete(decision, _) | Stage::PatchReferences(decision) => {
                 Reason::Owners(&decision.live.owner_references, &decision.classes, &decision.facts)
             }
+            Stage::Release(patch) if patch.breaks_cycle() => Reason::BlockingCycle,
             _ => Reason::DependentsDone,
         }
     }

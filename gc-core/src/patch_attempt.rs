@@ -93,6 +93,11 @@ impl PatchAttempt {
         }
     }
 
+    /// Whether the patch makes owner references non-blocking to break a cycle.
+    pub(crate) fn breaks_cycle(&self) -> bool {
+        matches!(self.change, Change::Unblock(_))
+    }
+
     /// Whether `reply` shows that the object's resourceVersion is no longer `graph_version`.
     pub(crate) fn shows_stale_graph(&self, reply: Option<&Reply>) -> bool {
         self.graph_version.is_some_and(|version| match (self.sent, reply) {

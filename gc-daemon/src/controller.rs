@@ -79,7 +79,7 @@ pub struct Context {
     pub client: Client,
     /// The only way to change objects. `None` in a dry run (R4).
     pub writer: Option<Writer>,
-    /// The values that `/metrics` serves, and the deletion log.
+    /// The values that `/metrics` serves. Also holds the rate-limited logger for deletions.
     pub metrics: Arc<Metrics>,
     /// Records events on objects.
     pub recorder: Recorder,

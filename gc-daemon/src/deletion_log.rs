@@ -82,7 +82,7 @@ fn describe(reason: Reason<'_>) -> String {
         Reason::Expired => "its TTL has expired".into(),
         Reason::NamespaceDeleted => "its namespace is being deleted".into(),
         // Only patches have these reasons.
-        Reason::Orphaned(_) | Reason::DependentsDone => String::new(),
+        Reason::Orphaned(_) | Reason::DependentsDone | Reason::BlockingCycle => String::new(),
     }
 }
 

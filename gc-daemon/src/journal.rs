@@ -147,7 +147,7 @@ impl SharedJournal {
         journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
     }
 
-    /// The cascading deletions that last deleted an object at most `within` ago, largest first.
+    /// The cascading deletions that have deleted an object recently, largest first. `within` is how far to look back.
     pub fn cascades(&self, within: Duration) -> Vec<PastCascade> {
         lock(&self.journal).cascades(self.now(), within)
     }

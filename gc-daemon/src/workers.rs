@@ -258,8 +258,9 @@ impl Shared {
         state.graph().get(object).is_some_and(|node| node.named_owners().nth(REFERENCES_MAX).is_some())
     }
 
-    /// Drops queue items whose objects have left the graph, once such items are the majority (F3). Otherwise an object
-    /// whose owner references keep changing would fill the queue with the UIDs of its former owners.
+    /// Drops old search results. If a queue is too long, also drops the items whose objects have left the graph (F3).
+    /// Without this purge, an object whose owner references keep changing would fill the queue with the UIDs of its
+    /// former owners.
     pub fn drop_stale_items(&self) {
         for queue in [&self.sources.to_delete, &self.sources.to_orphan] {
             let state = lock(&self.sources.state);

@@ -138,6 +138,23 @@ fn terminating_namespace_waits_for_finalizers() {
 }
 
 #[test]
+fn dry_runs_are_not_logged_as_writes() {
+    let mut world = World::new("cm/a @ns");
+    let before = world.server.writes().count();
+    let labels = json!({"metadata": {"labels": {"x": "y"}}});
+    for request in [
+        Request::merge_patch(&format!("{MAPS}/a?dryRun=All"), &labels),
+        Request::delete(&format!("{MAPS}/a?dryRun=All")),
+        Request::delete(&format!("{MAPS}/a")).json(&json!({"dryRun": ["All"]})),
+    ] {
+        assert_eq!(world.ask(&request).code, 200);
+        assert_eq!(world.server.writes().count(), before);
+    }
+    world.ask(&Request::delete(&format!("{MAPS}/a")));
+    assert_eq!(world.server.writes().count(), before + 1);
+}
+
+#[test]
 fn faults_can_refuse_delay_and_truncate() {
     let mut world = World::new("cm/a @ns");
     let status = |code, reason: &str, retry_after_s| Effect::Status {

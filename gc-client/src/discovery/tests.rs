@@ -20,8 +20,8 @@ fn failure(code: u16, body: &str) -> Response {
     Response { code, content_type: "text/plain".into(), body: body.into(), ..Response::default() }
 }
 
-/// Runs discovery against a server that has `responses`, and answers 404 for all other paths. Returns one line for each
-/// resource and each failed version. `*` marks a preferred version.
+/// Runs discovery against a fake server that serves the paths in `responses` and returns 404 for all others. The result
+/// has one line per resource and one per failed group version. `*` marks a preferred version.
 fn discovered(responses: &[(&str, Response)]) -> String {
     let result = discover_with(&|path, _| {
         let found = responses.iter().find(|(known, _)| *known == path);

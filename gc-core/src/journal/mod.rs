@@ -72,8 +72,10 @@ pub enum Reason<'a> {
     Owners(&'a [OwnerReference], &'a [Class], &'a [OwnerFact]),
     /// This owner was deleted with the policy Orphan (O1).
     Orphaned(&'a Uid),
-    /// The object is being deleted and no longer waits for its dependents, or is in a blocking cycle (D3, O2).
+    /// The object is being deleted and no longer waits for its dependents (D3, O2).
     DependentsDone,
+    /// The object is in a cycle of objects in foreground deletion that block each other (D3).
+    BlockingCycle,
     /// The object has finished, and its time to live has passed (T2).
     Expired,
     /// The object's namespace is being deleted (N1).
@@ -90,6 +92,8 @@ pub enum ReasonName {
     Orphaned,
     /// See [`Reason::DependentsDone`].
     DependentsDone,
+    /// See [`Reason::BlockingCycle`].
+    BlockingCycle,
     /// See [`Reason::Expired`].
     Expired,
     /// See [`Reason::NamespaceDeleted`].
@@ -238,6 +242,7 @@ impl Journal {
                 (ReasonName::Orphaned, [self.add_owner(now, &owner, Some(Class::Orphaned), fact)].into())
             }
             Reason::DependentsDone => (ReasonName::DependentsDone, [].into()),
+            Reason::BlockingCycle => (ReasonName::BlockingCycle, [].into()),
             Reason::Expired => (ReasonName::Expired, [].into()),
             Reason::NamespaceDeleted => (ReasonName::NamespaceDeleted, [].into()),
         };
@@ -527,8 +532,9 @@ impl Journal {
             let deleted_at = deletion.map(|deletion| deletion.at).filter(|at| *at <= latest);
             let is_gone = match owner.class {
                 Some(Class::Dangling | Class::Waiting) => true,
-                // The owner existed, and no watch has reported its deletion. `deleted_at` may be set anyway, so ignore
-                // it: another dependent may have used this UID with a wrong kind, which made the owner seem absent.
+                // The owner existed, and no watch has reported its deletion. `deleted_at` is no proof: if another
+                // dependent refers to this UID with the wrong kind, that reference counts as dangling and sets
+                // `deleted_at`.
                 Some(Class::Solid | Class::Orphaned) if !was_observed => false,
                 Some(Class::Solid | Class::Orphaned) | None => {
                     entry.action == ActionName::ObservedDeletion

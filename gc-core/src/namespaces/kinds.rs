@@ -59,7 +59,8 @@ impl NamespacedKinds {
         self.missing_definitions.retain(|missing| missing != definition);
     }
 
-    /// Whether discovery did not return the core group. In that case, nobody can tell whether the namespace has pods.
+    /// Whether the core group is missing from discovery. If so, the namespace controller cannot check that all pods are
+    /// gone (N2).
     pub(crate) fn is_core_missing(&self) -> bool {
         self.missing_versions.iter().any(|(version, _)| version == "v1")
     }

@@ -276,7 +276,7 @@ impl Engine {
         self.remove(uid);
     }
 
-    /// Removes a job that no longer waits. A running attempt is not cancelled.
+    /// Stops tracking a job, in any stage. A running attempt is not cancelled.
     fn remove(&mut self, uid: &Uid) {
         if let Some(job) = self.jobs.remove(uid) {
             self.schedule.remove(job.namespace(), job.at_ms, uid);

@@ -215,8 +215,9 @@ fn kubernetes_131307_orphaned_owner_with_finalizer_stays_orphaned() {
     "#]]);
 }
 
-/// The dependent is observed after the `orphan` finalizer was removed, while another finalizer blocks the owner. Its
-/// reference must be removed at once, because a restart would forget the owner's Orphan policy.
+/// A dependent appears after the owner has lost its `orphan` finalizer, while another finalizer still blocks the
+/// owner's deletion. The collector must remove the dependent's owner reference at once, because it forgets the Orphan
+/// policy when it restarts.
 #[test]
 fn o3_late_dependent_is_released_at_once() {
     check(expect![[r#"
@@ -922,7 +923,7 @@ fn f2_f3_attempts_describe_the_request_in_flight() {
         requests
     };
     assert_eq!(describe("s"), [(true, false, None)]);
-    // The attempt reads `d`, reads `s`, confirms `s`, and patches `d`.
+    // The attempt reads `d`, reads its owner `s`, reads `s` again to confirm that it still exists, and patches `d`.
     let (item, owner, confirmation) = ((false, true, None), (false, false, Some(2)), (false, false, None));
     assert_eq!(describe("d"), [item, owner, confirmation, item]);
 

@@ -161,6 +161,17 @@ fn r5b_orphaned_dependents_name_their_owner() {
 }
 
 #[test]
+fn r5b_d3_breaking_a_cycle_has_its_own_reason() {
+    let mut world = world_with_journal(1 << 20);
+    world.line("both cm/a @ns uid=a finalizers=[foregroundDeletion] deleting owners=[cm/b#b!]");
+    world.line("both cm/b @ns uid=b finalizers=[foregroundDeletion] deleting owners=[cm/a#a!]");
+    world.line("attempt a");
+    let records = world.journal.find(&Query::default());
+    let patch = records.iter().find(|record| record.action == ActionName::PatchOwnerReferences);
+    assert_eq!(patch.map(|record| record.reason), Some(ReasonName::BlockingCycle));
+}
+
+#[test]
 fn r5b_deletions_by_others_are_explained() {
     check_from_graph(expect![[r#"
         // The watch of the owner is behind that of its dependent.

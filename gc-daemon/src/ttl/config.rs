@@ -101,7 +101,7 @@ fn profile(mut spec: ProfileSpec, allowed: Allowed<'_>) -> Result<Profile, Strin
     let profile = Profile::new(&spec)?;
     if let Some(names) = allowed
         && names.iter().all(|name| name != profile.name())
-        && let Some((key, why)) = eligible::objection(&spec)
+        && let Some((key, why)) = eligible::find_violation(&spec)
     {
         let name = profile.name();
         return Err(format!("{key}: {why}; to delete them anyway, add --ttl-allowed-resources {name}"));

@@ -18,7 +18,7 @@ const STATES_IN_USE: &str = "\
     suspended synced unknown up updated updating valid waiting";
 
 /// Checks that a profile describes finished jobs. If not, returns the offending key and the reason.
-pub fn objection(spec: &ProfileSpec) -> Option<(&'static str, String)> {
+pub fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String)> {
     let ProfileSpec { group, resource, finished, .. } = spec;
     let is_job = JOBS_OF_KUBERNETES.contains(&(group.as_str(), resource.as_str()));
     if is_group_of_kubernetes(group) && !is_job {
@@ -70,7 +70,7 @@ mod tests {
             let mut spec =
                 ProfileSpec { group: group.into(), resource: resource.into(), ..ProfileSpec::default() };
             spec.finished.failure = vec![state.into()];
-            objection(&spec).map_or("a job".into(), |(key, why)| format!("{key}: {why}"))
+            find_violation(&spec).map_or("a job".into(), |(key, why)| format!("{key}: {why}"))
         });
     }
 }

@@ -279,7 +279,8 @@ fn f3_large_orphaning_owners_are_read_one_by_one() {
 }
 
 /// Four owners occupy all workers. Each has a dependent that is slow to read, and whose patches always conflict. A
-/// fifth owner must get a worker before any dependent has reached the limit of ten patches per attempt.
+/// fifth owner must get a worker before any dependent has been patched ten times. An attempt gives up only after ten
+/// retries.
 #[test]
 fn f2_conflicts_do_not_hold_orphan_workers() {
     // There are four orphan workers, including the two spare ones. The circuit breaker allows two concurrent requests

@@ -1,4 +1,4 @@
-//! What the daemon reports: mistakes in flags, files and credentials, and its deletions.
+//! Tests that the daemon logs its deletions, and that it reports invalid flags, files and credentials.
 
 use expect_test::expect;
 use gc_tests::sim::{ApiServer, FaultRule};

@@ -1,4 +1,4 @@
-//! R3: several daemons for one API server, of which only the leader writes.
+//! Tests leader election (R3): several daemons use one API server, and only the leader writes.
 
 use std::time::Duration;
 

@@ -139,12 +139,14 @@ impl ApiServer {
         self.undo_if(dry_run.is_some(), |server| server.carry_out(&call))
     }
 
-    /// Runs `act`. If `dry_run` is set, restores the previous state afterwards; the write log is not restored.
+    /// Runs `act`. If `dry_run` is set, restores the previous state and write log afterwards.
     fn undo_if<T>(&mut self, dry_run: bool, act: impl FnOnce(&mut ApiServer) -> T) -> T {
-        let before = dry_run.then(|| self.registry.state.clone());
+        let registry = &mut self.registry;
+        let before = dry_run.then(|| (registry.state.clone(), std::mem::take(&mut registry.writes)));
         let result = act(self);
-        if let Some(before) = before {
-            self.registry.state = before;
+        if let Some((state, writes)) = before {
+            self.registry.state = state;
+            self.registry.writes = writes;
         }
         result
     }

@@ -80,7 +80,7 @@ pub(super) struct Link {
     /// Whether reads hang during an outage instead of failing, as they can behind a load balancer.
     pub keeps_reads: bool,
     /// The UIDs of existing objects for which the collector has received a false 404. Each object gets at most one.
-    pub denied: BTreeSet<String>,
+    pub falsely_not_found: BTreeSet<String>,
     /// Like [`Link::late`], but for the requests of the TTL controller.
     pub late_expiries: Vec<Request>,
     /// How far the collector's clock is ahead of the server's. Negative if it is behind.
@@ -110,8 +110,8 @@ enum Fault {
     Server(Effect),
     /// The client times out. The request arrives later, or never.
     Late,
-    /// A false 404: the server reports that the object is not found, although it exists (kubernetes/kubernetes#98471).
-    Denied,
+    /// A 404 for an object that exists (kubernetes/kubernetes#98471).
+    FalseNotFound,
 }
 
 impl Link {
@@ -132,7 +132,7 @@ impl Link {
             restored_to: 0,
             down_until: Duration::ZERO,
             keeps_reads: false,
-            denied: BTreeSet::new(),
+            falsely_not_found: BTreeSet::new(),
             late_expiries: Vec::new(),
             clock_ahead_ms: 0,
             has_malformed: false,
@@ -231,7 +231,9 @@ impl Link {
                 self.late.push((request.clone(), cause.clone()));
                 return Ok(Reply::Failed("no answer in time".into()));
             }
-            Some(Fault::Denied) => self.deny(request.target()).then_some(Effect::NotFound),
+            Some(Fault::FalseNotFound) => {
+                self.allow_false_not_found(request.target()).then_some(Effect::NotFound)
+            }
             Some(Fault::Server(effect)) => Some(effect),
             None => None,
         };
@@ -243,13 +245,15 @@ impl Link {
         self.requests += 1;
         let fault = self.draw(matches!(request, Request::Delete { .. }));
         // The TTL controller sends few requests, so make false 404s more likely for them.
-        let fault = fault.map(|fault| if self.faults.permille(300) { Fault::Denied } else { fault });
+        let fault = fault.map(|fault| if self.faults.permille(300) { Fault::FalseNotFound } else { fault });
         let effect = match fault {
             Some(Fault::Late) => {
                 self.late_expiries.push(request.clone());
                 return Ok(None);
             }
-            Some(Fault::Denied) => self.deny(request.target()).then_some(Effect::NotFound),
+            Some(Fault::FalseNotFound) => {
+                self.allow_false_not_found(request.target()).then_some(Effect::NotFound)
+            }
             Some(Fault::Server(effect)) => Some(effect),
             None => None,
         };
@@ -263,12 +267,12 @@ impl Link {
 
     /// Whether to answer with a false 404 although `target` exists. This happens at most once per object,
     /// and only after the collector has observed the object. Otherwise no collector could tell that the 404 is false.
-    fn deny(&mut self, target: &Target) -> bool {
+    fn allow_false_not_found(&mut self, target: &Target) -> bool {
         let Some(uid) = self.truth.uid_at(&target.resource, &target.namespace, &target.name) else {
             return false;
         };
         let uid = uid.to_owned();
-        self.truth.was_shown(&uid) && self.denied.insert(uid)
+        self.truth.was_shown(&uid) && self.falsely_not_found.insert(uid)
     }
 
     /// Delivers a request of a delete or orphan attempt to a server.
@@ -370,7 +374,7 @@ impl Link {
         self.requests += 1;
         let effect = match fault {
             Some(Fault::Server(effect)) => Some(effect),
-            Some(Fault::Late | Fault::Denied) => Some(Effect::CutBefore),
+            Some(Fault::Late | Fault::FalseNotFound) => Some(Effect::CutBefore),
             None => None,
         };
         let request = sim::Request::get(path).accepting(accept).from_agent(COLLECTOR);
@@ -478,7 +482,7 @@ impl Link {
             5 => Fault::Server(Effect::PlainNotFound),
             6 => Fault::Server(Effect::CutBefore),
             7 => Fault::Server(Effect::CutAfter),
-            8 => Fault::Denied,
+            8 => Fault::FalseNotFound,
             _ => Fault::Late,
         })
     }

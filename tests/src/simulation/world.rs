@@ -59,8 +59,7 @@ pub(super) struct World<'t> {
     jobs: Option<Random>,
     /// The collector's process is paused (SIGSTOP) until this time. Its in-flight requests still arrive.
     pub paused_until: Duration,
-    /// When the storm phase ended.
-    calm_since: Duration,
+    storm_ended_at: Duration,
     /// Whether the collector can no longer detect the last restore. This happens if its own writes raise the server's
     /// resourceVersion back to the one that a watch last saw. The run then ends early; see "Restores from a backup" in
     /// `mod.rs`.
@@ -127,7 +126,7 @@ impl<'t> World<'t> {
             start_at: Duration::ZERO,
             jobs: has_jobs(seed).then(|| Random::apart(seed, 5)),
             paused_until: Duration::ZERO,
-            calm_since: Duration::ZERO,
+            storm_ended_at: Duration::ZERO,
             is_overtaken: false,
             trace,
         };
@@ -176,7 +175,7 @@ impl<'t> World<'t> {
         }
         self.trace_step("the storm is over", "");
         faults::clear(self);
-        self.calm_since = self.link.now;
+        self.storm_ended_at = self.link.now;
         self.settle()?;
         let count = users::release_held_objects(&mut self.link)?;
         self.trace_step("users", &format!("release {count} objects"));
@@ -465,7 +464,7 @@ impl<'t> World<'t> {
             && collector.findings.is_empty()
             && collector.workers.iter().all(|worker| worker.job.is_none())
             && collector.is_discovery_quiet()
-            && self.calm_since < collector.last_discovery
+            && self.storm_ended_at < collector.last_discovery
             && collector.readers.iter().all(|reader| reader.is_quiet(&self.link))
     }
 

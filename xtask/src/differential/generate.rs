@@ -161,7 +161,7 @@ impl Generator {
             return None;
         }
         self.bursts += 1;
-        if let Some(steps) = self.of_definition(now) {
+        if let Some(steps) = self.scripted_crd_steps(now) {
             return Some(steps);
         }
         if let Some(steps) = self.opening.pop() {
@@ -206,7 +206,7 @@ impl Generator {
 
     /// For the class `Definitions`, returns the scripted burst that is due, if any: removing finalizers, deleting the
     /// CRD, or recreating it.
-    fn of_definition(&mut self, now: &Snapshot) -> Option<Vec<Step>> {
+    fn scripted_crd_steps(&mut self, now: &Snapshot) -> Option<Vec<Step>> {
         if self.class != Class::Definitions {
             return None;
         }

@@ -2,8 +2,8 @@
 
 use super::{Bound, Counts, Time};
 
-/// The simplest bound for these limits: a built-in kind, no finalizers of other controllers, no relists, and no time
-/// passes.
+/// Creates a [`Bound`] with all options off. The objects are of a built-in kind and have no finalizers of other
+/// controllers. Watches never relist, and time does not pass.
 pub const fn bound(objects: usize, references_max: usize, deletions_max: u8) -> Bound {
     Bound {
         objects,
