@@ -36,7 +36,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const SOCKET_BYTES: (usize, usize) = (PLAINTEXT_BYTES, PLAINTEXT_BYTES);
 /// The socket buffer sizes (input, output) for watches that use TLS and no proxy. They are small, because a client has
 /// hundreds of watches.
-const WATCH_SOCKET_BYTES: (usize, usize) = (4 << 10, 1 << 10);
+const WATCH_SOCKET_BYTES: (usize, usize) = (3 << 10, 512);
 /// The socket buffer sizes (input, output) for lists that use TLS and no proxy. The input buffer holds a whole TLS
 /// record, which is affordable because few lists are read at once.
 const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
@@ -279,8 +279,10 @@ fn build_agents(
         config: tls::client_config(&config.tls, material, proxy.as_ref())?,
         server_host: config.server_host.clone(),
         server_name: config.tls.server_name.clone(),
+        is_for_watches: false,
     };
-    let agent = |(input_bytes, output_bytes), idle_max| {
+    let watch_connector = TlsConnector { is_for_watches: true, ..connector.clone() };
+    let agent = |connector: &TlsConnector, (input_bytes, output_bytes), idle_max| {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .max_redirects(0)
@@ -304,12 +306,14 @@ fn build_agents(
     // the socket buffers must be large enough for the HTTP headers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // The next list or watch soon reuses an idle connection, so a small pool is enough.
-    let streams = |bytes| agent(if is_direct_tls { bytes } else { SOCKET_BYTES }, IDLE_STREAMS_MAX);
+    let streams = |connector, bytes| {
+        agent(connector, if is_direct_tls { bytes } else { SOCKET_BYTES }, IDLE_STREAMS_MAX)
+    };
     Ok(Agents {
-        api: agent(SOCKET_BYTES, options.max_in_flight.max(1)),
-        list: streams(LIST_SOCKET_BYTES),
-        watch: streams(WATCH_SOCKET_BYTES),
-        probe: agent(SOCKET_BYTES, 1),
+        api: agent(&connector, SOCKET_BYTES, options.max_in_flight.max(1)),
+        list: streams(&connector, LIST_SOCKET_BYTES),
+        watch: streams(&watch_connector, WATCH_SOCKET_BYTES),
+        probe: agent(&connector, SOCKET_BYTES, 1),
     })
 }
 

@@ -268,6 +268,8 @@ pub(crate) struct TlsConnector {
     pub(crate) server_host: String,
     /// The kubeconfig's `tls-server-name`, which is sent as SNI and must be in the certificate.
     pub(crate) server_name: Option<ServerName<'static>>,
+    /// Whether the connections carry watches, which are numerous and idle most of the time.
+    pub(crate) is_for_watches: bool,
 }
 
 impl TlsConnector {
@@ -304,7 +306,9 @@ impl<In: Transport> Connector<In> for TlsConnector {
         conn.complete_io(&mut sock)?;
         log::trace!("opened a TLS connection with handshake {:?}", conn.handshake_kind());
         let stream = StreamOwned { conn, sock };
-        Ok(Some(Either::B(TlsTransport { buffers: plaintext_buffers(), unsent: Vec::new(), stream })))
+        let is_watch = self.is_for_watches;
+        let buffers = plaintext_buffers(is_watch);
+        Ok(Some(Either::B(TlsTransport { buffers, is_watch, unsent: Vec::new(), stream })))
     }
 }
 
@@ -313,13 +317,14 @@ impl<In: Transport> Connector<In> for TlsConnector {
 pub(crate) const PLAINTEXT_BYTES: usize = 8 << 10;
 
 /// Buffers for the decrypted content of a connection. They take no memory before they are used.
-fn plaintext_buffers() -> LazyBuffers {
-    // The input buffer is large enough for a whole TLS record.
-    LazyBuffers::new(2 * PLAINTEXT_BYTES, PLAINTEXT_BYTES)
+fn plaintext_buffers(is_watch: bool) -> LazyBuffers {
+    // A watch allocates its buffers again for each event, so they are as small as possible.
+    LazyBuffers::new(if is_watch { PLAINTEXT_BYTES } else { RECORD_BYTES }, PLAINTEXT_BYTES)
 }
 
 pub(crate) struct TlsTransport {
     buffers: LazyBuffers,
+    is_watch: bool,
     /// ureq writes the headers and the body of a request separately. This buffer collects them until ureq waits for the
     /// response, so that a small request is sent as one TLS record.
     unsent: Vec<u8>,
@@ -339,10 +344,12 @@ impl Transport for TlsTransport {
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, ureq::Error> {
         self.send(timeout)?;
         self.stream.sock.set_timeout(timeout);
-        // Free the buffers before blocking, because hundreds of watches are idle most of the time. A connection with
-        // pending input keeps its buffers.
-        if self.buffers.input().is_empty() && !self.stream.sock.get_mut().buffers().can_use_input() {
-            self.buffers = plaintext_buffers();
+        // A watch frees its buffers before it blocks, because hundreds of watches are idle most of the time. Other
+        // connections keep their buffers, which saves allocating them for each response.
+        let has_input =
+            !self.buffers.input().is_empty() || self.stream.sock.get_mut().buffers().can_use_input();
+        if self.is_watch && !has_input {
+            self.buffers = plaintext_buffers(self.is_watch);
         }
         self.decrypt()?;
         let amount = self.stream.read(self.buffers.input_append_buf())?;
