@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Args as ClapArgs, Parser, Subcommand, ValueEnum};
+use gc_core::Propagation;
 use jiff::SignedDuration;
 
 /// Find out why objects are not deleted, and what a deletion would remove.
@@ -189,20 +191,22 @@ pub(crate) enum Preview {
         #[arg(required = true, value_name = "TYPE/NAME")]
         objects: Vec<String>,
         /// What happens to the dependents, as with kubectl delete.
-        #[arg(long, value_enum, default_value_t = Cascade::Background)]
-        cascade: Cascade,
+        #[arg(long, default_value = "background", value_parser = cascade_parser())]
+        cascade: Propagation,
         /// Exit with status 3 if the preview's digest is not DIGEST. Get the digest from an earlier run with -o json.
         #[arg(long, value_name = "DIGEST")]
         expect: Option<String>,
     },
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub(crate) enum Cascade {
-    /// Delete the dependents after their owner.
-    Background,
-    /// Delete the dependents before their owner.
-    Foreground,
-    /// Keep the dependents.
-    Orphan,
+fn cascade_parser() -> impl TypedValueParser<Value = Propagation> {
+    PossibleValuesParser::new([
+        PossibleValue::new("background").help("Delete the dependents after their owner"),
+        PossibleValue::new("foreground").help("Delete the dependents before their owner"),
+        PossibleValue::new("orphan").help("Keep the dependents"),
+    ])
+    .try_map(|name| {
+        let found = Propagation::ALL.into_iter().find(|it| it.as_str().eq_ignore_ascii_case(&name));
+        found.ok_or("must be background, foreground or orphan")
+    })
 }

@@ -5,19 +5,19 @@ use std::io::{BufRead, Write};
 use gc_client::{Error, MERGE_PATCH, Method, ObjectMeta, OwnerReference, Request, Writer};
 use gc_core::explain::{KnownFinalizer, ObjectHistory};
 use gc_core::owner::{Owner, set_controller_reference, set_owner_reference};
-use gc_core::{Class, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Verdict};
+use gc_core::{Class, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Target, Verdict};
 use gc_graph::{Uid, group_of};
 use serde_json::{Value, json};
 
 use crate::args::{Confirmation, Format};
-use crate::cluster::{Cluster, Target};
+use crate::cluster::Cluster;
 use crate::evidence::read_evidence;
 use crate::failure::Failure;
 use crate::jobs::stays_until;
 use crate::json;
-use crate::owners::{has_living_owner, judge, state_of};
+use crate::owners::{all_are_orphaning, has_solid_owner, judge, state_of};
 use crate::section::{Label, write_rows};
-use crate::text::{digest, name, printable};
+use crate::text::{digest, name, printable, target_name};
 use crate::why::finalizer_rows;
 
 /// A change to the metadata of one object.
@@ -74,7 +74,7 @@ pub(crate) fn change(
         Format::Text if confirmation.dry_run => {
             writeln!(out, "\nTo make exactly this change, replace --dry-run with --expect {digest}")?;
         }
-        Format::Text => writeln!(out, "{} was changed.", printable(&target.to_string()))?,
+        Format::Text => writeln!(out, "{} was changed.", printable(&target_name(&target)))?,
         _ => {
             let uid = Uid::new(plan.metadata["uid"].as_str().unwrap_or_default());
             let object = cluster.inventory.graph().get(&uid).map(json::object);
@@ -116,25 +116,26 @@ fn send(cluster: &Cluster, target: &Target, plan: &Plan, dry_run: &str) -> Resul
 }
 
 fn changed(target: &Target) -> Failure {
-    Failure::Refused(format!("{target} has changed in the meantime; run the command again"))
+    Failure::Refused(format!("{} has changed in the meantime; run the command again", target_name(target)))
 }
 
 /// Reads the object and plans the edit. Fails if the edit is invalid or unsafe, for example if it would make the
 /// garbage collector delete the object.
 fn plan(cluster: &mut Cluster, target: &Target, edit: &Edit<'_>) -> Result<Plan, Failure> {
     let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
+    let shown = target_name(target);
     // Refuse to edit a malformed object. The patch replaces all finalizers or all owner references, so it would drop
     // the entries that could not be decoded (S9).
     if let Some(malformed) = &meta.malformed {
         return Err(Failure::Refused(format!(
-            "{target} is malformed: {malformed}; change it with kubectl edit"
+            "{shown} is malformed: {malformed}; change it with kubectl edit"
         )));
     }
     if !matches!(edit, Edit::RemoveFinalizer(_)) {
         let own = meta.being_deleted.then(|| "it".to_owned());
         if let Some(terminating) = own.or_else(|| cluster.terminating_namespace(&meta.namespace)) {
             return Err(Failure::Refused(format!(
-                "no owner can keep {target}, because {terminating} is being deleted"
+                "no owner can keep {shown}, because {terminating} is being deleted"
             )));
         }
     }
@@ -165,6 +166,7 @@ fn remove_finalizer(
             "only the garbage collector may remove the finalizer {finalizer}; otherwise, {loss}. Instead, {fix}"
         )));
     }
+    let target = target_name(target);
     if !meta.has_finalizer(finalizer) {
         let present = match meta.finalizers.join(", ") {
             present if present.is_empty() => "it has none".to_owned(),
@@ -199,7 +201,8 @@ fn remove_owner(
         let owners = meta.owner_references.iter().map(|it| format!("{} ({})", shown(it), it.uid));
         let owners = owners.collect::<Vec<_>>().join(", ");
         return Err(Failure::Other(format!(
-            "{owner:?} is not exactly one owner of {target}; name one of these, or its UID: [{owners}]"
+            "{owner:?} is not exactly one owner of {}; name one of these, or its UID: [{owners}]",
+            target_name(target)
         )));
     };
     let mut after = meta.clone();
@@ -212,26 +215,28 @@ fn remove_owner(
         _ if others.is_empty() => {
             format!("it has no other owner, so it stays until {}", stays_until(&target.resource, object))
         }
-        _ if !is_gone && !has_living_owner(&others) => {
+        _ if has_solid_owner(&others) => format!("it is deleted when its other owners are gone: {states}"),
+        _ if all_are_orphaning(&others) => {
+            let until = stays_until(&target.resource, object);
+            format!("it stays until {until}, because another owner is orphaning it: {states}")
+        }
+        _ if !is_gone => {
             return Err(Failure::Refused(format!(
-                "without this owner, the garbage collector deletes {target}, unless one of these exists: [{states}]; \
-                 first release it from those that are gone"
+                "without this owner, the garbage collector may delete {}, whose other owners are [{states}]; \
+                 first release it from those that are gone, unknown or waiting for their dependents",
+                target_name(target)
             )));
         }
         Some(Verdict::Delete { .. }) => {
             "the garbage collector still deletes it, because its other owners are gone, too".into()
         }
-        Some(Verdict::RemoveReferences(references)) if references.len() == others.len() => {
-            let until = stays_until(&target.resource, object);
-            format!("it stays until {until}, because another owner is orphaning it: {states}")
-        }
-        _ => format!("it is deleted when its other owners are gone: {states}"),
+        _ => format!("the garbage collector may still delete it, because of its other owners: {states}"),
     };
     if removed.controller == Some(true) && !is_gone {
         effect += "; its controller may adopt it again, so change its labels first";
     }
     Ok(Plan {
-        title: format!("Remove the owner {} from {target}", shown(removed)),
+        title: format!("Remove the owner {} from {}", shown(removed), target_name(target)),
         rows: vec![(Label::EFFECT, effect)],
         metadata: owner_references(&after.owner_references),
     })
@@ -246,9 +251,10 @@ fn add_owner(
 ) -> Result<Plan, Failure> {
     let found = cluster.target(&[owner.to_owned()])?;
     let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
+    let (shown_owner, target) = (target_name(&found), target_name(target));
     if read.being_deleted {
         return Err(Failure::Refused(format!(
-            "{found} is being deleted, and {target} would be deleted with it"
+            "{shown_owner} is being deleted, and {target} would be deleted with it"
         )));
     }
     let api_version = found.resource.api_version();
@@ -264,7 +270,7 @@ fn add_owner(
     set(&mut references, &owner, &meta.namespace).map_err(|error| Failure::Refused(error.to_string()))?;
     let role = if is_controller { "the controller" } else { "an owner" };
     Ok(Plan {
-        title: format!("Make {found} {role} of {target}"),
+        title: format!("Make {shown_owner} {role} of {target}"),
         rows: vec![(Label::EFFECT, "it is deleted when all of its owners are gone".into())],
         metadata: owner_references(&references),
     })

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
-use std::{fmt, thread};
 
 use gc_client::wire::{self, Format};
 use gc_client::{
     ApiResource, Client, Config, Discovery, Error, ObjectMeta, Options, Request, discover, similar_resource,
 };
-use gc_core::Kinds;
 use gc_core::explain::{Inventory, Remaining, Scope};
 use gc_core::journal::Record;
+use gc_core::{Kinds, Target};
 use gc_graph::{Coordinate, OwnerState, Uid};
 use serde_json::Value;
 
@@ -61,29 +61,6 @@ pub(crate) struct Cluster {
     pub(crate) unread: BTreeSet<String>,
     /// How far the API server's clock is ahead of the local clock.
     clock_skew_s: i64,
-}
-
-/// An object that the user has named.
-pub(crate) struct Target {
-    pub(crate) resource: ApiResource,
-    pub(crate) namespace: String,
-    pub(crate) name: String,
-}
-
-impl Target {
-    /// The namespace in which the target's blockers usually are: the target itself if it is a Namespace, otherwise the
-    /// target's namespace. The output omits this namespace from object names.
-    pub(crate) fn contents_namespace(&self) -> &str {
-        let is_namespace = self.resource.kind == "Namespace" && self.resource.group.is_empty();
-        if is_namespace { &self.name } else { &self.namespace }
-    }
-}
-
-/// Formats the target as kubectl does, for example `deployment.apps/web`.
-impl fmt::Display for Target {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&text::name(&self.resource.kind, &self.resource.api_version(), "", &self.name, ""))
-    }
 }
 
 impl Cluster {
@@ -145,7 +122,7 @@ impl Cluster {
                 && self.client.read(resource, &found.namespace, &found.name).is_ok_and(|it| it.uid == uid)
             {
                 return Ok(Target {
-                    resource: (**resource).clone(),
+                    resource: Arc::clone(resource),
                     namespace: found.namespace,
                     name: found.name,
                 });
@@ -155,7 +132,7 @@ impl Cluster {
         let node = self.inventory.graph().get(&Uid::new(uid));
         let found = node.and_then(|node| {
             let (namespace, name) = (node.namespace().to_owned(), node.name().to_owned());
-            Some(Target { resource: self.inventory.resource(node)?.clone(), namespace, name })
+            Some(Target { resource: Arc::new(self.inventory.resource(node)?.clone()), namespace, name })
         });
         found.ok_or_else(|| Failure::UnknownUid(uid.to_owned()))
     }
@@ -194,7 +171,7 @@ impl Cluster {
         let is_project = resource.to_string() == "projects.project.openshift.io";
         let resource = self.built_in("", "namespaces").filter(|_| is_project).unwrap_or(resource).clone();
         let namespace = if resource.namespaced { self.namespace.clone() } else { String::new() };
-        Ok(Target { resource, namespace, name: name.to_owned() })
+        Ok(Target { resource: Arc::new(resource), namespace, name: name.to_owned() })
     }
 
     /// Finds a resource by any name that kubectl accepts: `deployments`, `deployment`, `deploy`, `Deployment.apps` or

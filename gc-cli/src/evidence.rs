@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use gc_client::{Error, Fields, Request};
-use gc_core::explain::{ControllerEvidence, FOUND_MAX, FoundBy, Health, KnownFinalizer, Lease, age};
+use gc_core::explain::{ControllerEvidence, FOUND_MAX, FoundBy, Health, KnownFinalizer, LeaseStatus, age};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -40,7 +40,7 @@ pub(crate) fn read_evidence<'a>(
     evidence
 }
 
-fn list_leases(cluster: &Cluster) -> Option<Vec<Lease>> {
+fn list_leases(cluster: &Cluster) -> Option<Vec<LeaseStatus>> {
     let resource = cluster.built_in("coordination.k8s.io", "leases")?;
     let fields = Fields::new([["spec", "holderIdentity"], ["spec", "renewTime"]]).ok()?;
     let mut leases = Vec::new();
@@ -52,7 +52,7 @@ fn list_leases(cluster: &Cluster) -> Option<Vec<Lease>> {
     listed.ok().map(|()| leases)
 }
 
-fn read_lease(cluster: &mut Cluster, name: &str) -> Option<Lease> {
+fn read_lease(cluster: &mut Cluster, name: &str) -> Option<LeaseStatus> {
     let leases = cluster.built_in("coordination.k8s.io", "leases")?.clone();
     let (namespace, short) = name.split_once('/')?;
     let lease = match cluster.client.read_object(&leases, namespace, short) {
@@ -67,9 +67,9 @@ fn read_lease(cluster: &mut Cluster, name: &str) -> Option<Lease> {
     Some(to_lease(name.into(), text("/spec/holderIdentity"), text("/spec/renewTime")))
 }
 
-fn to_lease(name: String, holder: Option<&str>, renewed: Option<&str>) -> Lease {
+fn to_lease(name: String, holder: Option<&str>, renewed: Option<&str>) -> LeaseStatus {
     let renewed_s = renewed.and_then(|time| time.parse::<Timestamp>().ok()).map(Timestamp::as_second);
-    Lease { name, holder: holder.unwrap_or_default().into(), renewed_s }
+    LeaseStatus { name, holder: holder.unwrap_or_default().into(), renewed_s }
 }
 
 /// Asks gc-daemon for the pods whose names contain any of `words`. Returns `None` if the caller has to list the pods

@@ -3,12 +3,13 @@
 use std::io::Write;
 
 use gc_client::Error;
+use gc_core::Target;
 use gc_core::api::escape_into;
 use gc_core::journal::{ActionName, DeletionRecord, ReasonName, Record};
 use serde_json::json;
 
 use crate::args::{Connection, Format};
-use crate::cluster::{Cluster, Target, uid_in};
+use crate::cluster::{Cluster, uid_in};
 use crate::daemon::{Daemon, PortForward};
 use crate::failure::Failure;
 use crate::json;

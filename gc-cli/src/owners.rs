@@ -4,17 +4,19 @@ use std::io::Write;
 
 use gc_client::{ApiResource, Error, ObjectMeta, OwnerReference};
 use gc_core::explain::ObjectHistory;
-use gc_core::{Class, FOREGROUND_FINALIZER, Facts, ORPHAN_FINALIZER, Verdict, policy_of_finalizers, verdict};
+use gc_core::{
+    Class, FOREGROUND_FINALIZER, Facts, ORPHAN_FINALIZER, Target, Verdict, policy_of_finalizers, verdict,
+};
 use gc_graph::Uid;
 use serde_json::{Value, json};
 
 use crate::args::Format;
-use crate::cluster::{Cluster, Target};
+use crate::cluster::Cluster;
 use crate::evidence::read_evidence;
 use crate::failure::Failure;
 use crate::jobs::stays_until;
 use crate::json;
-use crate::text::{name, printable, write_table};
+use crate::text::{name, printable, target_name, write_table};
 use crate::why::words_for_health;
 
 /// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
@@ -58,14 +60,20 @@ pub(crate) fn why_it_stays(
             let until = stays_until(&target.resource, object);
             format!("is not being deleted. It has no owners, so it stays until {until}.")
         }
-        _ if has_living_owner(&owners) => "is not being deleted, because it has an owner that exists.".into(),
+        _ if has_solid_owner(&owners) => "is not being deleted, because it has an owner that exists.".into(),
+        _ if all_are_orphaning(&owners) => {
+            let until = stays_until(&target.resource, object);
+            format!("is not being deleted. Its owners are orphaning it, so it stays until {until}.")
+        }
+        _ if owners.iter().any(|(_, (class, _))| *class == Some(Class::Orphaned)) => {
+            "is not being deleted, but may be, because only some of its owners are orphaning it.".into()
+        }
         (_, Some(Verdict::Delete { .. })) => {
             "should be deleted, because all of its owners have been deleted.".into()
         }
-        (_, Some(_)) => "is not being deleted. It stays when its owners are gone.".into(),
-        (_, None) => "is not being deleted. It stays only if an owner exists whose state is unknown.".into(),
+        _ => "is not being deleted. It stays only if an owner exists whose state is unknown.".into(),
     };
-    writeln!(out, "{}", printable(&format!("{target} {state}")))?;
+    writeln!(out, "{}", printable(&format!("{} {state}", target_name(target))))?;
     if owners.is_empty() {
         return Ok(should_be_deleted);
     }
@@ -83,8 +91,14 @@ pub(crate) fn why_it_stays(
     Ok(should_be_deleted)
 }
 
-pub(crate) fn has_living_owner(owners: &[Owner<'_>]) -> bool {
-    owners.iter().any(|(_, (class, _))| matches!(class, Some(Class::Solid | Class::Orphaned)))
+pub(crate) fn has_solid_owner(owners: &[Owner<'_>]) -> bool {
+    owners.iter().any(|(_, (class, _))| *class == Some(Class::Solid))
+}
+
+/// One orphaning owner is not enough to keep an object. kube-controller-manager removes only the reference to that
+/// owner, and then deletes the object if its other owners are gone.
+pub(crate) fn all_are_orphaning(owners: &[Owner<'_>]) -> bool {
+    owners.iter().all(|(_, (class, _))| *class == Some(Class::Orphaned))
 }
 
 /// Reads the owners of an object. Returns the state of each owner, and the verdict that the garbage collector would

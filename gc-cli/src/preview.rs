@@ -6,14 +6,14 @@ use std::ops::ControlFlow;
 
 use gc_client::Fields;
 use gc_core::explain::{
-    CLAIM_FINALIZER, ControllerEvidence, DEFINITION_FINALIZER, Health, KnownFinalizer, Lease, ObjectHistory,
-    Preview, VOLUME_FINALIZER,
+    CLAIM_FINALIZER, ControllerEvidence, DEFINITION_FINALIZER, Health, KnownFinalizer, LeaseStatus,
+    ObjectHistory, Preview, VOLUME_FINALIZER,
 };
 use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation};
 use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
-use crate::args::{Cascade, Format};
+use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::evidence::read_evidence;
 use crate::failure::Failure;
@@ -32,7 +32,7 @@ const USUAL: [&str; 5] =
 pub(crate) struct Deletion<'a> {
     /// The objects, as `TYPE/NAME...` or `TYPE NAME...`.
     pub(crate) objects: &'a [String],
-    pub(crate) cascade: Cascade,
+    pub(crate) cascade: Propagation,
     /// The digest from `--expect`, which the preview must match.
     pub(crate) expected: Option<&'a str>,
 }
@@ -53,12 +53,7 @@ pub(crate) fn preview(
         targets.push(uid);
     }
     cluster.read_missing_owners();
-    let policy = match deletion.cascade {
-        Cascade::Background => Propagation::Background,
-        Cascade::Foreground => Propagation::Foreground,
-        Cascade::Orphan => Propagation::Orphan,
-    };
-    let preview = cluster.inventory.preview(&cluster.kinds, &targets, policy);
+    let preview = cluster.inventory.preview(&cluster.kinds, &targets, deletion.cascade);
     let digest = digest(&preview);
     if deletion.expected.is_some_and(|expected| expected != digest) {
         return Err(Failure::Refused(format!(
@@ -276,7 +271,7 @@ fn without_deleted(
         deleted.iter().map(|node| format!("{}/{}", node.namespace(), node.name())).collect();
     // A Lease's `holderIdentity` is usually `<pod name>_<UUID>`, but some controllers, such as cert-manager, use
     // `<pod name>-<suffix>`. Namespaces are not compared, because a Lease can be in a different namespace than its pod.
-    let is_held_by_deleted = |lease: &Lease| {
+    let is_held_by_deleted = |lease: &LeaseStatus| {
         let mut suffixes = deleted.iter().filter_map(|pod| lease.holder.strip_prefix(pod.name()));
         suffixes.any(|suffix| match suffix.split_once('_') {
             Some((rest_of_name, _)) => rest_of_name.is_empty(),

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use gc_core::Target;
 use gc_core::explain::Outlook;
 pub(crate) use gc_graph::printable;
 use gc_graph::{Node, group_of, quoted};
@@ -27,6 +28,18 @@ pub(crate) fn name(
 /// Like `name`, for a node of the graph.
 pub(crate) fn node_name(node: Node<'_>, shown_namespace: &str) -> String {
     name(node.kind(), node.api_version(), node.namespace(), node.name(), shown_namespace)
+}
+
+/// Like `name`, for a target, and without its namespace.
+pub(crate) fn target_name(target: &Target) -> String {
+    name(&target.resource.kind, &target.resource.api_version(), "", &target.name, "")
+}
+
+/// The namespace in which the target's blockers usually are: the target itself if it is a Namespace, otherwise the
+/// target's namespace. The output omits this namespace from object names.
+pub(crate) fn contents_namespace(target: &Target) -> &str {
+    let is_namespace = target.resource.kind == "Namespace" && target.resource.group.is_empty();
+    if is_namespace { &target.name } else { &target.namespace }
 }
 
 /// Joins the first `shown_max` names, as in "a, b and 5 more".

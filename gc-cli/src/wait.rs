@@ -5,15 +5,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use gc_client::Error;
+use gc_core::Target;
 use gc_core::explain::age;
 use gc_graph::Uid;
 use serde_json::json;
 
 use crate::args::Format;
-use crate::cluster::{Cluster, Target};
+use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::json;
-use crate::text::printable;
+use crate::text::{contents_namespace, printable, target_name};
 use crate::why::title;
 
 /// The initial polling interval. It doubles after each poll, up to `PAUSE_MAX`, because polls can be expensive: waiting
@@ -33,7 +34,7 @@ pub(crate) fn wait(
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
     let target = cluster.target(words)?;
-    let shown = target.to_string();
+    let shown = target_name(&target);
     let uid = match cluster.read(&target.resource, &target.namespace, &target.name) {
         Ok((meta, _)) => Uid::new(&meta.uid),
         // Not an error: the deletion may have finished before this command started.
@@ -101,7 +102,7 @@ fn state(cluster: &mut Cluster, target: &Target, uid: &Uid) -> Result<Option<Str
     let causes = cluster.inventory.causes(std::slice::from_ref(uid));
     let titles: Vec<String> = causes
         .iter()
-        .map(|found| title(&found.cause, &cluster.names(&found.objects, target.contents_namespace())))
+        .map(|found| title(&found.cause, &cluster.names(&found.objects, contents_namespace(target))))
         .collect();
     Ok(Some(format!("is being deleted. {}", titles.join(". "))))
 }

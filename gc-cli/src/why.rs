@@ -3,6 +3,7 @@
 use std::io::Write;
 
 use gc_client::{ApiResource, Error, ObjectMeta};
+use gc_core::Target;
 use gc_core::explain::{
     Cause, ControllerEvidence, FoundBy, FoundCause, Health, KnownFinalizer, ObjectHistory, Outlook, age,
 };
@@ -10,11 +11,11 @@ use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
 use crate::args::Format;
-use crate::cluster::{Cluster, NOT_FOUND, Target};
+use crate::cluster::{Cluster, NOT_FOUND};
 use crate::evidence::{kubelet, last_warning, read_evidence};
 use crate::failure::Failure;
 use crate::section::{Label, Section};
-use crate::text::{highlight, node_name};
+use crate::text::{contents_namespace, highlight, node_name, target_name};
 use crate::users::find_users;
 use crate::{holders, json, owners, services};
 
@@ -36,7 +37,7 @@ pub(crate) fn why(
     if !meta.being_deleted {
         return owners::why_it_stays(cluster, &target, (&meta, &object), format, out);
     }
-    let (shown, shown_namespace) = (target.to_string(), target.contents_namespace());
+    let (shown, shown_namespace) = (target_name(&target), contents_namespace(&target));
     let target = Uid::new(&meta.uid);
     holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);

@@ -60,6 +60,58 @@ fn x6_o1_release_while_another_owner_orphans() {
 }
 
 #[test]
+fn x6_release_refused_with_orphaning_and_gone_owners() {
+    check(&expect![[r#"
+        cm/owner @shop
+        cm/other @shop finalizers=[orphan] deleting
+        cm/child @shop owners=[cm/owner, cm/other, cm/gone]
+        $ release cm/child --owner cm/owner
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), configmap/gone (gone)]; first release it from those that are gone, unknown or waiting for their dependents
+        > exit status 3
+        > owners ["owner", "other", "gone"], finalizers null
+        ---
+        cm/waiting @shop finalizers=[foregroundDeletion] deleting
+        cm/owner @shop
+        cm/other @shop finalizers=[orphan] deleting
+        cm/child @shop owners=[cm/owner, cm/other, cm/waiting]
+        $ release cm/child --owner cm/owner
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), configmap/waiting (being deleted; waits for its dependents)]; first release it from those that are gone, unknown or waiting for their dependents
+        > exit status 3
+        > owners ["owner", "other", "waiting"], finalizers null
+    "#]]);
+}
+
+#[test]
+fn x6_release_refused_with_orphaning_and_unreadable_owners() {
+    check(&expect![[r#"
+        define Widget widgets.example.com
+        cm/owner @shop
+        cm/other @shop finalizers=[orphan] deleting
+        cm/child @shop owners=[cm/owner, cm/other, widget/gone]
+        forbidden widgets/gone
+        $ release cm/child --owner cm/owner
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from those that are gone, unknown or waiting for their dependents
+        > exit status 3
+        > owners ["owner", "other", "gone"], finalizers null
+    "#]]);
+}
+
+#[test]
+fn x6_release_from_a_gone_owner_promises_nothing() {
+    check(&expect![[r#"
+        cm/other @shop finalizers=[orphan] deleting
+        cm/child @shop owners=[cm/owner, cm/other, cm/gone]
+        $ release cm/child --owner cm/owner
+        > Remove the owner configmap/owner from configmap/child
+        >   Effect   the garbage collector may still delete it, because of its other owners: configmap/other (being deleted; its dependents stay), configmap/gone (gone)
+        >
+        > Do you want to change it? [y/N] configmap/child was changed.
+        > exit status 0
+        > owners ["other", "gone"], finalizers null
+    "#]]);
+}
+
+#[test]
 fn x6_release_from_a_controller_warns_of_adoption() {
     check(&expect![[r#"
         rs/web @shop
@@ -80,7 +132,7 @@ fn x6_release_of_the_last_living_owner_is_refused() {
         cm/owner @shop
         cm/child @shop owners=[cm/owner, cm/gone]
         $ release cm/child --owner cm/owner
-        > error: without this owner, the garbage collector deletes configmap/child, unless one of these exists: [configmap/gone (gone)]; first release it from those that are gone
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/gone (gone)]; first release it from those that are gone, unknown or waiting for their dependents
         > exit status 3
         > owners ["owner", "gone"], finalizers null
         $ release cm/child --owner cm/gone
@@ -256,7 +308,7 @@ fn x6_release_needs_to_know_the_other_owners() {
         cm/child @shop owners=[cm/owner, widget/gone]
         forbidden widgets/gone
         $ release cm/child --owner cm/owner
-        > error: without this owner, the garbage collector deletes configmap/child, unless one of these exists: [widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from those that are gone
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from those that are gone, unknown or waiting for their dependents
         > exit status 3
         > owners ["owner", "gone"], finalizers null
         $ release cm/child --owner widget.example.com/gone

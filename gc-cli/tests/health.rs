@@ -2,7 +2,9 @@
 
 use expect_test::expect;
 use gc_core::api::{ApiResource, MetaRef};
-use gc_core::explain::{Cause, ControllerEvidence, Health, Inventory, Lease, ObjectHistory, Outlook, age};
+use gc_core::explain::{
+    Cause, ControllerEvidence, Health, Inventory, LeaseStatus, ObjectHistory, Outlook, age,
+};
 use gc_graph::{SourceId, Uid};
 use gc_tests::sim::Timestamp;
 use serde_json::json;
@@ -66,7 +68,7 @@ fn x1_history_has_the_deletion_and_new_messages() {
 
 #[test]
 fn x1_leases_and_pods_show_whether_a_controller_runs() {
-    let lease = |holder: &str, age_s: i64| Lease {
+    let lease = |holder: &str, age_s: i64| LeaseStatus {
         name: "kube-system/kube-controller-manager".into(),
         holder: holder.into(),
         renewed_s: Some(evidence().now_s - age_s),
@@ -87,7 +89,7 @@ fn x1_leases_and_pods_show_whether_a_controller_runs() {
             ControllerEvidence { pods, ..evidence() }.health("finalizer.keda.sh", &ObjectHistory::default());
         found += &format!("{health:?}\n");
     }
-    let leases = vec![Lease { name: "a/keda-operator".into(), ..lease("a", 300) }];
+    let leases = vec![LeaseStatus { name: "a/keda-operator".into(), ..lease("a", 300) }];
     let without_pods = ControllerEvidence { leases, ..evidence() };
     for finalizer in ["finalizer.keda.sh", "customresourcecleanup.apiextensions.k8s.io"] {
         found += &format!("{:?}\n", without_pods.health(finalizer, &ObjectHistory::default()));
@@ -114,7 +116,7 @@ fn x1_contradictory_evidence_does_not_count_as_running() {
         ("kube-system/gc-daemon", 259_200),
         ("a/keda-operator", 259_200),
     ];
-    let lease = |(name, age_s): (&str, i64)| Lease {
+    let lease = |(name, age_s): (&str, i64)| LeaseStatus {
         name: name.into(),
         holder: "a".into(),
         renewed_s: Some(evidence().now_s - age_s),
@@ -133,7 +135,7 @@ fn x1_contradictory_evidence_does_not_count_as_running() {
 /// could make a controller look stopped by creating a Lease that is named after it.
 #[test]
 fn x1_released_lease_does_not_hide_one_that_is_held() {
-    let lease = |(name, holder, age_s): (&str, &str, i64)| Lease {
+    let lease = |(name, holder, age_s): (&str, &str, i64)| LeaseStatus {
         name: name.into(),
         holder: holder.into(),
         renewed_s: Some(evidence().now_s - age_s),

@@ -120,6 +120,28 @@ fn x1_living_object_and_its_owners() {
 }
 
 #[test]
+fn x1_object_with_an_orphaning_owner() {
+    check(&expect![[r#"
+        cm/owner @shop finalizers=[orphan] deleting
+        cm/child @shop owners=[cm/owner]
+        cm/shared @shop owners=[cm/owner, cm/gone]
+        $ why cm/child
+        > configmap/child is not being deleted. Its owners are orphaning it, so it stays until somebody deletes it.
+        >
+        > OWNER             STATE
+        > configmap/owner   being deleted; its dependents stay
+        > exit status 0
+        $ why cm/shared
+        > configmap/shared is not being deleted, but may be, because only some of its owners are orphaning it.
+        >
+        > OWNER             STATE
+        > configmap/owner   being deleted; its dependents stay
+        > configmap/gone    gone
+        > exit status 0
+    "#]]);
+}
+
+#[test]
 fn x1_object_that_should_have_been_deleted() {
     check(&expect![[r#"
         cm/child @shop owners=[cm/gone]

@@ -31,8 +31,8 @@ fn path_error(name: &str) -> String {
 #[test]
 fn r7_line_break_in_name_is_escaped() {
     let kubeconfig = br#"{"contexts":[{"name":"a\n0","":{}}]}"#;
-    let error = Config::from_kubeconfig_bytes(kubeconfig, None).unwrap_err().to_string();
-    assert!(error.ends_with(r"the file defines the contexts a\n0"), "{error}");
+    let error = file_error(("kubeconfig", kubeconfig));
+    assert!(error.trim_end().ends_with(r"the file defines the contexts a\n0"), "{error}");
 }
 
 const SERVER: &str = "server: https://prod.example:6443\ninsecure-skip-tls-verify: true";

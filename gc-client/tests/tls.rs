@@ -158,7 +158,7 @@ fn rotating(scratch: &Scratch, clients: &Authority, accepted: &Leaf) -> (Server,
     let config = servers.server_config(&["127.0.0.1"], Some(clients));
     let server = Server::tls(config, move |seen| {
         match (seen.line.as_str(), seen.client_certificate.as_ref() == Some(&accepted)) {
-            ("GET /watch", _) => stalled_stream("2\r\nhi\r\n"),
+            ("GET /stream", _) => stalled_stream("2\r\nhi\r\n"),
             (_, true) => version(seen),
             (_, false) => json(401, "", "{}"),
         }
@@ -175,16 +175,21 @@ fn r1_rotated_certificates_do_not_interrupt_streams() {
     let (clients, scratch) = (Authority::new("clients"), Scratch::new());
     let new = clients.client();
     let (server, client) = rotating(&scratch, &clients, &new);
-    let mut stream = client.open("/watch", "", Duration::from_secs(60)).unwrap();
+    let mut streams = [Client::open, Client::open_watch]
+        .map(|open| open(&client, "/stream", "", Duration::from_secs(60)).unwrap());
     write_identity(&scratch, &new);
     assert_eq!(server_version(&client), Ok("v1.36.3".into()));
-    assert_eq!(server.lines(), ["GET /watch", "GET /version", "GET /version"]);
-    // The stream that was opened with the old certificate must stay open until the client shuts down.
+    assert_eq!(server.lines(), ["GET /stream", "GET /stream", "GET /version", "GET /version"]);
+    // The streams that were opened with the old certificate must stay open until the client shuts down.
     let mut bytes = [0; 2];
-    stream.read_exact(&mut bytes).unwrap();
+    for stream in &mut streams {
+        stream.read_exact(&mut bytes).unwrap();
+    }
     let started = Instant::now();
     client.shut_down();
-    assert_eq!(stream.read(&mut bytes).unwrap_err().kind(), std::io::ErrorKind::ConnectionAborted);
+    for stream in &mut streams {
+        assert_eq!(stream.read(&mut bytes).unwrap_err().kind(), std::io::ErrorKind::ConnectionAborted);
+    }
     assert!(started.elapsed() < Duration::from_secs(30));
 }
 
@@ -228,21 +233,23 @@ fn s5_tls_stream_survives_timeouts() {
     let authority = Authority::new("right");
     let config = authority.server_config(&["127.0.0.1"], None);
     let server = Server::tls(config, |_| stalled_stream("5\r\nhello\r\n5\r\nwo"));
-    let client = client(&authority.cluster(&server.url()));
-    let mut stream = client.open("/watch", "", Duration::from_millis(300)).unwrap();
-    let mut bytes = [0; 7];
-    stream.read_exact(&mut bytes).unwrap();
-    assert_eq!(&bytes, b"hellowo");
-    for _ in 0..2 {
-        assert_eq!(stream.read(&mut bytes).unwrap_err().kind(), std::io::ErrorKind::TimedOut);
+    for open in [Client::open, Client::open_watch] {
+        let client = client(&authority.cluster(&server.url()));
+        let mut stream = open(&client, "/stream", "", Duration::from_millis(300)).unwrap();
+        let mut bytes = [0; 7];
+        stream.read_exact(&mut bytes).unwrap();
+        assert_eq!(&bytes, b"hellowo");
+        for _ in 0..2 {
+            assert_eq!(stream.read(&mut bytes).unwrap_err().kind(), std::io::ErrorKind::TimedOut);
+        }
+        client.shut_down();
+        assert_eq!(stream.read(&mut bytes).unwrap_err().kind(), std::io::ErrorKind::ConnectionAborted);
     }
-    client.shut_down();
-    assert_eq!(stream.read(&mut bytes).unwrap_err().kind(), std::io::ErrorKind::ConnectionAborted);
 }
 
 /// Covers TLS record sizes from a few bytes to the maximum.
 #[test]
-fn s5_long_tls_list_arrives_complete() {
+fn s5_long_tls_stream_arrives_complete() {
     let body: Vec<u8> = (0..1_500_000_u32).map(|n| (n % 251) as u8).collect();
     for record_bytes in [32, 333, 4_096, 5_000, 16_000, 16_389] {
         let authority = Authority::new("right");
@@ -258,16 +265,42 @@ fn s5_long_tls_list_arrives_complete() {
             if is_whole { Reply::Keep(bytes) } else { Reply::Close(bytes) }
         });
         let client = client(&authority.cluster(&server.url()));
-        let read = |path| {
-            let mut came = Vec::new();
-            let mut stream = client.open(path, "", Duration::from_secs(60)).unwrap();
-            stream.read_to_end(&mut came).map(|_| came)
-        };
-        assert!(read("/whole").unwrap() == body, "records of {record_bytes} bytes");
-        let cut = read("/cut").unwrap_err();
-        assert_eq!(cut.kind(), std::io::ErrorKind::UnexpectedEof, "records of {record_bytes} bytes: {cut}");
-        assert_eq!(server.connections(), [0, 0]);
+        for (pool, open) in ["list", "watch"].into_iter().zip([Client::open, Client::open_watch]) {
+            let case = format!("{pool}, records of {record_bytes} bytes");
+            let read = |path| {
+                let mut came = Vec::new();
+                let mut stream = open(&client, path, "", Duration::from_secs(60)).unwrap();
+                stream.read_to_end(&mut came).map(|_| came)
+            };
+            assert!(read("/whole").unwrap() == body, "{case}");
+            let cut = read("/cut").unwrap_err();
+            assert_eq!(cut.kind(), std::io::ErrorKind::UnexpectedEof, "{case}: {cut}");
+        }
+        assert_eq!(server.connections(), [0, 0, 1, 1]);
     }
+}
+
+/// The token and the response headers are larger than the socket buffers of a watch. The records are small, so the
+/// headers arrive in parts, and the client must not free the buffer that holds the first parts.
+#[test]
+fn s5_tls_watch_handles_large_headers_and_chunks() {
+    let numbers = |count| (0..count).map(|n| format!("{n:05}")).collect::<String>();
+    let (token, chunk) = (format!("t{}", numbers(820)), numbers(10_000));
+    let chunks = format!("{:x}\r\n{chunk}\r\n", chunk.len()).repeat(3);
+    let authority = Authority::new("right");
+    let mut config = authority.server_config(&["127.0.0.1"], None);
+    config.max_fragment_size = Some(1_000);
+    let server = Server::tls(config, move |seen| {
+        let long = "x".repeat(if seen.line == "GET /fits" { 8_000 } else { 9_000 });
+        let head = format!("HTTP/1.1 200 X\r\nX-Long: {long}\r\nTransfer-Encoding: chunked\r\n\r\n");
+        Reply::Keep(format!("{head}{chunks}0\r\n\r\n").into())
+    });
+    let client = Scratch::new().client(&authority.cluster(&server.url()), &format!("token: {token}"));
+    let open = |path| client.open_watch(path, "", Duration::from_secs(60));
+    assert!(std::io::read_to_string(open("/fits").unwrap()).unwrap() == chunk.repeat(3));
+    assert_eq!(server.authorizations(), [format!("Bearer {token}")]);
+    expect!["GET /long: cannot read the answer: the headers of the answer are larger than 8 KiB"]
+        .assert_eq(&open("/long").unwrap_err().to_string());
 }
 
 /// Headers and body must share one TLS record. Otherwise the server would process two packets for each deletion.

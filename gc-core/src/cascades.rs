@@ -18,7 +18,7 @@ use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use crate::journal::shorten;
-use crate::{Outcome, OwnerReference, State};
+use crate::{Kinds, Outcome, OwnerReference, State, WatchProgress};
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
 
@@ -143,8 +143,9 @@ pub struct CascadeSize {
     pub by_resource: BTreeMap<String, usize>,
 }
 
+/// The cascades that are allowed, held or released.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Cascades {
+pub struct Cascades {
     #[serde(with = "crate::recording::pairs")]
     admitted: HashMap<Root, Allowance>,
     #[serde(with = "crate::recording::pairs")]
@@ -155,7 +156,7 @@ pub(crate) struct Cascades {
     /// has passed and the objects have been counted.
     restored: HashMap<String, Restored>,
     restored_counted_at: Duration,
-    groups: OwnerGroups,
+    pub(crate) groups: OwnerGroups,
     /// The objects of each released `Root::Kind` or `Root::Restored` cascade, until all of them are deleted. The map
     /// needs no limit, because only a manual release adds an entry.
     #[serde(with = "crate::recording::pairs")]
@@ -244,28 +245,115 @@ struct Held {
 }
 
 impl State {
+    /// The cascades that `--cascade-limit` holds.
+    pub fn cascades(&self) -> &Cascades {
+        &self.cascades
+    }
+
+    pub(crate) fn split_cascades(&mut self) -> (&mut Cascades, Cluster<'_>) {
+        let State { cascades, graph, kinds, watches, options, clock, .. } = self;
+        (cascades, Cluster { graph, kinds, watches, limits: &options.cascade_limits, now: clock.now() })
+    }
+
     /// Returns an outcome if `item` must wait because the cascade of one of its `owners` is held. The caller has
     /// already decided that the item is garbage.
     pub(crate) fn hold(&mut self, item: &Uid, namespace: &str, owners: &[OwnerReference]) -> Option<Outcome> {
         if self.options.cascade_limits.is_empty() && self.cascades.held.is_empty() {
             return None;
         }
+        let owners = owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX);
+        let owners = owners.map(|it| (it, self.owner_coordinate(it, namespace))).collect();
+        let (cascades, cluster) = self.split_cascades();
+        cascades.check(item, namespace, owners, &cluster)
+    }
+
+    /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such
+    /// as `KEY:5001,KEY:20`: each [`HeldCascade::key`] is followed by the number of objects that may be deleted.
+    ///
+    /// A cascade that has shrunk stays held unless it is empty: somebody may be rescuing its objects one by one.
+    pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
+        let (cascades, cluster) = self.split_cascades();
+        cascades.recheck(releases, &cluster, effects);
+    }
+
+    /// Holds the cascades that the previous leader held, whatever their size is now (R5g). Call this after the initial
+    /// lists, and before the first attempt.
+    pub fn inherit_cascades(&mut self, saved: &[HeldCascade]) {
+        let (cascades, cluster) = self.split_cascades();
+        saved.iter().take(SAVED_MAX).for_each(|cascade| cascades.inherit(cascade, &cluster));
+    }
+
+    /// Returns up to `max` held cascades that must be reported, and marks them as reported. A cascade must be reported
+    /// if it is new, its size has changed, or a release was refused.
+    pub fn take_held_cascades(&mut self, max: usize) -> Vec<HeldCascade> {
+        let new = self.cascades.held.values_mut().filter(|held| !held.is_reported).take(max);
+        new.map(|held| {
+            held.is_reported = true;
+            held.cascade.clone()
+        })
+        .collect()
+    }
+}
+
+/// The parts of [`State`] that are read to count a cascade and to compare it with the limits.
+pub(crate) struct Cluster<'a> {
+    graph: &'a Graph,
+    kinds: &'a Kinds,
+    watches: &'a WatchProgress,
+    limits: &'a [CascadeLimit],
+    now: Duration,
+}
+
+impl Cluster<'_> {
+    fn restored_limit(&self) -> Option<usize> {
+        self.limits.iter().find(|it| it.resource.as_deref() == Some(RESTORED)).map(|it| it.objects)
+    }
+
+    fn is_within_limits(&self, root: &Root, size: &CascadeSize) -> bool {
+        let is_within = |limit: &CascadeLimit| {
+            let count = match limit.resource.as_deref() {
+                Some(RESTORED) if !matches!(root, Root::Restored(_)) => 0,
+                Some(RESTORED) | None => size.objects,
+                Some(resource) => size.by_resource.get(resource).copied().unwrap_or_default(),
+            };
+            count <= limit.objects || 100 * count <= limit.percent * self.population(limit)
+        };
+        size.objects <= CASCADE_LIMIT_MAX && self.limits.iter().all(is_within)
+    }
+
+    /// The number of objects in the cluster to which a limit applies.
+    fn population(&self, limit: &CascadeLimit) -> usize {
+        match &limit.resource {
+            None => self.graph.len() - self.graph.virtual_len(),
+            Some(name) => self.watches.source_of(name).map_or(0, |source| self.graph.source_len(source)),
+        }
+    }
+}
+
+impl Cascades {
+    /// Implements [`State::hold`]. Each owner reference comes with its [`State::owner_coordinate`].
+    fn check(
+        &mut self,
+        item: &Uid,
+        namespace: &str,
+        owners: Vec<(&OwnerReference, Option<Coordinate>)>,
+        cluster: &Cluster<'_>,
+    ) -> Option<Outcome> {
         let (mut released, mut checked) = (None, Vec::new());
-        for reference in owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX) {
-            let (roots, owner) = self.roots(reference, namespace);
-            for root in roots {
+        for (reference, served) in owners {
+            let is_served = served.is_some();
+            let owner = served.unwrap_or_else(|| reference.coordinate_in(""));
+            for root in self.roots(&owner, is_served, namespace, cluster) {
                 // Several owners can lead to the same cascade. Count the item only once in each cascade.
                 if checked.contains(&root) {
                     continue;
                 }
-                if let Some(objects) =
-                    self.cascades.released_objects.get(&root).filter(|it| it.contains(item))
-                {
+                if let Some(objects) = self.released_objects.get(&root).filter(|it| it.contains(item)) {
                     released = released.max(Some(objects.len()));
-                } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace) {
+                } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace, cluster) {
                     return Some(Outcome::RetryAfter(delay, root.describe_wait(reference)));
                 } else if let Root::Owner(uid, namespace) = &root {
-                    let release = self.cascades.released.get_mut(&owner_key(uid, namespace));
+                    let release = self.released.get_mut(&owner_key(uid, namespace));
                     released = released.max(release.map(|it| it.admit(item)));
                 }
                 checked.push(root);
@@ -274,55 +362,61 @@ impl State {
         // The item is part of a released cascade. Release the item's own cascade too, so that its dependents are not
         // held.
         if let Some(objects) = released
-            && self.graph.get(item).is_some_and(Node::has_dependents)
+            && cluster.graph.get(item).is_some_and(Node::has_dependents)
         {
-            self.cascades.release(owner_key(item, namespace), objects, false);
+            self.release(owner_key(item, namespace), objects, false);
         }
         None
     }
 
-    /// Returns the cascades that a dependent in `namespace` belongs to through `reference`, and the owner's coordinate.
-    fn roots(&mut self, reference: &OwnerReference, namespace: &str) -> (Vec<Root>, Coordinate) {
-        let served = self.owner_coordinate(reference, namespace);
-        let owner = served.clone().unwrap_or_else(|| reference.coordinate_in(""));
+    /// Returns the cascades that a dependent in `namespace` belongs to through `owner`.
+    fn roots(
+        &mut self,
+        owner: &Coordinate,
+        is_served: bool,
+        namespace: &str,
+        cluster: &Cluster<'_>,
+    ) -> Vec<Root> {
         let own = Root::Owner(owner.uid.clone(), owner.namespace.clone());
         // If the owner's kind is not served, `own` has no namespace. But the cascade may have been put on hold while
         // the kind was still served, under the dependent's namespace. So look for that root too.
-        let earlier = served.is_none().then(|| Root::Owner(owner.uid.clone(), namespace.into()));
+        let earlier = (!is_served).then(|| Root::Owner(owner.uid.clone(), namespace.into()));
         let restored = Root::Restored(namespace.into());
-        let is_held = |root: &Root| self.cascades.held.contains_key(root);
-        let is_restored = (self.restored_limit().is_some() || is_held(&restored))
-            && self.graph.was_never_observed(&owner.uid);
+        let is_held = |root: &Root| self.held.contains_key(root);
+        let is_restored = (cluster.restored_limit().is_some() || is_held(&restored))
+            && cluster.graph.was_never_observed(&owner.uid);
         let mut roots: Vec<Root> = earlier.into_iter().chain([own.clone()]).filter(is_held).collect();
-        roots.extend(self.find_group(&owner).map(Root::Kind));
+        roots.extend(self.find_group(owner, cluster).map(Root::Kind));
         roots.extend(is_restored.then_some(restored));
-        if is_restored && self.graph.get(&owner.uid).is_some() {
-            self.cascades.absent_virtual_owners.insert(owner.uid.clone());
+        if is_restored && cluster.graph.get(&owner.uid).is_some() {
+            self.absent_virtual_owners.insert(owner.uid.clone());
         }
         // Restored objects are counted per namespace, but the dependents of a cluster-scoped owner can span namespaces.
         // So check that owner's cascade as well.
-        let is_cluster_scoped = served.is_some() && owner.namespace.is_empty() && !namespace.is_empty();
+        let is_cluster_scoped = is_served && owner.namespace.is_empty() && !namespace.is_empty();
         if roots.is_empty() || (is_cluster_scoped && matches!(roots[..], [Root::Restored(_)])) {
             roots.push(own);
         }
-        (roots, owner)
-    }
-
-    fn restored_limit(&self) -> Option<usize> {
-        let mut limits = self.options.cascade_limits.iter();
-        limits.find(|limit| limit.resource.as_deref() == Some(RESTORED)).map(|limit| limit.objects)
+        roots
     }
 
     /// How long `item` must wait because of the cascade `root`. `None` if it may be deleted now.
-    fn delay(&mut self, item: &Uid, root: &Root, owner: Coordinate, namespace: &str) -> Option<Duration> {
-        let now = self.now();
-        if self.cascades.held.contains_key(root) {
+    fn delay(
+        &mut self,
+        item: &Uid,
+        root: &Root,
+        owner: Coordinate,
+        namespace: &str,
+        cluster: &Cluster<'_>,
+    ) -> Option<Duration> {
+        let now = cluster.now;
+        if self.held.contains_key(root) {
             return Some(HELD_DELAY);
         }
-        if self.options.cascade_limits.is_empty() {
+        if cluster.limits.is_empty() {
             return None;
         }
-        if let Some(allowance) = self.cascades.admitted.get_mut(root)
+        if let Some(allowance) = self.admitted.get_mut(root)
             && 0 < allowance.deletes_left
             && now < allowance.until
         {
@@ -330,40 +424,43 @@ impl State {
             return None;
         }
         let mut wait = Duration::ZERO;
-        if let (Root::Restored(_), Some(limit)) = (root, self.restored_limit()) {
+        if let (Root::Restored(_), Some(limit)) = (root, cluster.restored_limit()) {
             let must_count;
-            (wait, must_count) = self.cascades.check_restored(namespace, limit, now);
+            (wait, must_count) = self.check_restored(namespace, limit, now);
             if !must_count {
                 return Some(wait);
             }
         }
-        let size = self.cascade_size(root);
-        let is_released = matches!(root, Root::Owner(uid, namespace) if self.is_released(&owner_key(uid, namespace), &size));
-        if is_released || self.is_within_limits(root, &size) {
+        let size = self.count(root, cluster);
+        let is_covered = |release: &mut Release| size.objects <= release.subtract_deleted(cluster.graph);
+        let is_released = matches!(root, Root::Owner(uid, namespace)
+            if self.released.get_mut(&owner_key(uid, namespace)).is_some_and(is_covered));
+        if is_released || cluster.is_within_limits(root, &size) {
             if !wait.is_zero() {
                 return Some(wait);
             }
             let lasts = if let Root::Restored(_) = root { RESTORE_LASTS } else { ALLOWANCE_LASTS };
             // Subtract the item that the caller is about to delete.
-            self.cascades.admit(root.clone(), size.objects.saturating_sub(1), now + lasts);
+            self.admit(root.clone(), size.objects.saturating_sub(1), now + lasts);
             return None;
         }
-        self.cascades.hold(self.new_held_cascade(item, root, owner, namespace, size), now);
+        self.hold(self.new_held(item, root, owner, namespace, size, cluster.graph), now);
         Some(HELD_DELAY)
     }
 
-    fn new_held_cascade(
+    fn new_held(
         &self,
         item: &Uid,
         root: &Root,
         owner: Coordinate,
         namespace: &str,
         size: CascadeSize,
+        graph: &Graph,
     ) -> HeldCascade {
         // Record a cluster-wide cascade without a namespace. Otherwise a tenant could get it evicted by creating many
         // held cascades in the dependent's namespace. Tenants cannot cause cluster-wide cascades themselves.
         let is_cluster_wide = match root {
-            Root::Owner(uid, namespace) => namespace.is_empty() && !self.graph.was_never_observed(uid),
+            Root::Owner(uid, namespace) => namespace.is_empty() && !graph.was_never_observed(uid),
             Root::Kind(_) => true,
             Root::Restored(_) => false,
         };
@@ -384,27 +481,25 @@ impl State {
         };
         // If there is an earlier release with this key, its budget does not cover the cascade, but it may still be in
         // the Lease. Mark that release as refused, so that it does not apply again.
-        let refused = self.cascades.released.get(&key).map(|release| release.objects);
+        let refused = self.released.get(&key).map(|release| release.objects);
         HeldCascade { refused, ..HeldCascade::new(cause, key, namespace.into(), size) }
     }
 
     /// Calls `visit` for each object of a cascade. Returns false if it stopped early at [`CASCADE_LIMIT_MAX`].
-    fn visit_cascade<'g>(&'g self, root: &Root, visit: impl FnMut(Node<'g>)) -> bool {
+    fn visit<'g>(&self, root: &Root, graph: &'g Graph, visit: impl FnMut(Node<'g>)) -> bool {
         match root {
-            Root::Owner(owner, namespace) => self.graph.cascade(owner, namespace, CASCADE_LIMIT_MAX, visit),
-            Root::Kind(kind) => {
-                self.graph.cascade_of_owners(self.owners_in_group(kind), CASCADE_LIMIT_MAX, visit)
-            }
+            Root::Owner(owner, namespace) => graph.cascade(owner, namespace, CASCADE_LIMIT_MAX, visit),
+            Root::Kind(kind) => graph.cascade_of_owners(self.groups.owners(kind), CASCADE_LIMIT_MAX, visit),
             Root::Restored(namespace) => {
-                let is_absent = |owner: &Uid| self.cascades.absent_virtual_owners.contains(owner);
-                self.graph.cascade_of_never_observed(namespace, is_absent, CASCADE_LIMIT_MAX, visit)
+                let is_absent = |owner: &Uid| self.absent_virtual_owners.contains(owner);
+                graph.cascade_of_never_observed(namespace, is_absent, CASCADE_LIMIT_MAX, visit)
             }
         }
     }
 
-    fn cascade_size(&self, root: &Root) -> CascadeSize {
+    fn count(&self, root: &Root, cluster: &Cluster<'_>) -> CascadeSize {
         let mut kinds: BTreeMap<(&str, &str), usize> = BTreeMap::new();
-        let is_complete = self.visit_cascade(root, |node| {
+        let is_complete = self.visit(root, cluster.graph, |node| {
             if !node.is_being_deleted() {
                 *kinds.entry((node.api_version(), node.kind())).or_default() += 1;
             }
@@ -412,104 +507,83 @@ impl State {
         let objects = if is_complete { kinds.values().sum() } else { CASCADE_LIMIT_MAX + 1 };
         let mut by_resource = BTreeMap::new();
         for ((api_version, kind), count) in kinds {
-            let resource = self.kinds.resolve(api_version, kind).map_or(kind.to_owned(), |it| it.to_string());
+            let resource = cluster.kinds.resolve(api_version, kind).map_or(kind.into(), |it| it.to_string());
             *by_resource.entry(resource).or_default() += count;
         }
         CascadeSize { objects, by_resource }
     }
 
-    fn is_released(&mut self, key: &str, size: &CascadeSize) -> bool {
-        self.cascades.released.get_mut(key).is_some_and(|it| size.objects <= it.subtract_deleted(&self.graph))
-    }
-
-    fn is_within_limits(&self, root: &Root, size: &CascadeSize) -> bool {
-        let is_within = |limit: &CascadeLimit| {
-            let count = match limit.resource.as_deref() {
-                Some(RESTORED) if !matches!(root, Root::Restored(_)) => 0,
-                Some(RESTORED) | None => size.objects,
-                Some(resource) => size.by_resource.get(resource).copied().unwrap_or_default(),
-            };
-            count <= limit.objects || 100 * count <= limit.percent * self.population(limit)
-        };
-        size.objects <= CASCADE_LIMIT_MAX && self.options.cascade_limits.iter().all(is_within)
-    }
-
-    /// The number of objects in the cluster to which a limit applies.
-    fn population(&self, limit: &CascadeLimit) -> usize {
-        match &limit.resource {
-            None => self.graph.len() - self.graph.virtual_len(),
-            Some(name) => self.watches.source_of(name).map_or(0, |source| self.graph.source_len(source)),
-        }
-    }
-
     /// Whether [`State::recheck_cascades`] must be called even if there are no releases.
-    pub fn has_cascades_to_recheck(&self) -> bool {
-        !self.cascades.held.is_empty()
-            || !self.cascades.groups.is_empty()
-            || !self.cascades.absent_virtual_owners.is_empty()
-            || !self.cascades.released_objects.is_empty()
+    pub fn needs_recheck(&self) -> bool {
+        !self.held.is_empty()
+            || !self.groups.is_empty()
+            || !self.absent_virtual_owners.is_empty()
+            || !self.released_objects.is_empty()
     }
 
-    /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such
-    /// as `KEY:5001,KEY:20`: each [`HeldCascade::key`] is followed by the number of objects that may be deleted.
-    ///
-    /// A cascade that has shrunk stays held unless it is empty: somebody may be rescuing its objects one by one.
-    pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
-        let now = self.now();
-        if self.cascades.pruned_at + RECOUNT_INTERVAL <= now {
-            self.cascades.pruned_at = now;
-            self.prune_groups();
-            self.cascades.released.values_mut().for_each(|it| _ = it.subtract_deleted(&self.graph));
-            self.cascades
-                .absent_virtual_owners
-                .retain(|uid| self.graph.get(uid).is_some_and(Node::is_virtual));
-            self.cascades.released_objects.retain(|_, objects| {
-                objects.iter().any(|uid| self.graph.get(uid).is_some_and(|it| !it.is_being_deleted()))
+    fn recheck(&mut self, releases: &str, cluster: &Cluster<'_>, effects: &mut Vec<Effect>) {
+        let now = cluster.now;
+        if self.pruned_at + RECOUNT_INTERVAL <= now {
+            self.pruned_at = now;
+            self.groups.prune(cluster.graph, cluster.kinds);
+            self.released.values_mut().for_each(|it| _ = it.subtract_deleted(cluster.graph));
+            self.absent_virtual_owners.retain(|uid| cluster.graph.get(uid).is_some_and(Node::is_virtual));
+            self.released_objects.retain(|_, objects| {
+                objects.iter().any(|uid| cluster.graph.get(uid).is_some_and(|it| !it.is_being_deleted()))
             });
         }
         let releases: BTreeMap<String, usize> = releases.split(',').filter_map(parse_release).collect();
         for (key, objects) in releases {
-            let held = self.cascades.held.values().map(|held| &held.cascade).filter(|it| it.key == key);
-            let roots: Vec<Root> =
-                held.filter(|it| it.refused != Some(objects)).map(HeldCascade::root).collect();
-            roots.iter().for_each(|root| self.recount(root, Some(objects), effects));
-            self.cascades.release(key, objects, true);
+            let held = self.held().filter(|it| it.key == key && it.refused != Some(objects));
+            let roots: Vec<Root> = held.map(HeldCascade::root).collect();
+            roots.iter().for_each(|root| self.recount(root, Some(objects), cluster, effects));
+            self.release(key, objects, true);
         }
-        if let Some(root) = self.cascades.oldest_held(|held| held.counted_at + RECOUNT_INTERVAL <= now) {
-            self.recount(&root, None, effects);
+        if let Some(root) = self.oldest_held(|held| held.counted_at + RECOUNT_INTERVAL <= now) {
+            self.recount(&root, None, cluster, effects);
         }
     }
 
     /// Recounts a held cascade, and lifts the hold if the cascade is empty or fits into `budget`. `budget` is the
     /// number of deletions that a user's release allows, or `None` if there is no release.
-    fn recount(&mut self, root: &Root, budget: Option<usize>, effects: &mut Vec<Effect>) {
-        let size = self.cascade_size(root);
-        let Some(held) = self.cascades.held.get_mut(root) else { return };
+    fn recount(
+        &mut self,
+        root: &Root,
+        budget: Option<usize>,
+        cluster: &Cluster<'_>,
+        effects: &mut Vec<Effect>,
+    ) {
+        let size = self.count(root, cluster);
+        let Some(held) = self.held.get_mut(root) else { return };
         // An inherited cascade only counts as empty once all resources are listed, because its objects may not be in
         // the graph yet.
-        let is_empty = size.objects == 0 && (!held.cascade.is_inherited || self.watches.has_listed_all());
+        let is_empty = size.objects == 0 && (!held.cascade.is_inherited || cluster.watches.has_listed_all());
         if !is_empty && budget.is_none_or(|objects| objects < size.objects) {
             held.is_reported &= held.cascade.size == size && budget.is_none();
             held.cascade.refused = budget.or(held.cascade.refused);
-            (held.cascade.size, held.counted_at) = (size, self.clock.now());
+            (held.cascade.size, held.counted_at) = (size, cluster.now);
             return;
         }
-        self.cascades.held.remove(root);
+        self.held.remove(root);
         // Requeue the cascade's objects. The visit stops at `CASCADE_LIMIT_MAX`, but the remaining objects are retried
         // after `HELD_DELAY` anyway.
         let mut objects = Vec::new();
-        self.visit_cascade(root, |node| objects.push(node.uid()));
+        self.visit(root, cluster.graph, |node| objects.push(node.uid()));
         effects.extend(objects.iter().cloned().map(Effect::AttemptToDelete));
         if budget.is_some() && !matches!(root, Root::Owner(..)) {
-            self.cascades.released_objects.entry(root.clone()).or_default().extend(objects);
+            self.released_objects.entry(root.clone()).or_default().extend(objects);
         }
+    }
+
+    /// The held cascades, in no particular order.
+    pub fn held(&self) -> impl ExactSizeIterator<Item = &HeldCascade> {
+        self.held.values().map(|held| &held.cascade)
     }
 
     /// The held cascades that the next leader must pass to [`State::inherit_cascades`] (R5g). If there are too many,
     /// the largest cascade of each namespace has priority, so that one tenant cannot displace the cascades of others.
-    pub fn cascades_to_save(&self) -> Vec<HeldCascade> {
-        let mut held: Vec<&HeldCascade> = self.cascades.held.values().map(|held| &held.cascade).collect();
-        held.retain(|it| it.release().is_some());
+    pub fn to_save(&self) -> Vec<HeldCascade> {
+        let mut held: Vec<&HeldCascade> = self.held().filter(|it| it.release().is_some()).collect();
         held.sort_by_key(|it| (&it.namespace, Reverse(it.size.objects), &it.key));
         let by_namespace = held.chunk_by(|a, b| a.namespace == b.namespace);
         let mut ranked: Vec<_> = by_namespace.flat_map(|held| held.iter().copied().enumerate()).collect();
@@ -521,50 +595,23 @@ impl State {
         ranked.into_iter().take(SAVED_MAX).map(without_resources).collect()
     }
 
-    /// Holds the cascades that the previous leader held, whatever their size is now (R5g). Call this after the initial
-    /// lists, and before the first attempt.
-    pub fn inherit_cascades(&mut self, cascades: &[HeldCascade]) {
-        for cascade in cascades.iter().take(SAVED_MAX) {
-            let root = cascade.root();
-            if let Some(held) = self.cascades.held.get_mut(&root) {
-                // This instance already held the cascade when it last was the leader. Another leader may have refused a
-                // release since then.
-                held.cascade.refused = cascade.refused.or(held.cascade.refused);
-                continue;
-            }
-            if let Root::Kind(kind) = &root {
-                self.search_group(kind);
-            }
-            // Keep the saved size for restored objects: they cannot be recounted until their owners have been read.
-            let size =
-                if let Root::Restored(_) = root { cascade.size.clone() } else { self.cascade_size(&root) };
-            self.cascades.hold(HeldCascade { size, is_inherited: true, ..cascade.clone() }, self.clock.now());
+    fn inherit(&mut self, cascade: &HeldCascade, cluster: &Cluster<'_>) {
+        let root = cascade.root();
+        if let Some(held) = self.held.get_mut(&root) {
+            // This instance already held the cascade when it last was the leader. Another leader may have refused a
+            // release since then.
+            held.cascade.refused = cascade.refused.or(held.cascade.refused);
+            return;
         }
+        if let Root::Kind(kind) = &root {
+            self.search_group(kind, cluster);
+        }
+        // Keep the saved size for restored objects: they cannot be recounted until their owners have been read.
+        let size =
+            if let Root::Restored(_) = root { cascade.size.clone() } else { self.count(&root, cluster) };
+        self.hold(HeldCascade { size, is_inherited: true, ..cascade.clone() }, cluster.now);
     }
 
-    /// Returns up to `max` held cascades that must be reported, and marks them as reported. A cascade must be reported
-    /// if it is new, its size has changed, or a release was refused.
-    pub fn take_held_cascades(&mut self, max: usize) -> Vec<HeldCascade> {
-        let new = self.cascades.held.values_mut().filter(|held| !held.is_reported).take(max);
-        new.map(|held| {
-            held.is_reported = true;
-            held.cascade.clone()
-        })
-        .collect()
-    }
-
-    /// Up to `max` held cascades.
-    pub fn held_cascades(&self, max: usize) -> Vec<HeldCascade> {
-        self.cascades.held.values().take(max).map(|held| held.cascade.clone()).collect()
-    }
-
-    /// The number of held cascades.
-    pub fn held_cascades_len(&self) -> usize {
-        self.cascades.held.len()
-    }
-}
-
-impl Cascades {
     /// Records that an attempt wants to delete a restored object. Returns how much longer the restored objects of
     /// `namespace` must wait, and whether the caller must count them now.
     fn check_restored(&mut self, namespace: &str, limit: usize, now: Duration) -> (Duration, bool) {
@@ -686,9 +733,7 @@ mod tests {
         }
         assert_eq!(cascades.held.len(), HELD_MAX);
         assert!(cascades.held.contains_key(&Root::Owner("other".into(), String::new())));
-        let mut state = State::new(crate::Options::default());
-        state.cascades = cascades;
-        let saved = state.cascades_to_save();
+        let saved = cascades.to_save();
         assert!(saved.len() == SAVED_MAX && saved.iter().any(|it| it.namespace == "other"));
     }
 
@@ -697,8 +742,8 @@ mod tests {
         let long = "x".repeat(1_000);
         let [api_version, kind, name] = [&long; 3].map(String::clone);
         let owner = Coordinate { api_version, kind, name, namespace: "ns".into(), uid: "o".into() };
-        let (state, root) = (State::new(crate::Options::default()), Root::Owner("o".into(), "ns".into()));
-        let held = state.new_held_cascade(&"1".into(), &root, owner, "ns", CascadeSize::default());
+        let (cascades, root) = (Cascades::default(), Root::Owner("o".into(), "ns".into()));
+        let held = cascades.new_held(&"1".into(), &root, owner, "ns", CascadeSize::default(), &Graph::new());
         assert!(!serde_json::to_string(&held).unwrap().contains(&long));
     }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 use gc_graph::{Coordinate, Node, OwnerState, Uid, group_of};
 
 use crate::api::NAME_BYTES_MAX;
-use crate::evidence::WAITING_AGE_MAX;
 use crate::state::{State, from_proof_time};
 use crate::{ApiResource, Class, DependentSearch, OwnerReference, Target};
 
@@ -29,8 +28,8 @@ pub(crate) enum Known {
 
 impl State {
     /// Classifies an owner reference as far as possible without a request (D5). An owner in foreground deletion must be
-    /// read. If `may_reuse_read` is set, an earlier read of that owner is enough, if it is at most [`WAITING_AGE_MAX`]
-    /// old.
+    /// read. If `may_reuse_read` is set, an earlier read of that owner is enough, if it is at most
+    /// [`crate::WAITING_AGE_MAX`] old.
     pub(crate) fn classify(
         &self,
         reference: &OwnerReference,
@@ -58,7 +57,7 @@ impl State {
             Some(node) if !node.is_in_foreground_deletion() => return Known::Class(Class::Solid),
             Some(_) => {
                 let read_at = self.owners.waiting_since(&owner).filter(|_| may_reuse_read);
-                if read_at.is_some_and(|read_at| self.now().saturating_sub(read_at) <= WAITING_AGE_MAX) {
+                if read_at.is_some_and(|read_at| self.clock.is_waiting_recent(read_at)) {
                     return Known::Class(Class::Waiting);
                 }
             }

@@ -173,6 +173,7 @@ impl<V> CoordinateCache<V> {
     }
 
     /// The coordinates whose values match `filter`, in ascending order.
+    #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn sorted_keys(&self, filter: impl Fn(&V) -> bool) -> Vec<&Coordinate> {
         let entries = self.by_uid.values().flatten().filter(|entry| filter(&entry.value));
         let mut keys: Vec<_> = entries.map(|entry| &entry.coordinate).collect();

@@ -6,7 +6,7 @@ use gc_graph::{Coordinate, Node, Uid, quoted};
 
 use crate::blocking_cycle::owners_in_a_cycle;
 use crate::classify::Known;
-use crate::evidence::{EVIDENCE_EXPIRED, EVIDENCE_VOID, Evidence, WAITING_AGE_MAX};
+use crate::evidence::{EVIDENCE_EXPIRED, EVIDENCE_VOID, Evidence};
 use crate::journal::{FactSource, OwnerFact, Reason};
 use crate::orphan::CHECKED_OWNERS_MAX;
 use crate::owner_cache::CONFIRM_DELAY;
@@ -791,7 +791,7 @@ impl Decision {
             |it: Node<'_>| !it.is_virtual() && it.is_being_deleted() && !it.is_in_foreground_deletion();
         self.classified().any(|(reference, class, fact)| {
             class == Class::Waiting
-                && WAITING_AGE_MAX < state.now().saturating_sub(fact.since)
+                && !state.clock.is_waiting_recent(fact.since)
                 && state.graph().get(&Uid::new(&reference.uid)).is_some_and(has_other_policy)
         })
     }

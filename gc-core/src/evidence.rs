@@ -20,6 +20,11 @@ pub const PROOF_AGE_MAX: Duration = Duration::from_secs(5);
 /// Orphan, and then no dependent should be deleted.
 pub const WAITING_AGE_MAX: Duration = Duration::from_millis(50);
 
+/// The time until which a fact that was established at `since` stays valid (S7).
+pub(crate) fn valid_until(since: Duration) -> Duration {
+    since.saturating_add(PROOF_AGE_MAX)
+}
+
 /// The reason for a retry if an attempt's evidence has expired.
 pub(crate) const EVIDENCE_EXPIRED: &str = "the server answers so slowly that earlier reads have expired";
 /// The reason for a retry if an attempt's evidence is from an earlier epoch.
@@ -88,6 +93,7 @@ impl Clock {
         self.received_at
     }
 
+    #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn epoch(&self) -> u64 {
         self.epoch
     }
@@ -108,7 +114,12 @@ impl Clock {
 
     /// Whether a fact that was established at `since` is still valid.
     pub(crate) fn is_recent(&self, since: Duration) -> bool {
-        self.now.saturating_sub(since) <= PROOF_AGE_MAX
+        self.now <= valid_until(since)
+    }
+
+    /// Whether a read at `since` that found an owner in foreground deletion is still trusted.
+    pub(crate) fn is_waiting_recent(&self, since: Duration) -> bool {
+        self.now.saturating_sub(since) <= WAITING_AGE_MAX
     }
 }
 

@@ -100,6 +100,7 @@ impl KindQueue {
     }
 
     /// Formats the waiting items in sorted order, so that tests can compare two states.
+    #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn print(&self) -> String {
         let mut items: Vec<_> = self.items.iter().collect();
         items.sort();

@@ -34,7 +34,7 @@ pub mod watches;
 pub use api::{ApiResource, ObjectMeta, OwnerReference, PatchType, Propagation};
 pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, Postponed, RequestEnd};
 pub use cascades::{
-    CASCADE_LIMIT_MAX, CascadeCause, CascadeLimit, CascadeSize, GroupKind, HeldCascade, RESTORED,
+    CASCADE_LIMIT_MAX, CascadeCause, CascadeLimit, CascadeSize, Cascades, GroupKind, HeldCascade, RESTORED,
 };
 pub use delete::DeleteAttempt;
 pub use evidence::{Evidence, PROOF_AGE_MAX, WAITING_AGE_MAX};

@@ -105,6 +105,7 @@ impl OwnerCache {
         self.waiting.get(owner).copied()
     }
 
+    #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn is_waiting(&self, uid: &Uid) -> bool {
         self.waiting.contains_uid(uid)
     }
@@ -198,6 +199,7 @@ impl OwnerCache {
     }
 
     /// The contents without times and versions, in a stable order.
+    #[cfg(any(test, feature = "fixture"))]
     pub(crate) fn print(&self) -> String {
         let orphaned = self.orphaned.sorted_keys(|orphaned| !orphaned.is_replaced);
         let [absent, waiting, unconfirmed] =

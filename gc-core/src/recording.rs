@@ -308,6 +308,7 @@ impl Replay {
     }
 
     /// Returns the state after the last replayed line, so that the caller can continue from there.
+    #[cfg(any(test, feature = "fixture"))]
     pub fn into_state(self) -> Option<(State, GraphBuilder)> {
         Some((self.state?, self.builder))
     }

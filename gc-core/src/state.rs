@@ -177,7 +177,7 @@ impl State {
     }
 
     /// The contents of the caches, without times, in a stable order. Tests compare states with it.
-    #[doc(hidden)]
+    #[cfg(any(test, feature = "fixture"))]
     pub fn print_memory(&self) -> String {
         let (owners, items) = (self.owners.print(), self.kind_queue.print());
         let mut json_only: Vec<String> = self.json_patch_only.iter().map(|it| it.to_string()).collect();
@@ -185,8 +185,8 @@ impl State {
         format!("{owners}{items}JSON patch only {json_only:?}\n{:?}\n", self.clock.epoch())
     }
 
-    /// For tests: whether this owner is cached as being in foreground deletion, regardless of the entry's age.
-    #[doc(hidden)]
+    /// Whether this owner is cached as being in foreground deletion, regardless of the entry's age.
+    #[cfg(any(test, feature = "fixture"))]
     pub fn has_found_waiting(&self, uid: &Uid) -> bool {
         self.owners.is_waiting(uid)
     }
@@ -197,7 +197,7 @@ impl State {
     /// Applies an object from a list or a watch event (G3 to G7).
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
-        self.observe_definition(seen, seen.being_deleted);
+        self.cascades.groups.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));
         self.release_late_dependent(seen, effects);
     }
@@ -237,7 +237,7 @@ impl State {
         self.owners.forget_unconfirmed(&uid);
         self.watches.forget(&uid);
         self.terminating.forget(&uid);
-        self.observe_definition(seen, true);
+        self.cascades.groups.observe(seen, true, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.delete(seen, effects));
     }
 
@@ -281,7 +281,8 @@ impl State {
         let first = effects.len();
         self.graph.set_proof_time(to_proof_time(since));
         delete(&mut self.graph, effects);
-        self.group_missing_owners(effects.get(first..).unwrap_or_default());
+        let (cascades, cluster) = self.split_cascades();
+        cascades.group_missing_owners(effects.get(first..).unwrap_or_default(), &cluster);
         self.update_owner_cache(since, effects, first);
         self.terminating.forget_absent(&self.graph);
     }
@@ -301,10 +302,11 @@ impl State {
 
     /// Records that a resource is no longer served. This does not prove that its objects are gone (S2).
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
-        self.group_unserved_owners(source);
+        let (cascades, cluster) = self.split_cascades();
+        cascades.groups.add_unserved(source, &cluster);
         self.watches.end(source);
         self.change(self.clock.now(), effects, |graph, effects| graph.unserve(source, effects));
-        self.prune_groups();
+        self.cascades.groups.prune(&self.graph, &self.kinds);
     }
 
     /// Applies a change of the graph, and updates the owner cache from its effects. If the change proves that an owner

@@ -5,7 +5,7 @@ use expect_test::Expect;
 /// Runs a script that is also its own snapshot: each line is followed by its output, prefixed with `>`.
 /// `UPDATE_EXPECT=1 cargo test` updates the output.
 #[track_caller]
-pub fn check(script: &Expect, mut run: impl FnMut(&str) -> String) {
+pub(crate) fn check(script: &Expect, mut run: impl FnMut(&str) -> String) {
     let mut transcript = String::new();
     let lines = script.data().lines().map(str::trim);
     for line in lines.filter(|line| !line.is_empty() && !line.starts_with('>')) {
@@ -22,7 +22,7 @@ pub fn check(script: &Expect, mut run: impl FnMut(&str) -> String) {
 
 /// Checks a snapshot table whose rows have the form `input: result`.
 #[track_caller]
-pub fn check_table(table: &Expect, mut result: impl FnMut(&str) -> String) {
+pub(crate) fn check_table(table: &Expect, mut result: impl FnMut(&str) -> String) {
     let rows = table.data().lines().map(str::trim).filter(|row| !row.is_empty());
     let inputs = rows.map(|row| row.split(": ").next().unwrap_or(row));
     table.assert_eq(&inputs.map(|input| format!("{input}: {}\n", result(input))).collect::<String>());

@@ -6,20 +6,20 @@ use gc_graph::Coordinate;
 use crate::text::list_names;
 
 /// The annotation that a user sets on the leader election Lease to release held cascades.
-pub const RELEASE_ANNOTATION: &str = "gc-daemon/release-cascade";
+pub(crate) const RELEASE_ANNOTATION: &str = "gc-daemon/release-cascade";
 /// The annotation of the Lease in which the leader saves the held cascades for the next leader (R5g).
-pub const HELD_ANNOTATION: &str = "gc-daemon/held-cascades";
+pub(crate) const HELD_ANNOTATION: &str = "gc-daemon/held-cascades";
 
 /// Size thresholds for large cascades, in objects (R5h). `/metrics` counts the cascades above each threshold, and
 /// `/status` lists those above the first.
-pub const LARGE: [usize; 3] = [100, 1_000, 10_000];
+pub(crate) const LARGE: [usize; 3] = [100, 1_000, 10_000];
 
 /// The maximum number of resources that a message lists. Those with the most objects come first.
 const NAMED_RESOURCES_MAX: usize = 10;
 
 /// Names the cause of a held cascade, for messages. The cause is one deleted owner, several owners of one kind that
 /// were deleted together, or objects that were restored without their owners.
-pub fn name(cascade: &HeldCascade) -> String {
+pub(crate) fn name(cascade: &HeldCascade) -> String {
     match (&cascade.cause, cascade.namespace.as_str()) {
         (CascadeCause::Owner(owner), _) => owner.to_string(),
         (CascadeCause::Kind(kind), _) => format!("owners of the kind {kind}"),
@@ -30,18 +30,18 @@ pub fn name(cascade: &HeldCascade) -> String {
 
 /// The kubectl command that releases a held cascade. `None` if there is no Lease, or if the command would contain
 /// characters that are unsafe in a shell.
-pub fn release_command(cascade: &HeldCascade, lease: Option<&Coordinate>) -> Option<String> {
+pub(crate) fn release_command(cascade: &HeldCascade, lease: Option<&Coordinate>) -> Option<String> {
     let (release, Coordinate { namespace, name, .. }) = (cascade.release()?, lease?);
     Some(format!("kubectl -n {namespace} annotate lease {name} --overwrite {RELEASE_ANNOTATION}={release}"))
 }
 
 /// The value of [`HELD_ANNOTATION`]; empty if nothing is held.
-pub fn to_annotation(cascades: &[HeldCascade]) -> String {
+pub(crate) fn to_annotation(cascades: &[HeldCascade]) -> String {
     if cascades.is_empty() { String::new() } else { serde_json::to_string(cascades).unwrap_or_default() }
 }
 
 /// Parses the value of [`HELD_ANNOTATION`]. An invalid value is logged and treated as empty.
-pub fn from_annotation(text: &str) -> Vec<HeldCascade> {
+pub(crate) fn from_annotation(text: &str) -> Vec<HeldCascade> {
     if text.is_empty() {
         return Vec::new();
     }
@@ -53,7 +53,7 @@ pub fn from_annotation(text: &str) -> Vec<HeldCascade> {
 
 /// Returns a message that describes a held cascade and how to release it. `lease` is the Lease of the leader
 /// election, if there is one.
-pub fn describe(cascade: &HeldCascade, lease: Option<&Coordinate>) -> String {
+pub(crate) fn describe(cascade: &HeldCascade, lease: Option<&Coordinate>) -> String {
     let (what, size) = (name(cascade), &cascade.size);
     let count = match size.objects {
         count @ ..=CASCADE_LIMIT_MAX => count.to_string(),

@@ -44,7 +44,7 @@ const FAILING_MAX: Duration = Duration::from_secs(60);
 
 /// Tracks whether the watch of a TTL controller or of the namespace controller works.
 #[derive(Debug, Default)]
-pub struct WatchStatus {
+pub(crate) struct WatchStatus {
     is_listed: bool,
     /// When the current series of failures began. `None` while the watch works.
     failing_since: Option<Instant>,
@@ -52,7 +52,7 @@ pub struct WatchStatus {
 
 impl WatchStatus {
     /// Records an event. Returns whether the resource had already been listed before this event.
-    pub fn update<O>(&mut self, event: &WatchEvent<O>) -> bool {
+    pub(crate) fn update<O>(&mut self, event: &WatchEvent<O>) -> bool {
         let was_listed = self.is_listed;
         match event {
             WatchEvent::Failed(_) => _ = self.failing_since.get_or_insert_with(Instant::now),
@@ -65,14 +65,14 @@ impl WatchStatus {
 
     /// Whether the resource has been listed, and its watch either works or has been failing for less than
     /// [`FAILING_MAX`].
-    pub fn works(&self) -> bool {
+    pub(crate) fn works(&self) -> bool {
         self.is_listed && self.failing_since.is_none_or(|since| since.elapsed() < FAILING_MAX)
     }
 }
 
 /// The services that the controllers of one daemon share.
 #[derive(Debug)]
-pub struct Context {
+pub(crate) struct Context {
     /// The flags at startup. A reload does not change them.
     pub flags: Flags,
     /// Reads from the API server.
@@ -95,17 +95,17 @@ pub struct Context {
 
 impl Context {
     /// Whether the daemon is stopping. If so, workers must not send new requests.
-    pub fn is_stopping(&self) -> bool {
+    pub(crate) fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::SeqCst)
     }
 
     /// Calls `input` to copy the input of a decision, but only with `--record`. Pass the result to [`Context::record`].
-    pub fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
+    pub(crate) fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
         self.recording.is_some().then(input)
     }
 
     /// Adds a decision about a finished Job or a terminating namespace to the recording, if there is one (R5d).
-    pub fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
+    pub(crate) fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
         if let Some((recording, input)) = self.recording.as_ref().zip(input) {
             let entry = Entry::Controller { input: Box::new(input), decision: decision() };
             recording.record(self.journal.now(), entry);
@@ -113,7 +113,7 @@ impl Context {
     }
 
     /// Begins the shutdown: workers start no new attempts or requests.
-    pub fn begin_stop(&self) {
+    pub(crate) fn begin_stop(&self) {
         info!("stopping");
         self.is_stopping.store(true, Ordering::SeqCst);
         self.leadership.wake();
@@ -121,7 +121,7 @@ impl Context {
 
     /// Completes the shutdown: waits for the workers to finish their current requests, closes all connections, and
     /// joins all threads. Both waits have a timeout.
-    pub fn end_stop(&self, mut workers: Vec<JoinHandle<()>>, others: Vec<JoinHandle<()>>) {
+    pub(crate) fn end_stop(&self, mut workers: Vec<JoinHandle<()>>, others: Vec<JoinHandle<()>>) {
         let start = Instant::now();
         threads::wait_for(&workers, start + WORKERS_STOP_WITHIN);
         self.client.shut_down();
@@ -131,7 +131,11 @@ impl Context {
 
     /// The body of a worker thread: processes the keys of a queue until the queue is shut down or the daemon stops. If
     /// `process` panics, the key is requeued, and the worker continues.
-    pub fn run_worker<K: Eq + Hash + Clone + Display>(&self, queue: &Queue<K>, process: impl Fn(Guard<K>)) {
+    pub(crate) fn run_worker<K: Eq + Hash + Clone + Display>(
+        &self,
+        queue: &Queue<K>,
+        process: impl Fn(Guard<K>),
+    ) {
         while let Some(item) = queue.get() {
             if !self.leadership.is_leader() {
                 // Requeue the item, so that it does not count as in progress while this worker waits for leadership.
@@ -151,7 +155,7 @@ impl Context {
 
     /// Runs an attempt: calls `step` without a reply first, and then with the reply to each request. Returns `None` if
     /// the daemon stops before the attempt has an outcome.
-    pub fn run_attempt<T>(
+    pub(crate) fn run_attempt<T>(
         &self,
         mut step: impl FnMut(Option<Reply>) -> Step<T>,
         send: impl Fn(&Request) -> Reply,
@@ -169,7 +173,7 @@ impl Context {
 
 /// The running TTL controllers and the namespace controller.
 #[derive(Debug, Default)]
-pub struct Controllers {
+pub(crate) struct Controllers {
     ttl: Vec<Arc<TtlController>>,
     /// The namespace controller and its watch of namespaces. `None` if this controller is disabled.
     namespaces: Option<(Arc<NamespaceController>, Watch)>,
@@ -183,7 +187,7 @@ impl Controllers {
     /// # Errors
     ///
     /// Returns a one-line message if a field path in a profile is invalid or a thread cannot be started.
-    pub fn start(
+    pub(crate) fn start(
         profiles: Vec<Profile>,
         context: &Arc<Context>,
         namespace_queue: &Queue<Uid>,
@@ -219,31 +223,31 @@ impl Controllers {
     }
 
     /// Tells the TTL controllers which resources are served (T4).
-    pub fn discovered(&self, discovery: &Discovery) {
+    pub(crate) fn discovered(&self, discovery: &Discovery) {
         self.ttl.iter().for_each(|controller| controller.discovered(discovery));
     }
 
     /// Whether the watches of all these controllers work; see [`WatchStatus::works`].
-    pub fn are_watched(&self) -> bool {
+    pub(crate) fn are_watched(&self) -> bool {
         self.ttl.iter().all(|controller| controller.is_watched())
             && self.namespaces.iter().all(|(controller, _)| controller.is_watched())
     }
 
     /// The name of a controller thread that has exited, if any. These threads should run until [`Controllers::stop`].
-    pub fn ended_thread(&self) -> Option<String> {
+    pub(crate) fn ended_thread(&self) -> Option<String> {
         let watch = self.namespaces.iter().map(|(_, watch)| &watch.thread);
         threads::first_ended(self.threads.iter().chain(watch))
     }
 
     /// Updates the TTL metrics, and drops stale items from the namespace queue. Call this about once per second.
-    pub fn tick(&self) {
+    pub(crate) fn tick(&self) {
         self.ttl.iter().for_each(|controller| controller.count_jobs());
         self.namespaces.iter().for_each(|(controller, _)| controller.drop_stale_items());
     }
 
     /// Stops the controllers after `Context::begin_stop`. Returns the worker threads, which exit after their current
     /// request, and the watch threads, which exit when the client is shut down.
-    pub fn stop(self) -> (Vec<JoinHandle<()>>, Vec<JoinHandle<()>>) {
+    pub(crate) fn stop(self) -> (Vec<JoinHandle<()>>, Vec<JoinHandle<()>>) {
         let mut watches: Vec<_> = self.ttl.iter().filter_map(|controller| controller.stop()).collect();
         if let Some((controller, watch)) = self.namespaces {
             controller.stop();

@@ -29,14 +29,14 @@ const NAMED_OWNERS_MAX: usize = 5;
 
 /// Logs deletions. All threads that delete objects share it.
 #[derive(Debug, Default)]
-pub struct DeletionLog {
+pub(crate) struct DeletionLog {
     limiter: Mutex<Limiter>,
 }
 
 impl DeletionLog {
     /// Logs a DELETE that the server has accepted, or that was skipped in dry-run mode (R4). Other requests are
     /// ignored.
-    pub fn record(&self, request: &Request, reply: &Reply, reason: Reason<'_>) {
+    pub(crate) fn record(&self, request: &Request, reply: &Reply, reason: Reason<'_>) {
         let Request::Delete { target, uid, resource_version, policy } = request else { return };
         let verb = match reply {
             Reply::Deleted => "deleted",
@@ -55,12 +55,12 @@ impl DeletionLog {
     }
 
     /// Logs the summary if it is due. Call this about once per second.
-    pub fn tick(&self, journal: &SharedJournal) {
+    pub(crate) fn tick(&self, journal: &SharedJournal) {
         self.log_summary(journal, SUMMARY_EVERY);
     }
 
     /// Logs the summary even if it is not due yet. Call this at shutdown.
-    pub fn flush(&self, journal: &SharedJournal) {
+    pub(crate) fn flush(&self, journal: &SharedJournal) {
         self.log_summary(journal, Duration::ZERO);
     }
 

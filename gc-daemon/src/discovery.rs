@@ -21,7 +21,7 @@ const PAUSE_PER_DISCOVERY: u32 = 4;
 
 /// A request from the event loop to the discovery thread.
 #[derive(Debug)]
-pub enum Question {
+pub(crate) enum Question {
     /// Run the next discovery earlier than scheduled.
     Discovery(DiscoveryTrigger),
     /// Read the CustomResourceDefinition with this name, and report whether it is served. The `ApiResource` is
@@ -34,7 +34,7 @@ pub enum Question {
 /// The body of the discovery thread. Returns when either channel is disconnected, or when the daemon is stopping.
 ///
 /// If a request fails, the thread sends no answer. The event loop asks again after the next discovery response.
-pub fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Entry>) {
+pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &Sender<Entry>) {
     let (client, mut schedule, mut is_failing) = (&context.client, Schedule::default(), false);
     loop {
         let began = Instant::now();
@@ -88,7 +88,7 @@ fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> 
 
 /// A CustomResourceDefinition without its schemas, which can be a megabyte in size.
 #[derive(Debug, Deserialize)]
-pub struct Definition {
+pub(crate) struct Definition {
     metadata: DefinitionMeta,
     spec: DefinitionSpec,
     #[serde(default)]
@@ -115,7 +115,7 @@ struct DefinitionVersion {
 }
 
 impl Definition {
-    pub fn read(client: &Client, definitions: &ApiResource, name: &str) -> Result<Definition, Error> {
+    pub(crate) fn read(client: &Client, definitions: &ApiResource, name: &str) -> Result<Definition, Error> {
         let path = definitions.path("", name);
         let response = client.send_without_waiting(&Request::get(&path, "application/json"))?;
         let undecodable = |cause: String| Error::Decode { request: format!("GET {path}"), cause };
@@ -129,19 +129,22 @@ impl Definition {
 
     /// Whether the server has accepted the definition and serves any of its versions. Otherwise discovery never returns
     /// the resource, and its objects cannot be read.
-    pub fn is_served(&self) -> bool {
+    pub(crate) fn is_served(&self) -> bool {
         let mut conditions = self.status["conditions"].as_array().into_iter().flatten();
         conditions.any(|condition| condition["type"] == "Established" && condition["status"] == "True")
             && self.spec.versions.iter().any(|version| version.served)
     }
 
-    pub fn is_namespaced(&self) -> bool {
+    pub(crate) fn is_namespaced(&self) -> bool {
         self.spec.scope != "Cluster"
     }
 }
 
 /// Returns the name of each APIService, and whether it is served by an aggregated API server (has `spec.service`).
-pub fn list_api_services(client: &Client, api_services: &ApiResource) -> Result<Vec<(String, bool)>, Error> {
+pub(crate) fn list_api_services(
+    client: &Client,
+    api_services: &ApiResource,
+) -> Result<Vec<(String, bool)>, Error> {
     let fields = Fields::new([["spec", "service"]]).map_err(|error| Error::Invalid {
         request: format!("GET {}", api_services.path("", "")),
         cause: error.to_string(),
@@ -157,7 +160,7 @@ pub fn list_api_services(client: &Client, api_services: &ApiResource) -> Result<
 
 /// Returns advice to append to the log message of a failed discovery, beginning with a semicolon. Returns an empty
 /// string if the error needs no explanation or is probably temporary.
-pub fn hint(error: &Error) -> &'static str {
+pub(crate) fn hint(error: &Error) -> &'static str {
     match error {
         Error::Status(status) => match status.code {
             301..=308 => {

@@ -43,7 +43,7 @@ const MESSAGE_BYTES_MAX: usize = 1_024;
 
 /// Posts events in a thread named `events`. Dropping the recorder stops the thread, and discards queued events.
 #[derive(Debug)]
-pub struct Recorder {
+pub(crate) struct Recorder {
     queue: Sender<Note>,
     /// Counts the events that were dropped because of a limit or an error. Duplicates are not counted.
     dropped: Counter,
@@ -70,7 +70,7 @@ impl Recorder {
     /// # Errors
     ///
     /// A one-line message if the thread cannot be spawned.
-    pub fn start(writer: Option<Writer>, metrics: Arc<Metrics>) -> Result<Recorder, String> {
+    pub(crate) fn start(writer: Option<Writer>, metrics: Arc<Metrics>) -> Result<Recorder, String> {
         Recorder::start_with(metrics.events_dropped.clone(), move |namespace, event| {
             let Some(writer) = &writer else { return Ok(()) };
             metrics.measure("POST", || writer.create_event(namespace, event))
@@ -89,7 +89,7 @@ impl Recorder {
     }
 
     /// Records the warning `OwnerRefInvalidNamespace` on a dependent whose owner is in another namespace (G4).
-    pub fn invalid_owner_reference(&self, invalid: &InvalidOwnerReference) {
+    pub(crate) fn invalid_owner_reference(&self, invalid: &InvalidOwnerReference) {
         let object = &invalid.dependent;
         // An owner reference implicitly uses the namespace of the dependent.
         let owner = invalid.reference.coordinate_in(&object.namespace);
@@ -102,7 +102,7 @@ impl Recorder {
 
     /// Records the warning `OrphaningWaits` on an owner that keeps the finalizer `orphan`, because `kinds` cannot be
     /// listed and may contain its dependents (O3).
-    pub fn orphaning_waits(&self, owner: Coordinate, kinds: &[String]) {
+    pub(crate) fn orphaning_waits(&self, owner: Coordinate, kinds: &[String]) {
         let message = format!(
             "the finalizer orphan stays until the objects of these kinds are known, because some may have this owner: {}",
             kinds.join(", ")
@@ -111,7 +111,7 @@ impl Recorder {
     }
 
     /// Records the warning `MalformedObject` on an object that cannot be read completely (S9).
-    pub fn malformed(&self, object: Coordinate, why: &str) {
+    pub(crate) fn malformed(&self, object: Coordinate, why: &str) {
         let message = format!(
             "The garbage collector cannot read this object in full: {why}. It never deletes or changes it, and the \
              object's owners wait for it. Correct the metadata or delete the object."
@@ -121,12 +121,18 @@ impl Recorder {
 
     /// Records the warning `CascadeHeld` for a cascade that exceeds `--cascade-limit` (R5). `object` is the owner, or
     /// the leader election Lease if the cascade has no single owner.
-    pub fn cascade_held(&self, object: Coordinate, message: &str) {
+    pub(crate) fn cascade_held(&self, object: Coordinate, message: &str) {
         self.warning(COMPONENT, object, "CascadeHeld", message);
     }
 
     /// Records a warning on an object. `component` is the name of the controller.
-    pub fn warning(&self, component: &'static str, object: Coordinate, reason: &'static str, message: &str) {
+    pub(crate) fn warning(
+        &self,
+        component: &'static str,
+        object: Coordinate,
+        reason: &'static str,
+        message: &str,
+    ) {
         // Truncate the message before queuing it, because it may quote a megabyte of metadata.
         let message = shorten(message, MESSAGE_BYTES_MAX);
         // Drop the event if the channel is full, or disconnected during shutdown.

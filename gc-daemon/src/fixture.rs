@@ -4,11 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 
 /// A temporary directory that is removed on drop.
-pub struct TempDir(pub PathBuf);
+pub(crate) struct TempDir(pub PathBuf);
 
 impl TempDir {
     /// Creates the directory. `name` must be unique among the tests.
-    pub fn new(name: &str) -> TempDir {
+    pub(crate) fn new(name: &str) -> TempDir {
         let path = std::env::temp_dir().join(format!("gc-daemon-{name}-{}", std::process::id()));
         fs::create_dir_all(&path).unwrap();
         TempDir(path)

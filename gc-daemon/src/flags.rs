@@ -139,11 +139,11 @@ pub struct Flags {
     /// Without this flag, gc-daemon uses the files in $KUBECONFIG, or the service account if it runs in a pod, or
     /// ~/.kube/config.
     #[arg(long, value_name = "FILE", help_heading = "API server", value_parser = path)]
-    pub kubeconfig: Option<PathBuf>,
+    pub(crate) kubeconfig: Option<PathBuf>,
 
     /// The context in the kubeconfig; by default its current-context.
     #[arg(long, value_name = "NAME", help_heading = "API server", value_parser = context_name)]
-    pub context: Option<String>,
+    pub(crate) context: Option<String>,
 
     /// How many objects are processed at the same time, 1 to 1000.
     ///
@@ -172,7 +172,7 @@ pub struct Flags {
     /// the owner is deleted after this time anyway. The risk: if gc-daemon restarts before it can list those resources,
     /// it later deletes the dependents in them.
     #[arg(long, value_name = "DURATION", help_heading = "Garbage collection", default_value = "0", allow_negative_numbers = true, value_parser = duration)]
-    pub orphan_wait_limit: Duration,
+    pub(crate) orphan_wait_limit: Duration,
 
     /// How many objects may be deleted with one owner, such as `1000,persistentvolumeclaims=10`.
     ///
@@ -189,7 +189,7 @@ pub struct Flags {
         allow_negative_numbers = true,
         value_parser = cascade_limit
     )]
-    pub cascade_limit: Vec<CascadeLimit>,
+    pub(crate) cascade_limit: Vec<CascadeLimit>,
 
     /// Which controllers run, separated by commas; `*` means all, `-NAME` turns one off.
     ///
@@ -205,13 +205,13 @@ pub struct Flags {
         allow_hyphen_values = true,
         value_parser = controller_choice
     )]
-    pub controllers: Vec<ControllerChoice>,
+    pub(crate) controllers: Vec<ControllerChoice>,
 
     /// How many deleted namespaces are processed at the same time, 1 to 1000.
     ///
     /// For namespace-controller.
     #[arg(long, value_name = "N", help_heading = "Deleted namespaces", default_value = "10", allow_negative_numbers = true, value_parser = workers)]
-    pub concurrent_namespace_syncs: usize,
+    pub(crate) concurrent_namespace_syncs: usize,
 
     /// The minimum time before a deleted namespace is removed; use 1s or more, even with a single API server.
     ///
@@ -219,26 +219,26 @@ pub struct Flags {
     /// or through another API server that has not seen the deletion yet. Only the removal of the namespace is delayed.
     /// Its contents are deleted immediately.
     #[arg(long, value_name = "DURATION", help_heading = "Deleted namespaces", default_value = "5s", allow_negative_numbers = true, value_parser = duration)]
-    pub namespace_finalize_delay: Duration,
+    pub(crate) namespace_finalize_delay: Duration,
 
     /// How many finished Jobs are processed at the same time, 1 to 1000.
     ///
     /// For ttl-after-finished-controller. The number applies separately to `batch/v1` Jobs and to each resource in
     /// --ttl-config.
     #[arg(long, value_name = "N", help_heading = "Finished Jobs", default_value = "5", allow_negative_numbers = true, value_parser = workers)]
-    pub concurrent_ttl_after_finished_syncs: usize,
+    pub(crate) concurrent_ttl_after_finished_syncs: usize,
 
     /// How many finished Volcano Jobs are processed at the same time, 1 to 1000.
     ///
     /// For volcano-gc-controller. Volcano has a flag with the same name.
     #[arg(long, value_name = "N", help_heading = "Finished Jobs", default_value = "1", allow_negative_numbers = true, value_parser = workers)]
-    pub worker_threads_for_gc: usize,
+    pub(crate) worker_threads_for_gc: usize,
 
     /// A YAML file that sets TTLs for more resources, and default TTLs.
     ///
     /// docs/ttl.md describes the file.
     #[arg(long, value_name = "FILE", help_heading = "Finished Jobs", value_parser = path)]
-    pub ttl_config: Option<PathBuf>,
+    pub(crate) ttl_config: Option<PathBuf>,
 
     /// Resources that --ttl-config may delete although they are not Jobs.
     ///
@@ -251,7 +251,7 @@ pub struct Flags {
         value_delimiter = ',',
         value_parser = group_resource
     )]
-    pub ttl_allowed_resources: Vec<String>,
+    pub(crate) ttl_allowed_resources: Vec<String>,
 
     /// Print each Job's phase, finish time, TTL and expected deletion time, then exit.
     ///
@@ -270,7 +270,7 @@ pub struct Flags {
     ///
     /// 0 means as many as --kube-api-qps allows in a second.
     #[arg(long, value_name = "N", help_heading = "Load on the API server", default_value = "0", allow_negative_numbers = true, value_parser = burst)]
-    pub kube_api_burst: u32,
+    pub(crate) kube_api_burst: u32,
 
     /// Whether several instances elect a leader: true or false.
     ///
@@ -296,23 +296,23 @@ pub struct Flags {
 
     /// How long the Lease must go without renewal before another instance takes over.
     #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "15s", allow_negative_numbers = true, value_parser = duration)]
-    pub leader_elect_lease_duration: Duration,
+    pub(crate) leader_elect_lease_duration: Duration,
 
     /// How long the leader continues if it cannot renew the Lease.
     #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "10s", allow_negative_numbers = true, value_parser = duration)]
-    pub leader_elect_renew_deadline: Duration,
+    pub(crate) leader_elect_renew_deadline: Duration,
 
     /// The time between two renewals of the Lease.
     #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "2s", allow_negative_numbers = true, value_parser = duration)]
-    pub leader_elect_retry_period: Duration,
+    pub(crate) leader_elect_retry_period: Duration,
 
     /// The name of the Lease.
     #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = "gc-daemon", value_parser = object_name)]
-    pub leader_elect_resource_name: String,
+    pub(crate) leader_elect_resource_name: String,
 
     /// The namespace of the Lease.
     #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = "kube-system", value_parser = namespace_name)]
-    pub leader_elect_resource_namespace: String,
+    pub(crate) leader_elect_resource_namespace: String,
 
     /// The address for metrics, health checks and the debug graph; 0 turns them off.
     ///
@@ -326,29 +326,29 @@ pub struct Flags {
         default_value = "127.0.0.1:10262",
         value_parser = metrics_bind_address
     )]
-    pub metrics_bind_address: MetricsBindAddress,
+    pub(crate) metrics_bind_address: MetricsBindAddress,
 
     /// The HTTPS port for metrics, health checks and debug pages; 0 turns it off.
     ///
     /// Use this port for probes and Prometheus. Anyone can read the health checks on it. Every other page needs a
     /// token, and the API server must allow the token's user to get the page's path.
     #[arg(long, value_name = "PORT", help_heading = "Operation", default_value = "0", allow_negative_numbers = true, value_parser = port)]
-    pub secure_port: u16,
+    pub(crate) secure_port: u16,
 
     /// The address for --secure-port; by default all IPv4 and IPv6 addresses.
     #[arg(long, value_name = "ADDRESS", help_heading = "Operation", default_value = "0.0.0.0", value_parser = bind_address)]
-    pub bind_address: IpAddr,
+    pub(crate) bind_address: IpAddr,
 
     /// The certificate for --secure-port, in PEM; by default a self-signed one.
     ///
     /// Any intermediate certificates follow it in the same file. gc-daemon reloads the certificate and its key within
     /// seconds after they change.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
-    pub tls_cert_file: Option<PathBuf>,
+    pub(crate) tls_cert_file: Option<PathBuf>,
 
     /// The private key of --tls-cert-file, in PEM.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
-    pub tls_private_key_file: Option<PathBuf>,
+    pub(crate) tls_private_key_file: Option<PathBuf>,
 
     /// The file to which the journal is written, as JSON lines.
     ///
@@ -356,7 +356,7 @@ pub struct Flags {
     /// and the three newest old files are kept. Without this flag, the journal is only in memory. Each instance needs
     /// its own file.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
-    pub journal_file: Option<PathBuf>,
+    pub(crate) journal_file: Option<PathBuf>,
 
     /// Record the inputs of gc-daemon's decisions in this directory, for debugging.
     ///
@@ -364,7 +364,7 @@ pub struct Flags {
     /// other fields of Jobs and namespaces; see docs/recording.md. It takes up to 640 MiB, or more with over 200,000
     /// objects.
     #[arg(long, value_name = "DIR", help_heading = "Operation", value_parser = path)]
-    pub record: Option<PathBuf>,
+    pub(crate) record: Option<PathBuf>,
 
     /// Stop when standard input closes.
     ///
@@ -392,11 +392,11 @@ pub struct Flags {
     /// even if the value is a list. Changes to cascade-limit, orphan-wait-limit and v apply within seconds. Other
     /// changes need a restart.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = path)]
-    pub config: Option<PathBuf>,
+    pub(crate) config: Option<PathBuf>,
 
     /// A warning for each flag that was set but has no effect, because its controller is disabled.
     #[arg(skip)]
-    pub warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 
     /// All flags with their values, for the pages `/flagz` and `/configz`.
     #[arg(skip)]
@@ -743,7 +743,7 @@ impl Exit {
 
 /// The controllers that `--controllers` can turn on or off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Controller {
+pub(crate) enum Controller {
     /// Deletes objects whose owners no longer exist.
     GarbageCollector,
     /// Deletes finished `batch/v1` Jobs, and the resources in `--ttl-config`, when their TTL has expired.
@@ -783,7 +783,7 @@ impl Controller {
 
 /// One entry of `--controllers`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ControllerChoice {
+pub(crate) struct ControllerChoice {
     /// The controller that the entry names. `None` for the entry `*`.
     pub controller: Option<Controller>,
     /// False if the entry turns the controller off, as in `-NAME`.
@@ -792,7 +792,7 @@ pub struct ControllerChoice {
 
 /// The loopback address for metrics and health checks; `None` turns them off. This is a type alias, because clap would
 /// treat a plain `Option` as "the flag is absent".
-pub type MetricsBindAddress = Option<SocketAddr>;
+pub(crate) type MetricsBindAddress = Option<SocketAddr>;
 
 /// The format of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

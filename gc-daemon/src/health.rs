@@ -25,14 +25,14 @@ const NAMED_KINDS_MAX: usize = 20;
 
 /// The health state of one daemon, shared between its threads.
 #[derive(Debug)]
-pub struct Health {
+pub(crate) struct Health {
     last_beat: Mutex<Instant>,
     state: Mutex<State>,
 }
 
 /// The health information that the event loop maintains.
 #[derive(Debug, Default)]
-pub struct State {
+pub(crate) struct State {
     /// Why the daemon is not collecting garbage, or `None` if it is collecting.
     pub not_ready: Option<String>,
     /// Describes a shortage of threads or file descriptors that leaves some kinds unwatched. A shortage makes the
@@ -65,60 +65,60 @@ struct Kind {
 
 impl Health {
     /// Creates the initial health state: alive, but not ready.
-    pub fn new(now: Instant) -> Health {
+    pub(crate) fn new(now: Instant) -> Health {
         let state = State { not_ready: Some("starting".to_owned()), ..State::default() };
         Health { last_beat: Mutex::new(now), state: Mutex::new(state) }
     }
 
     /// Locks the state, to read or set its fields.
-    pub fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         lock(&self.state)
     }
 
     /// Records a heartbeat. The event loop calls this at least once a second, even when it is idle.
-    pub fn beat(&self, now: Instant) {
+    pub(crate) fn beat(&self, now: Instant) {
         let mut last = lock(&self.last_beat);
         *last = now.max(*last);
     }
 
     /// Records that garbage collection has started or resumed (S4).
-    pub fn set_ready(&self) {
+    pub(crate) fn set_ready(&self) {
         self.state().not_ready = None;
     }
 
     /// Records why the daemon is not collecting garbage, such as `waiting for the first lists` or `stopping`.
-    pub fn set_not_ready(&self, reason: &str) {
+    pub(crate) fn set_not_ready(&self, reason: &str) {
         self.state().not_ready = Some(reason.to_owned());
     }
 
     /// Records whether the objects of a watched kind have been listed. Until they are, the daemon is degraded: it
     /// collects garbage only among the other kinds (S3).
-    pub fn set_kind_listed(&self, resource: &ApiResource, is_listed: bool) {
+    pub(crate) fn set_kind_listed(&self, resource: &ApiResource, is_listed: bool) {
         let kind =
             Kind { resource: resource.clone(), is_listed, since: current_time(), error: String::new() };
         self.state().kinds.insert(resource.to_string(), kind);
     }
 
     /// Records why a kind, given as `resource.group`, cannot be listed.
-    pub fn set_kind_error(&self, kind: &str, error: &str) {
+    pub(crate) fn set_kind_error(&self, kind: &str, error: &str) {
         if let Some(kind) = self.state().kinds.get_mut(kind) {
             error.clone_into(&mut kind.error);
         }
     }
 
     /// The watched kinds, and whether their objects have been listed.
-    pub fn kinds(&self) -> Vec<(ApiResource, bool)> {
+    pub(crate) fn kinds(&self) -> Vec<(ApiResource, bool)> {
         self.state().kinds.values().map(|kind| (kind.resource.clone(), kind.is_listed)).collect()
     }
 
     /// Removes a kind, given as `resource.group`, that is no longer served.
-    pub fn forget_kind(&self, kind: &str) {
+    pub(crate) fn forget_kind(&self, kind: &str) {
         self.state().kinds.remove(kind);
     }
 
     /// Sets the kinds, given as `resource.group`, that are defined but not served. `/readyz` reports them as not listed
     /// (S8).
-    pub fn set_missing_kinds(&self, kinds: &[String]) {
+    pub(crate) fn set_missing_kinds(&self, kinds: &[String]) {
         let mut state = self.state();
         if state.missing.iter().map(|(kind, _)| kind).ne(kinds) {
             let before = std::mem::take(&mut state.missing);
@@ -130,7 +130,7 @@ impl Health {
 
     /// Sets or clears the watch error of each kind that has been listed. `errors` is keyed by `resource.group`.
     /// `/readyz` ignores watch errors, because all watches fail briefly when the API server restarts.
-    pub fn set_watch_errors(&self, errors: &BTreeMap<String, String>) {
+    pub(crate) fn set_watch_errors(&self, errors: &BTreeMap<String, String>) {
         for (name, kind) in self.state().kinds.iter_mut().filter(|(_, kind)| kind.is_listed) {
             let error = errors.get(name).cloned().unwrap_or_default();
             if kind.error.is_empty() != error.is_empty() {
@@ -141,7 +141,7 @@ impl Health {
     }
 
     /// The response of `/livez` and the older `/healthz`. If it fails, the process should be restarted.
-    pub fn livez(&self, now: Instant) -> Report {
+    pub(crate) fn livez(&self, now: Instant) -> Report {
         let silence = now.saturating_duration_since(*lock(&self.last_beat));
         let stuck = format!("no progress for {} s", silence.as_secs());
         let result = if silence < BEAT_LIMIT { Ok(String::new()) } else { Err(stuck) };
@@ -152,7 +152,7 @@ impl Health {
 
     /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, the process
     /// lacks threads or file descriptors, more than half of the kinds are unlisted, or there is no leader.
-    pub fn readyz(&self, now: Instant) -> Report {
+    pub(crate) fn readyz(&self, now: Instant) -> Report {
         let state = self.state();
         let result = match (&state.not_ready, &state.shortage) {
             (Some(reason), _) | (None, Some(reason)) => Err(reason.clone()),
@@ -171,7 +171,7 @@ impl Health {
     }
 
     /// Returns a `Status` in which only the health fields are filled in.
-    pub fn status(&self, now: Instant) -> Status {
+    pub(crate) fn status(&self, now: Instant) -> Status {
         let failed = self.readyz(now).checks.into_iter().find_map(|check| check.result.err());
         let state = self.state();
         let failing = state.kinds.iter().filter(|(_, kind)| !kind.is_listed || !kind.error.is_empty());
@@ -227,7 +227,7 @@ fn check_kinds(state: &State) -> Result<String, String> {
 }
 
 /// The response to a health check.
-pub struct Report {
+pub(crate) struct Report {
     checks: Vec<Check>,
     failed_code: u16,
 }
@@ -240,14 +240,14 @@ struct Check {
 
 impl Report {
     /// The HTTP status: 200 if all checks pass. Otherwise 500 for liveness (restart the process) or 503 for readiness.
-    pub fn code(&self) -> u16 {
+    pub(crate) fn code(&self) -> u16 {
         if self.checks.iter().all(|check| check.result.is_ok()) { 200 } else { self.failed_code }
     }
 
     /// Removes remarks and failure reasons, which can contain object names. On the secure port, clients can read the
     /// health checks without authentication (R13).
     #[must_use]
-    pub fn without_reasons(mut self) -> Report {
+    pub(crate) fn without_reasons(mut self) -> Report {
         for Check { result, .. } in &mut self.checks {
             *result = if result.is_ok() { Ok(String::new()) } else { Err("reason withheld".to_owned()) };
         }
@@ -256,7 +256,7 @@ impl Report {
 
     /// The response body: `ok` followed by any remarks, or one line per check if a check fails or the request has
     /// `?verbose`. The lines look like those of kube-controller-manager, but include the reason for each failure.
-    pub fn body(&self, endpoint: &str, verbose: bool) -> String {
+    pub(crate) fn body(&self, endpoint: &str, verbose: bool) -> String {
         let passed = self.code() == 200;
         if passed && !verbose {
             let remarks = self.checks.iter().filter_map(|check| check.result.as_ref().ok());

@@ -25,7 +25,7 @@ const PARAMETERS: &str = "uid, resource, namespace, name or auditID";
 
 /// A thread-safe journal, with the clock that timestamps its entries.
 #[derive(Debug)]
-pub struct SharedJournal {
+pub(crate) struct SharedJournal {
     start: Instant,
     journal: Mutex<Journal>,
     /// The file that also receives the entries. Unset without `--journal-file` (R5c).
@@ -44,7 +44,7 @@ impl Default for SharedJournal {
 
 impl SharedJournal {
     /// The instant from which journal times are measured. The times in an attempt's evidence must use the same origin.
-    pub fn start(&self) -> Instant {
+    pub(crate) fn start(&self) -> Instant {
         self.start
     }
 
@@ -53,7 +53,7 @@ impl SharedJournal {
     /// # Errors
     ///
     /// The thread that writes the file could not be started.
-    pub fn write_to(&self, path: PathBuf) -> Result<(), String> {
+    pub(crate) fn write_to(&self, path: PathBuf) -> Result<(), String> {
         let file = JournalFile::start(path).map_err(|error| threads::cannot_start("journal", &error))?;
         // `set` cannot fail, because this function is called only once.
         let _ = self.file.set(file);
@@ -61,29 +61,29 @@ impl SharedJournal {
     }
 
     /// Waits, with a short timeout, until all queued entries are written to the file.
-    pub fn flush(&self) {
+    pub(crate) fn flush(&self) {
         self.file.get().into_iter().for_each(JournalFile::flush);
     }
 
     /// The number of entries that could not be written to the file.
-    pub fn lost_count(&self) -> u64 {
+    pub(crate) fn lost_count(&self) -> u64 {
         self.file.get().map_or(0, JournalFile::lost_count)
     }
 
     /// The time since [`SharedJournal::start`].
-    pub fn now(&self) -> Duration {
+    pub(crate) fn now(&self) -> Duration {
         self.start.elapsed()
     }
 
     /// Resynchronizes with the system clock, so that timestamps match the API server's audit log. Call this every
     /// second.
-    pub fn tick(&self) {
+    pub(crate) fn tick(&self) {
         lock(&self.journal).set_system_time(self.now(), Timestamp::now());
     }
 
     /// Calls `send` with an audit ID for `request`, and records the request and its reply. Reads are not recorded, and
     /// get an empty audit ID.
-    pub fn record(
+    pub(crate) fn record(
         &self,
         request: &Request,
         reason: Reason<'_>,
@@ -115,7 +115,7 @@ impl SharedJournal {
     }
 
     /// Records the deletions in a watch event. Must be called before the event is applied to the state.
-    pub fn observe(&self, state: &State, source: SourceId, event: &WatchEvent<MetaBatch>) {
+    pub(crate) fn observe(&self, state: &State, source: SourceId, event: &WatchEvent<MetaBatch>) {
         // Most events are not deletions, so check before taking the lock.
         let shows_deletion = match event {
             WatchEvent::Deleted(_) => true,
@@ -133,7 +133,7 @@ impl SharedJournal {
     }
 
     /// Summarizes the deletions of the last hour.
-    pub fn summary(&self) -> Summary {
+    pub(crate) fn summary(&self) -> Summary {
         // Summarize a copy, to hold the journal lock only briefly. The event loop waits for the journal lock while it
         // holds the state lock, so a long wait would also block the workers.
         let journal = lock(&self.journal).clone();
@@ -142,26 +142,26 @@ impl SharedJournal {
 
     /// The number of seconds since a direct or indirect dependent of `target` was last removed. If `target` is a
     /// namespace or a CRD, the objects in that namespace or of that kind count as dependents.
-    pub fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
+    pub(crate) fn last_gone_seconds(&self, target: &Coordinate) -> Option<u64> {
         let journal = lock(&self.journal).clone();
         journal.last_gone(target).map(|at| self.now().saturating_sub(at).as_secs())
     }
 
     /// The cascading deletions that have deleted an object recently, largest first. `within` is how far to look back.
-    pub fn cascades(&self, within: Duration) -> Vec<PastCascade> {
+    pub(crate) fn cascades(&self, within: Duration) -> Vec<PastCascade> {
         lock(&self.journal).cascades(self.now(), within)
     }
 
     /// The cascading deletions of the past seven days, largest first (R5h). Namespace deletions are excluded, because
     /// `--cascade-limit` does not apply to them.
-    pub fn cascades_of_owners(&self) -> Vec<PastCascade> {
+    pub(crate) fn cascades_of_owners(&self) -> Vec<PastCascade> {
         let mut cascades = self.cascades(SIZES_KEPT);
         cascades.retain(|it| (it.owner.api_version.as_str(), it.owner.kind.as_str()) != ("v1", "Namespace"));
         cascades
     }
 
     /// The number of entries in memory.
-    pub fn entry_count(&self) -> usize {
+    pub(crate) fn entry_count(&self) -> usize {
         lock(&self.journal).entry_count()
     }
 
@@ -170,7 +170,7 @@ impl SharedJournal {
     /// # Errors
     ///
     /// A parameter is unknown.
-    pub fn find(&self, parameters: &[(String, String)]) -> Result<Vec<Record>, String> {
+    pub(crate) fn find(&self, parameters: &[(String, String)]) -> Result<Vec<Record>, String> {
         let mut query = Query::default();
         for (key, value) in parameters {
             let field = match key.as_str() {

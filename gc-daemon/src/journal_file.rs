@@ -22,14 +22,14 @@ const OLD_FILES_MAX: usize = 3;
 
 /// Appends journal entries to a file, and searches the file for entries that are no longer in memory.
 #[derive(Debug)]
-pub struct JournalFile {
+pub(crate) struct JournalFile {
     path: PathBuf,
     queue: Backlog,
 }
 
 impl JournalFile {
     /// Creates the file and starts the `journal` thread. File errors are logged, not returned.
-    pub fn start(path: PathBuf) -> io::Result<JournalFile> {
+    pub(crate) fn start(path: PathBuf) -> io::Result<JournalFile> {
         let mut file = Rotating::new(path.clone(), FILE_BYTES_MAX);
         let lost = file.lost.clone();
         // Write zero lines to create the file now. Skip this for special files: opening a named pipe blocks until the
@@ -49,7 +49,7 @@ impl JournalFile {
     }
 
     /// Queues an entry for writing. `None` stands for an entry that was already evicted from memory; it counts as lost.
-    pub fn add(&self, record: Option<Record>) {
+    pub(crate) fn add(&self, record: Option<Record>) {
         let Some(Ok(mut line)) = record.map(|record| serde_json::to_vec(&record)) else {
             self.queue.lost.fetch_add(1, Ordering::Relaxed);
             return;
@@ -59,18 +59,18 @@ impl JournalFile {
     }
 
     /// The number of entries that could not be written.
-    pub fn lost_count(&self) -> u64 {
+    pub(crate) fn lost_count(&self) -> u64 {
         self.queue.lost.load(Ordering::Relaxed)
     }
 
     /// Waits, with a short timeout, until all queued entries are written.
-    pub fn flush(&self) {
+    pub(crate) fn flush(&self) {
         // Entries that are still queued after the timeout are lost when the process exits.
         let _ = self.queue.drain(FLUSH_WITHIN);
     }
 
     /// Up to [`RECORDS_MAX`] entries that match the query, newest first. Missing and unreadable files count as empty.
-    pub fn find(&self, query: &Query) -> impl Iterator<Item = Record> {
+    pub(crate) fn find(&self, query: &Query) -> impl Iterator<Item = Record> {
         let paths = (0..=OLD_FILES_MAX).map(|number| numbered(&self.path, number));
         let files = paths.filter(|path| is_regular(path));
         files.flat_map(|path| find_in(&path, query).unwrap_or_default()).take(RECORDS_MAX)

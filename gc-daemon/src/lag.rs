@@ -27,7 +27,7 @@ const BUCKETS_SECONDS: [f64; 13] =
 
 /// Measures the time from the server's response to a DELETE until the watch event reaches the graph.
 #[derive(Debug)]
-pub struct WatchLag {
+pub(crate) struct WatchLag {
     seconds: Histogram,
     pending: Mutex<HashMap<Uid, PendingDelete>>,
 }
@@ -56,12 +56,12 @@ impl Default for WatchLag {
 
 impl WatchLag {
     /// The histogram for `/metrics`.
-    pub fn histogram(&self) -> Histogram {
+    pub(crate) fn histogram(&self) -> Histogram {
         self.seconds.clone()
     }
 
     /// Records that a DELETE is about to be sent.
-    pub fn delete_sent(&self, uid: &Uid, now: Instant) {
+    pub(crate) fn delete_sent(&self, uid: &Uid, now: Instant) {
         let mut pending = lock(&self.pending);
         if pending.len() < PENDING_DELETES_MAX {
             pending.insert(uid.clone(), PendingDelete { sent_at: now, stage: Stage::Sent });
@@ -69,7 +69,7 @@ impl WatchLag {
     }
 
     /// Records the response to a DELETE. If the server did not accept the DELETE, the measurement is discarded.
-    pub fn delete_answered(&self, uid: &Uid, is_accepted: bool, now: Instant) {
+    pub(crate) fn delete_answered(&self, uid: &Uid, is_accepted: bool, now: Instant) {
         let mut pending = lock(&self.pending);
         let Some(delete) = pending.get_mut(uid) else { return };
         match delete.stage {
@@ -86,7 +86,7 @@ impl WatchLag {
     }
 
     /// Records the objects that a watch event reports as deleted or terminating.
-    pub fn observe(&self, event: &WatchEvent<MetaBatch>, now: Instant) {
+    pub(crate) fn observe(&self, event: &WatchEvent<MetaBatch>, now: Instant) {
         let is_deleted = matches!(event, WatchEvent::Deleted(_));
         let Some(objects) = event.objects().filter(|it| is_deleted || it.any_being_deleted()) else { return };
         objects.for_each(|meta| {
@@ -110,7 +110,7 @@ impl WatchLag {
     }
 
     /// Ends the measurements that have timed out. Call this about once per second.
-    pub fn tick(&self, now: Instant) {
+    pub(crate) fn tick(&self, now: Instant) {
         lock(&self.pending).retain(|_, delete| {
             let is_late = WATCH_TIMEOUT <= now.saturating_duration_since(delete.sent_at);
             if is_late && let Stage::Answered(at) = delete.stage {

@@ -25,7 +25,7 @@ use crate::threads::{self, lock};
 
 /// Tells all threads whether this instance is the leader, and therefore may write.
 #[derive(Debug, Default)]
-pub struct Leadership {
+pub(crate) struct Leadership {
     state: Mutex<State>,
     /// Wakes the threads in [`Leadership::wait`] after each Lease request and at shutdown.
     changed: Condvar,
@@ -49,19 +49,19 @@ struct State {
 
 impl Leadership {
     /// Creates the `Leadership` of an instance without leader election. Such an instance is always the leader.
-    pub fn without_election() -> Leadership {
+    pub(crate) fn without_election() -> Leadership {
         let state = Mutex::new(State { leader_until: Some(Duration::MAX), ..State::default() });
         Leadership { state, changed: Condvar::new() }
     }
 
     /// Whether this instance is the leader.
-    pub fn is_leader(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         lock(&self.state).leads(current_time())
     }
 
     /// A message for the health checks that identifies the leader, or `Err` if there is no leader. `None` if leader
     /// election is disabled.
-    pub fn describe(&self) -> Option<Result<String, String>> {
+    pub(crate) fn describe(&self) -> Option<Result<String, String>> {
         let (state, now) = (lock(&self.state), current_time());
         let is_known = state.known_until.is_some_and(|until| now < until);
         match (state.leads(now), state.holder.as_str()) {
@@ -74,19 +74,19 @@ impl Leadership {
 
     /// The value of the Lease annotation in which users release held cascades. Pass it to
     /// [`gc_core::State::recheck_cascades`].
-    pub fn releases(&self) -> String {
+    pub(crate) fn releases(&self) -> String {
         lock(&self.state).releases.clone()
     }
 
     /// The held cascades that the previous leader stored in the Lease. Empty once this leader has called
     /// `save_cascades`.
-    pub fn inherited_cascades(&self) -> String {
+    pub(crate) fn inherited_cascades(&self) -> String {
         let state = lock(&self.state);
         if state.held_to_save.is_some() { String::new() } else { state.held.clone() }
     }
 
     /// Makes the next renewal store the held cascades in the Lease. Does nothing on a standby.
-    pub fn save_cascades(&self, held: &[HeldCascade]) {
+    pub(crate) fn save_cascades(&self, held: &[HeldCascade]) {
         let annotation = cascades::to_annotation(held);
         let mut state = lock(&self.state);
         if state.leader_until.is_some() {
@@ -100,7 +100,7 @@ impl Leadership {
 
     /// Blocks until this instance is the leader or `is_stopping` returns true. To stop a blocked thread, make
     /// `is_stopping` return true and then call [`Leadership::wake`].
-    pub fn wait(&self, is_stopping: impl Fn() -> bool) {
+    pub(crate) fn wait(&self, is_stopping: impl Fn() -> bool) {
         let mut state = lock(&self.state);
         while !state.leads(current_time()) && !is_stopping() {
             state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
@@ -108,7 +108,7 @@ impl Leadership {
     }
 
     /// Wakes all threads in [`Leadership::wait`], so that they notice a shutdown.
-    pub fn wake(&self) {
+    pub(crate) fn wake(&self) {
         // Holding the lock prevents a lost wakeup between a thread's check and its wait.
         let _state = lock(&self.state);
         self.changed.notify_all();
@@ -119,7 +119,7 @@ impl Leadership {
     /// # Errors
     ///
     /// If this instance is not the leader.
-    pub fn permission(&self) -> Result<(), String> {
+    pub(crate) fn permission(&self) -> Result<(), String> {
         if self.is_leader() { Ok(()) } else { Err("this instance is not the leader".to_owned()) }
     }
 
@@ -154,7 +154,7 @@ impl State {
 
 /// The running election.
 #[derive(Debug)]
-pub struct Election {
+pub(crate) struct Election {
     /// Whether this instance may write.
     pub leadership: Arc<Leadership>,
     /// Receives a message when this instance gains or loses leadership.
@@ -175,7 +175,7 @@ impl Election {
     /// # Errors
     ///
     /// Returns a one-line message if the configuration is invalid or the thread cannot be started.
-    pub fn start(
+    pub(crate) fn start(
         config: &Config,
         options: &Options,
         lease: Coordinate,
@@ -199,7 +199,7 @@ impl Election {
 
     /// Wakes the election thread if this watch event concerns its Lease, so that a standby takes over a released Lease
     /// immediately.
-    pub fn handle_event(&self, event: &WatchEvent<MetaBatch>) {
+    pub(crate) fn handle_event(&self, event: &WatchEvent<MetaBatch>) {
         let (WatchEvent::Applied(leases) | WatchEvent::Deleted(leases)) = event else { return };
         leases.for_each(|lease| {
             if lease.name == self.lease.name && lease.namespace == self.lease.namespace {
@@ -211,7 +211,7 @@ impl Election {
 
     /// Tells the election thread to release the Lease and exit, and returns the thread. Call this after the last write
     /// has finished.
-    pub fn stop(self) -> JoinHandle<()> {
+    pub(crate) fn stop(self) -> JoinHandle<()> {
         drop(self.stop);
         self.thread
     }

@@ -1,4 +1,5 @@
 #![forbid(unsafe_code)]
+#![warn(unreachable_pub)]
 //! The garbage collector as a program: flags, threads, the event loop, health checks and metrics.
 //!
 //! This crate does not decide what to delete. `gc-core` does that, and `gc-client` sends the requests. Other programs

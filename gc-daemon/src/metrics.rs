@@ -40,9 +40,10 @@ use crate::threads::lock;
 use crate::ttl::metrics::TtlMetrics;
 
 /// The content type of [`Metrics::open_metrics`].
-pub const OPEN_METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+pub(crate) const OPEN_METRICS_CONTENT_TYPE: &str =
+    "application/openmetrics-text; version=1.0.0; charset=utf-8";
 /// The content type of [`Metrics::prometheus_text`].
-pub const PROMETHEUS_TEXT_CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;
+pub(crate) const PROMETHEUS_TEXT_CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;
 
 /// The longest back-off of an object that cannot be deleted, as in client-go.
 const DELETE_BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
@@ -52,7 +53,7 @@ const ORPHAN_BACK_OFF_MAX: Duration = Duration::from_secs(60);
 
 /// The state that the daemon's threads share and that each scrape reads. Clones refer to the same data.
 #[derive(Clone, Debug)]
-pub struct Sources {
+pub(crate) struct Sources {
     /// The graph and the caches.
     pub state: Arc<Mutex<State>>,
     /// The attempt-to-delete queue.
@@ -89,7 +90,7 @@ fn queue(back_off_max: Duration) -> Queue<Uid> {
 impl Sources {
     /// Creates the initial shared state. `workers` is the value of `--concurrent-gc-syncs`, from which the circuit
     /// breaker derives its concurrency limits.
-    pub fn new(state: State, workers: usize) -> Sources {
+    pub(crate) fn new(state: State, workers: usize) -> Sources {
         Sources {
             state: Arc::new(Mutex::new(state)),
             to_delete: queue(DELETE_BACK_OFF_MAX),
@@ -105,7 +106,7 @@ impl Sources {
     }
 
     /// The metrics of each queue, under the name that the queue has in kube-controller-manager.
-    pub fn queues(&self) -> [(&'static str, Snapshot); 4] {
+    pub(crate) fn queues(&self) -> [(&'static str, Snapshot); 4] {
         [
             ("garbage_collector_attempt_to_delete", self.to_delete.metrics()),
             ("garbage_collector_attempt_to_orphan", self.to_orphan.metrics()),
@@ -117,7 +118,7 @@ impl Sources {
 
 /// All metrics of one daemon. There is no global state, so one process can run two daemons with separate metrics.
 #[derive(Debug)]
-pub struct Metrics {
+pub(crate) struct Metrics {
     /// Measures how far the watches are behind.
     pub watch_lag: WatchLag,
     /// Logs deletions, and summarizes them when they exceed the rate limit.
@@ -147,11 +148,11 @@ pub struct Metrics {
 }
 
 /// The names and values of labels.
-pub type Labels<const N: usize> = [(&'static str, String); N];
+pub(crate) type Labels<const N: usize> = [(&'static str, String); N];
 
 impl Metrics {
     /// Registers all metrics. The current time is reported as the start time of the process.
-    pub fn new(sources: Sources) -> Metrics {
+    pub(crate) fn new(sources: Sources) -> Metrics {
         let mut registry = Registry::default();
         // The library appends `_total` to the names of counters.
         let mut counter = |name: &str, help: &str| register(&mut registry, name, help, Counter::default());
@@ -227,7 +228,7 @@ impl Metrics {
     }
 
     /// Calls `send`, and records the status code and the duration of its request.
-    pub fn measure<T>(
+    pub(crate) fn measure<T>(
         &self,
         verb: &'static str,
         send: impl FnOnce() -> Result<T, Error>,
@@ -239,7 +240,7 @@ impl Metrics {
 
     /// Counts successful deletions, successful patches and patch conflicts, and ignores everything else. `code` is the
     /// status code of the response.
-    pub fn count_write(&self, request: &Request, code: u16) {
+    pub(crate) fn count_write(&self, request: &Request, code: u16) {
         let (counters, label, value) = match (request, code) {
             (Request::Delete { policy, .. }, 200) => (&self.deletes, "policy", policy.as_str()),
             (Request::Patch { change, .. }, 200) => (&self.patches, "op", change.as_str()),
@@ -251,19 +252,19 @@ impl Metrics {
     }
 
     /// Records whether this instance holds the Lease named `lease`.
-    pub fn set_leader(&self, lease: &str, is_leader: bool) {
+    pub(crate) fn set_leader(&self, lease: &str, is_leader: bool) {
         self.leaders.get_or_create(&[("name", lease.to_owned())]).set(is_leader.into());
     }
 
     /// All metrics in the OpenMetrics text format.
-    pub fn open_metrics(&self) -> Result<String, fmt::Error> {
+    pub(crate) fn open_metrics(&self) -> Result<String, fmt::Error> {
         let mut page = String::new();
         text::encode(&mut page, &self.registry)?;
         Ok(page)
     }
 
     /// All metrics in the older Prometheus text format 0.0.4, which every scraper supports.
-    pub fn prometheus_text(&self) -> Result<String, fmt::Error> {
+    pub(crate) fn prometheus_text(&self) -> Result<String, fmt::Error> {
         let mut page = String::new();
         prometheus_text::encode(&mut page, &self.registry)?;
         Ok(page)
@@ -277,7 +278,7 @@ fn request_duration() -> Histogram {
 }
 
 /// Adds a metric to the registry, and returns it.
-pub fn register<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &str, metric: M) -> M {
+pub(crate) fn register<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &str, metric: M) -> M {
     registry.register(name, help, metric.clone());
     metric
 }
@@ -374,7 +375,7 @@ impl Page<'_> {
         self.gauge("gc_orphaning_owners_waiting", help, state.watches().orphaning_len())?;
         let help =
             "Cascades that are not deleted, because they have more objects than --cascade-limit allows";
-        self.gauge("gc_held_cascades", help, state.held_cascades_len())?;
+        self.gauge("gc_held_cascades", help, state.cascades().held().len())?;
         let help = "Kinds that are defined and not served";
         self.gauge("gc_kinds_missing", help, state.watches().missing_kinds_len())?;
         let help = "Entries in each cache that grows with the number of objects, besides the graph";

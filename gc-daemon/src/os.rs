@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::time::{ClockId, clock_gettime};
 
 /// Options for a file that only its owner may read. On Windows, the file inherits its directory's permissions.
-pub fn private_file() -> OpenOptions {
+pub(crate) fn private_file() -> OpenOptions {
     let options = &mut File::options();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(options, 0o600);
@@ -17,7 +17,7 @@ pub fn private_file() -> OpenOptions {
 }
 
 /// The CPU time of this process, if the system reports it.
-pub fn cpu_time() -> Option<Duration> {
+pub(crate) fn cpu_time() -> Option<Duration> {
     #[cfg(unix)]
     return Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).ok();
     #[cfg(not(unix))]
@@ -27,7 +27,7 @@ pub fn cpu_time() -> Option<Duration> {
 /// Reads the monotonic clock for leader election. This clock keeps running while the machine is suspended, because the
 /// Lease can expire during a suspension. On Linux, `Instant` does not count suspended time.
 #[cfg(unix)]
-pub fn current_time() -> Duration {
+pub(crate) fn current_time() -> Duration {
     #[cfg(target_os = "linux")]
     const CLOCK: ClockId = ClockId::Boottime;
     #[cfg(not(target_os = "linux"))]
@@ -43,7 +43,7 @@ pub fn current_time() -> Duration {
 }
 
 /// Returns a closure that reports whether the process has received SIGHUP since the closure was last called.
-pub fn watch_sighup() -> io::Result<impl FnMut() -> bool> {
+pub(crate) fn watch_sighup() -> io::Result<impl FnMut() -> bool> {
     #[cfg(unix)]
     {
         let mut signals = signal_hook::iterator::Signals::new([signal_hook::consts::SIGHUP])?;

@@ -14,7 +14,7 @@ const WAIT_MAX: Duration = Duration::from_millis(50);
 
 /// A [`CircuitBreaker`] that threads share.
 #[derive(Debug)]
-pub struct Permits {
+pub(crate) struct Permits {
     breaker: Mutex<CircuitBreaker>,
     request_ended: Condvar,
     start: Instant,
@@ -22,7 +22,7 @@ pub struct Permits {
 
 /// Permission to send one request. If it is dropped without [`Permit::finish`], the request counts as failed.
 #[derive(Debug)]
-pub struct Permit<'p> {
+pub(crate) struct Permit<'p> {
     permits: &'p Permits,
     target: Target,
     is_read: bool,
@@ -34,7 +34,7 @@ pub struct Permit<'p> {
 
 impl Permits {
     /// Creates the permits for this number of workers; see [`CircuitBreaker::new`].
-    pub fn new(workers: usize) -> Permits {
+    pub(crate) fn new(workers: usize) -> Permits {
         let breaker = Mutex::new(CircuitBreaker::new(workers));
         Permits { breaker, request_ended: Condvar::new(), start: Instant::now() }
     }
@@ -46,7 +46,7 @@ impl Permits {
     ///
     /// If the circuit breaker postpones the request or the wait times out, returns a synthetic reply for the attempt.
     #[expect(clippy::result_large_err, reason = "it is rare, and a network request is slower than any copy")]
-    pub fn acquire(&self, request: &Request) -> Result<Permit<'_>, Reply> {
+    pub(crate) fn acquire(&self, request: &Request) -> Result<Permit<'_>, Reply> {
         let (target, is_read) = (request.target(), matches!(request, Request::Read(_)));
         let resource = &target.resource;
         let began = self.start.elapsed();
@@ -88,7 +88,7 @@ impl Permits {
 
     /// Returns a reply that makes an attempt retry later. Call this if the attempt has waited too long for another
     /// worker's read of an owner. `resource` is the owner's resource.
-    pub fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
+    pub(crate) fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
         let now = self.start.elapsed();
         let (delay, should_warn) = lock(&self.breaker).postpone(resource, now);
         postpone(resource, delay, should_warn)
@@ -96,12 +96,12 @@ impl Permits {
 
     /// Resets the circuit breaker when garbage collection starts or resumes. After a pause, a different API server may
     /// be responding, so earlier failures are no longer relevant.
-    pub fn reset(&self) {
+    pub(crate) fn reset(&self) {
         lock(&self.breaker).reset();
     }
 
     /// The number of unresponsive resources.
-    pub fn broken_len(&self) -> usize {
+    pub(crate) fn broken_len(&self) -> usize {
         lock(&self.breaker).broken_len(self.start.elapsed())
     }
 }
@@ -116,7 +116,7 @@ fn postpone(resource: &ApiResource, delay: Duration, should_warn: bool) -> Reply
 
 impl Permit<'_> {
     /// Records how the request ended.
-    pub fn finish(mut self, end: RequestEnd) {
+    pub(crate) fn finish(mut self, end: RequestEnd) {
         self.end = end;
     }
 }

@@ -38,7 +38,7 @@ const SPARE_BATCHES_MAX: usize = 4;
 
 /// An event on its way from a watch to the event loop.
 #[derive(Debug)]
-pub struct Received {
+pub(crate) struct Received {
     /// When the reader decoded the event. A batch has the time of its first object. This is safe: the other objects
     /// look older than they are, so they only count as stale sooner (S7).
     pub at: Instant,
@@ -50,19 +50,19 @@ pub struct Received {
 
 impl Received {
     /// The number of objects. An event without objects counts as one.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.event.objects().map_or(1, MetaBatch::len)
     }
 
     /// Whether the event counts towards the limit of large events; see `EventSender::large`.
-    pub fn is_large(&self) -> bool {
+    pub(crate) fn is_large(&self) -> bool {
         self.event.objects().is_some_and(|objects| LARGE_BYTES < objects.bytes())
     }
 }
 
 /// Work queue metrics for the channel between the watches and the graph.
 #[derive(Debug, Default)]
-pub struct GraphChanges {
+pub(crate) struct GraphChanges {
     /// The number of objects that readers have sent or are waiting to send. An event without objects counts as one.
     pub sent: AtomicU64,
     /// The count and the timings of the objects that the event loop has applied to the graph.
@@ -71,7 +71,7 @@ pub struct GraphChanges {
 
 impl GraphChanges {
     /// The current metrics. The depth is the number of objects that were sent but have not been applied yet.
-    pub fn metrics(&self) -> Snapshot {
+    pub(crate) fn metrics(&self) -> Snapshot {
         let mut metrics = lock(&self.received).clone();
         // Read `sent` last, so that it is never smaller than the number of received objects.
         let received = std::mem::replace(&mut metrics.adds_total, self.sent.load(Ordering::Relaxed));
@@ -82,7 +82,7 @@ impl GraphChanges {
 
 /// The threads of all watches. The event loop owns them.
 #[derive(Debug)]
-pub struct Readers {
+pub(crate) struct Readers {
     client: Client,
     sender: EventSender,
     /// The receiving end of [`EventSender::large`]. Dropping it wakes the readers that wait to send a large event.
@@ -100,7 +100,11 @@ pub struct Readers {
 
 impl Readers {
     /// Creates an empty set of readers, which can grow to `max`. Also returns the channel with their events.
-    pub fn new(client: Client, changes: Arc<GraphChanges>, max: usize) -> (Readers, Receiver<Received>) {
+    pub(crate) fn new(
+        client: Client,
+        changes: Arc<GraphChanges>,
+        max: usize,
+    ) -> (Readers, Receiver<Received>) {
         let (sender, events) = bounded(EVENTS_MAX);
         let (large, large_events) = bounded(LARGE_EVENTS_MAX);
         let sender = EventSender { sender, large, changes };
@@ -111,7 +115,7 @@ impl Readers {
 
     /// Starts a reader for `resource`, and stops the previous reader of that resource. Returns whether the new reader
     /// could be started.
-    pub fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
+    pub(crate) fn start(&mut self, id: MonitorId, resource: &ApiResource) -> bool {
         self.threads.retain(|thread| !thread.is_finished());
         self.end(id);
         let stop = self.spawn(resource, id).map_err(|reason| self.last_start_error = reason).ok();
@@ -122,23 +126,23 @@ impl Readers {
 
     /// Returns a message if some kinds have no reader for lack of threads or file descriptors. `served` is the total
     /// number of served kinds. The event loop tries to start the missing readers again after each discovery.
-    pub fn shortage(&self, served: usize) -> Option<String> {
+    pub(crate) fn shortage(&self, served: usize) -> Option<String> {
         let count = self.stops.values().filter(|stop| stop.is_none()).count();
         (0 < count).then(|| format!("{count} of {served} kinds are not watched: {}", self.last_start_error))
     }
 
     /// Tells the reader for `id` to stop.
-    pub fn end(&mut self, id: MonitorId) {
+    pub(crate) fn end(&mut self, id: MonitorId) {
         self.stops.remove(&id.source.0);
     }
 
     /// Allows the readers to send another large event. Call this after a large event has been applied.
-    pub fn release_large_event(&self) {
+    pub(crate) fn release_large_event(&self) {
         _ = self.large_events.try_recv();
     }
 
     /// Returns the batch of an event to the pool, so that the next list can reuse its memory.
-    pub fn reuse(&self, event: WatchEvent<MetaBatch>) {
+    pub(crate) fn reuse(&self, event: WatchEvent<MetaBatch>) {
         let (WatchEvent::Listed(mut objects) | WatchEvent::Applied(mut objects)) = event else { return };
         // Single-object batches are too small to be useful, and large batches would waste memory.
         if 1 < objects.len() && objects.bytes() <= LARGE_BYTES {
@@ -149,7 +153,7 @@ impl Readers {
 
     /// Drops the stop channels of all readers, and returns their threads. A thread exits at its next event, or when the
     /// client is shut down.
-    pub fn stop(self) -> Vec<JoinHandle<()>> {
+    pub(crate) fn stop(self) -> Vec<JoinHandle<()>> {
         self.threads
     }
 
@@ -172,7 +176,7 @@ impl Readers {
 
 /// A thread that lists and watches a resource. After the `Watch` is dropped, the thread exits at its next event.
 #[derive(Debug)]
-pub struct Watch {
+pub(crate) struct Watch {
     /// The thread, which also exits when the client is shut down.
     pub thread: JoinHandle<()>,
     /// Dropping this sender ends the watch. It never sends a message.
@@ -185,7 +189,7 @@ impl Watch {
     /// # Errors
     ///
     /// A one-line message if the thread cannot be started.
-    pub fn start(
+    pub(crate) fn start(
         client: &Client,
         resource: &ApiResource,
         options: ReflectorOptions,

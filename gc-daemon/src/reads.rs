@@ -28,7 +28,7 @@ const LONG_ATTEMPT_STEP: Duration = Duration::from_millis(10);
 
 /// The reads that are in flight, at most one per worker.
 #[derive(Debug, Default)]
-pub struct Reads {
+pub(crate) struct Reads {
     in_flight: Mutex<Vec<(Target, Instant)>>,
     one_ended: Condvar,
     /// The retry schedule of each namespace. The schedules are separate, so that one tenant's retries cannot delay
@@ -38,7 +38,7 @@ pub struct Reads {
 
 /// Tells a worker whether to read an owner itself, or what happened to another worker's read.
 #[derive(Debug)]
-pub enum SharedRead<'r> {
+pub(crate) enum SharedRead<'r> {
     /// The caller must read the owner.
     Send(Reading<'r>),
     /// Another worker's read of the owner has just finished or failed.
@@ -50,7 +50,7 @@ pub enum SharedRead<'r> {
 /// A guard for a read that other workers wait for. Drop it once the result is stored in `gc_core::State`, or the read
 /// has failed.
 #[derive(Debug)]
-pub struct Reading<'r> {
+pub(crate) struct Reading<'r> {
     reads: &'r Reads,
     target: Target,
 }
@@ -58,7 +58,7 @@ pub struct Reading<'r> {
 impl Reads {
     /// Registers a read of the owner `target`. If another worker is already reading it, blocks until that read ends,
     /// for at most [`LATE_AFTER`].
-    pub fn begin(&self, target: &Target) -> SharedRead<'_> {
+    pub(crate) fn begin(&self, target: &Target) -> SharedRead<'_> {
         let mut in_flight = lock(&self.in_flight);
         let mut has_waited = false;
         while let Some((_, since)) = in_flight.iter().find(|(read, _)| read == target) {
@@ -77,14 +77,14 @@ impl Reads {
     }
 
     /// Registers a read of `target`, unless another worker is already reading it.
-    pub fn try_begin(&self, target: &Target) -> Option<Reading<'_>> {
+    pub(crate) fn try_begin(&self, target: &Target) -> Option<Reading<'_>> {
         let mut in_flight = lock(&self.in_flight);
         in_flight.iter().all(|(read, _)| read != target).then(|| self.register(&mut in_flight, target))
     }
 
     /// Schedules a retry after [`Reads::try_begin`] has returned `None`, and returns the delay. `now` is measured from
     /// an arbitrary starting point.
-    pub fn postpone(&self, namespace: &str, now: Duration) -> Duration {
+    pub(crate) fn postpone(&self, namespace: &str, now: Duration) -> Duration {
         let mut postponed = lock(&self.postponed);
         if POSTPONED_NAMESPACES_MAX <= postponed.len() {
             postponed.clear();
@@ -109,7 +109,7 @@ impl Drop for Reading<'_> {
 /// Limits the concurrency of long attempts, such as those that read many owners and can take a minute. Only one runs
 /// per namespace, so that a tenant cannot occupy all workers (F2).
 #[derive(Debug)]
-pub struct LongAttempts {
+pub(crate) struct LongAttempts {
     running: Mutex<Running>,
     max: usize,
     /// How long an attempt may keep its slot while other namespaces wait for one.
@@ -126,7 +126,7 @@ struct Running {
 
 /// A guard for a running long attempt. Dropping it frees the slot.
 #[derive(Debug)]
-pub struct LongAttempt<'l> {
+pub(crate) struct LongAttempt<'l> {
     attempts: &'l LongAttempts,
     flow: u64,
     began_at: Duration,
@@ -134,17 +134,17 @@ pub struct LongAttempt<'l> {
 
 impl LongAttempts {
     /// Creates `workers / 4` slots for long attempts, but at least one. The slots have no time limit.
-    pub fn new(workers: usize) -> LongAttempts {
+    pub(crate) fn new(workers: usize) -> LongAttempts {
         LongAttempts { running: Mutex::default(), max: (workers / 4).max(1), time_max: Duration::MAX }
     }
 
     /// Makes each slot expire after `time_max`; see [`LongAttempt::must_yield`].
-    pub fn with_time_limit(self, time_max: Duration) -> LongAttempts {
+    pub(crate) fn with_time_limit(self, time_max: Duration) -> LongAttempts {
         LongAttempts { time_max, ..self }
     }
 
     /// Whether a long attempt is running for `flow`, which identifies a namespace.
-    pub fn is_running(&self, flow: u64) -> bool {
+    pub(crate) fn is_running(&self, flow: u64) -> bool {
         lock(&self.running).flows.contains(&flow)
     }
 
@@ -160,7 +160,7 @@ impl LongAttempts {
     ///
     /// Returns the retry delay if `flow` already has a long attempt, or if all slots are in use or reserved for
     /// namespaces that have waited longer.
-    pub fn begin(&self, flow: u64, now: Duration) -> Result<LongAttempt<'_>, Duration> {
+    pub(crate) fn begin(&self, flow: u64, now: Duration) -> Result<LongAttempt<'_>, Duration> {
         let Running { flows, waiting, postponed } = &mut *lock(&self.running);
         let retry_at = now + LONG_ATTEMPT_DELAY;
         let mut postpone = || Err(postponed.next(retry_at, LONG_ATTEMPT_STEP).saturating_sub(now));
@@ -190,12 +190,12 @@ impl LongAttempts {
 
 impl LongAttempt<'_> {
     /// Whether the attempt has reached the time limit of its slot.
-    pub fn is_expired(&self, now: Duration) -> bool {
+    pub(crate) fn is_expired(&self, now: Duration) -> bool {
         self.attempts.time_max <= now.saturating_sub(self.began_at)
     }
 
     /// Whether the attempt must give up its slot: the slot has expired, and another namespace is waiting for it.
-    pub fn must_yield(&self, now: Duration) -> bool {
+    pub(crate) fn must_yield(&self, now: Duration) -> bool {
         self.is_expired(now) && self.attempts.is_contended(now)
     }
 }
@@ -209,21 +209,21 @@ impl Drop for LongAttempt<'_> {
 /// Divides threads equally among namespaces, and each namespace's share among its attempts. A tenant therefore gets no
 /// more threads by running more attempts (F2).
 #[derive(Debug, Default)]
-pub struct ThreadShares {
+pub(crate) struct ThreadShares {
     /// The flow (namespace) of each running attempt.
     flows: Mutex<Vec<u64>>,
 }
 
 /// A guard that keeps an attempt registered in [`ThreadShares`].
 #[derive(Debug)]
-pub struct ThreadShare<'s> {
+pub(crate) struct ThreadShare<'s> {
     shares: &'s ThreadShares,
     flow: u64,
 }
 
 impl ThreadShares {
     /// Registers an attempt of `flow`, which identifies a namespace.
-    pub fn begin(&self, flow: u64) -> ThreadShare<'_> {
+    pub(crate) fn begin(&self, flow: u64) -> ThreadShare<'_> {
         lock(&self.flows).push(flow);
         ThreadShare { shares: self, flow }
     }
@@ -231,7 +231,7 @@ impl ThreadShares {
 
 impl ThreadShare<'_> {
     /// How many of the `threads` this attempt may use now. The result is at least 1.
-    pub fn thread_limit(&self, threads: usize) -> usize {
+    pub(crate) fn thread_limit(&self, threads: usize) -> usize {
         let flows = lock(&self.shares.flows);
         let namespaces = HashSet::<&u64>::from_iter(flows.iter()).len();
         let attempts = flows.iter().filter(|flow| **flow == self.flow).count();

@@ -39,7 +39,7 @@ const REFERENCE_BYTES: usize = 200;
 
 /// A handle that queues lines for the thread that writes the recording.
 #[derive(Debug)]
-pub struct Recording {
+pub(crate) struct Recording {
     queue: Sender<Message>,
     started: String,
     progress: Arc<Progress>,
@@ -75,7 +75,7 @@ impl Recording {
     /// # Errors
     ///
     /// A one-line message if the directory cannot be created or the thread cannot be started.
-    pub fn start(directory: &Path, zero: Instant) -> Result<Recording, String> {
+    pub(crate) fn start(directory: &Path, zero: Instant) -> Result<Recording, String> {
         let files = Files::new(directory, FILE_BYTES_MAX)
             .map_err(|error| format!("--record {}: {error}; use another directory", directory.display()))?;
         let (queue, messages) = unbounded();
@@ -88,7 +88,7 @@ impl Recording {
 
     /// Whether the caller should call [`Recording::begin_file`]: there is no file yet, the current file is full, or
     /// lines were dropped.
-    pub fn needs_file(&self) -> bool {
+    pub(crate) fn needs_file(&self) -> bool {
         let Progress { is_recording, is_full, is_beginning, has_failed, .. } = &*self.progress;
         let [is_beginning, is_recording, is_full, has_failed] =
             [is_beginning, is_recording, is_full, has_failed].map(|flag| flag.load(Ordering::Acquire));
@@ -99,7 +99,7 @@ impl Recording {
 
     /// Begins a file with a snapshot of `state`. The caller must hold the state lock. The snapshot takes as much memory
     /// as the graph.
-    pub fn begin_file(&self, state: &State, builder: &GraphBuilder) {
+    pub(crate) fn begin_file(&self, state: &State, builder: &GraphBuilder) {
         let began = Instant::now();
         let mut start = Start::new(&self.started, state.clone(), builder.clone());
         start.continues = self.progress.is_recording.swap(true, Ordering::Relaxed);
@@ -112,7 +112,7 @@ impl Recording {
 
     /// Queues an entry for writing. For a state change, the caller must still hold the state lock, so that entries stay
     /// in order.
-    pub fn record(&self, at: Duration, what: Entry) {
+    pub(crate) fn record(&self, at: Duration, what: Entry) {
         if !self.progress.is_recording.load(Ordering::Relaxed) {
             return;
         }
@@ -126,7 +126,7 @@ impl Recording {
     }
 
     /// Waits, with a short timeout, until all queued lines are written.
-    pub fn flush(&self) {
+    pub(crate) fn flush(&self) {
         let (written, is_written) = bounded(1);
         if self.queue.send(Message::Flush(written)).is_ok() {
             // Lines that are still queued after the timeout are lost when the process exits.
@@ -194,7 +194,7 @@ fn write_all(messages: &Receiver<Message>, mut files: Files, progress: &Progress
 }
 
 /// The paths of the files in a recording, the oldest first.
-pub fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
+pub(crate) fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries: io::Result<Vec<_>> = fs::read_dir(directory)?.collect();
     let mut paths: Vec<PathBuf> = entries?.into_iter().map(|entry| entry.path()).collect();
     // The directory may have other files, such as the journal.

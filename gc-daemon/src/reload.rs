@@ -22,7 +22,7 @@ const RELOADABLE: [&str; 3] = ["cascade-limit", "orphan-wait-limit", "v"];
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The effective value of each flag, by name.
-pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
+pub(crate) type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
 
 /// Starts the thread `config` if there is a configuration file. Returns a receiver that gets the new flags after each
 /// change, and a sender. Dropping the sender stops the thread.
@@ -30,7 +30,7 @@ pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
 /// # Errors
 ///
 /// A one-line message if the thread cannot be started.
-pub fn start(
+pub(crate) fn start(
     flags: &Flags,
     values: FlagValues,
     metrics: Arc<Metrics>,

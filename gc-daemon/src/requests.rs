@@ -12,7 +12,7 @@ use crate::controller::Context;
 /// Sends a request without retries, and returns the reply and its classification for the circuit breaker. Writes are
 /// recorded in the journal with their `reason`, and deletions are logged. `parts` selects which parts of the returned
 /// object are decoded. `timeout` can only shorten the client's own timeout.
-pub fn send(
+pub(crate) fn send(
     context: &Context,
     request: &Request,
     reason: Reason<'_>,
@@ -71,7 +71,7 @@ fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
 }
 
 /// The HTTP status code of a response: 200 for any success, and 0 for an error that has no status code.
-pub fn status_code<T>(answer: &Result<T, Error>) -> u16 {
+pub(crate) fn status_code<T>(answer: &Result<T, Error>) -> u16 {
     match answer {
         Ok(_) => 200,
         Err(Error::Status(status)) => status.code,

@@ -91,7 +91,7 @@ enum Event {
 /// # Errors
 ///
 /// A one-line message if a required thread could not be started or has ended.
-pub fn run(
+pub(crate) fn run(
     sources: Sources,
     context: Arc<Context>,
     watches_max: usize,
@@ -587,7 +587,7 @@ impl Loop<'_> {
         if self.is_leader && self.builder.is_collecting() && !cascades.is_empty() {
             let mut state = self.shared.state();
             self.change(&mut state, Entry::Inherited(cascades));
-            self.context.leadership.save_cascades(&state.cascades_to_save());
+            self.context.leadership.save_cascades(&state.cascades().to_save());
         }
     }
 
@@ -601,7 +601,7 @@ impl Loop<'_> {
         // the new leader has completed.
         let releases = if self.is_leader { self.context.leadership.releases() } else { String::new() };
         let mut state = self.shared.state();
-        if state.has_cascades_to_recheck() || !releases.is_empty() {
+        if state.cascades().needs_recheck() || !releases.is_empty() {
             self.change(&mut state, Entry::Releases(releases));
         }
         if !self.is_leader {
@@ -609,7 +609,7 @@ impl Loop<'_> {
         }
         let lease = self.election.map(|election| &election.lease);
         let held = state.take_held_cascades(REPORTED_WAITS_MAX);
-        self.context.leadership.save_cascades(&state.cascades_to_save());
+        self.context.leadership.save_cascades(&state.cascades().to_save());
         drop(state);
         self.apply_output();
         for cascade in held {
@@ -698,7 +698,7 @@ impl Loop<'_> {
         // Save the held cascades in the Lease, unless this would overwrite cascades of the previous leader that this
         // instance has not loaded yet.
         if leadership.inherited_cascades().is_empty() {
-            leadership.save_cascades(&self.shared.state().cascades_to_save());
+            leadership.save_cascades(&self.shared.state().cascades().to_save());
         }
     }
 }

@@ -73,7 +73,7 @@ type Found = HashMap<Uid, FoundDependents>;
 
 /// Runs the searches for dependents, each on its own thread. Clones share the same schedule.
 #[derive(Clone, Debug)]
-pub struct Searches {
+pub(crate) struct Searches {
     context: Arc<Context>,
     to_orphan: Queue<Uid>,
     waiting: WaitingOwners,
@@ -81,7 +81,7 @@ pub struct Searches {
 
 /// The owners that wait for a search, or for a worker to pick up its result.
 #[derive(Clone, Debug, Default)]
-pub struct WaitingOwners(Arc<Mutex<Schedule>>);
+pub(crate) struct WaitingOwners(Arc<Mutex<Schedule>>);
 
 /// Tracks the pending and running searches, and decides which one starts next.
 #[derive(Debug, Default)]
@@ -127,7 +127,7 @@ struct Search {
 
 /// The search status of an owner that a worker takes from the queue.
 #[derive(Debug)]
-pub enum Owner {
+pub(crate) enum Owner {
     /// The owner is not waiting for a search.
     New,
     /// The owner's search is pending or running.
@@ -138,7 +138,7 @@ pub enum Owner {
 
 impl WaitingOwners {
     /// The number of waiting owners.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         lock(&self.0).owners.len()
     }
 }
@@ -249,18 +249,18 @@ impl Schedule {
 
 impl Searches {
     /// Creates the search runner. When a search ends, its owners are requeued in [`Sources::to_orphan`].
-    pub fn new(context: Arc<Context>, sources: &Sources) -> Searches {
+    pub(crate) fn new(context: Arc<Context>, sources: &Sources) -> Searches {
         Searches { context, to_orphan: sources.to_orphan.clone(), waiting: sources.waiting_owners.clone() }
     }
 
     /// Returns the owner's search status, with its parked attempt if the search has ended.
-    pub fn take(&self, uid: &Uid) -> Owner {
+    pub(crate) fn take(&self, uid: &Uid) -> Owner {
         lock(&self.waiting.0).take(uid, Instant::now())
     }
 
     /// Parks an attempt until its search has ended. Returns false if a limit on waiting owners or their memory is
     /// reached.
-    pub fn wait(&self, search: DependentSearch, attempt: OrphanAttempt) -> bool {
+    pub(crate) fn wait(&self, search: DependentSearch, attempt: OrphanAttempt) -> bool {
         let has_joined = lock(&self.waiting.0).join(search, attempt);
         self.start_next();
         has_joined
@@ -268,7 +268,7 @@ impl Searches {
 
     /// Starts all pending searches that the limits allow. Call this every second, because running searches stop
     /// counting towards some limits as they get older.
-    pub fn start_next(&self) {
+    pub(crate) fn start_next(&self) {
         loop {
             let Some(search) = lock(&self.waiting.0).start(Instant::now()) else { return };
             let running = Running { searches: self.clone(), search, found: Found::new() };
@@ -280,7 +280,7 @@ impl Searches {
     }
 
     /// Drops the results that have expired, or whose owners have left the graph (F3).
-    pub fn drop_old_results(&self, graph: &Graph) {
+    pub(crate) fn drop_old_results(&self, graph: &Graph) {
         let mut schedule = lock(&self.waiting.0);
         schedule.drop_expired(Instant::now());
         schedule.owners.retain(|uid, owner| owner.searched_at.is_none() || graph.get(uid).is_some());

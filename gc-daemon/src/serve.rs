@@ -5,8 +5,8 @@
 //! has TLS and authentication (R13). The *plain port* has neither, and listens only on a loopback address (see
 //! [`flags`](crate::flags::Flags::metrics_bind_address)).
 
-pub mod access;
-pub mod certificate;
+pub(crate) mod access;
+pub(crate) mod certificate;
 mod live_page;
 
 use std::cmp::Reverse;
@@ -40,7 +40,7 @@ use certificate::Certificate;
 /// is not being served, so that idle clients cannot lock others out.
 const CONNECTIONS_MAX: usize = 16;
 /// The connection limit of the secure port, which other machines can reach.
-pub const SECURE_CONNECTIONS_MAX: usize = 64;
+pub(crate) const SECURE_CONNECTIONS_MAX: usize = 64;
 /// Roughly how long a new client of the plain port has to send its request before its connection can be evicted. At the
 /// connection limit, the server pauses before each eviction to allow this time.
 const REQUEST_WITHIN: Duration = Duration::from_millis(250);
@@ -108,7 +108,7 @@ const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
 
 /// The data sources from which the server renders its pages.
 #[derive(Clone)]
-pub struct Pages {
+pub(crate) struct Pages {
     /// The state, the queues, the health and the journal.
     pub sources: Sources,
     /// The metrics that `/metrics` serves.
@@ -125,7 +125,7 @@ pub struct Pages {
 }
 
 impl Pages {
-    pub fn new(sources: Sources, metrics: Arc<Metrics>, flags: &Flags) -> Pages {
+    pub(crate) fn new(sources: Sources, metrics: Arc<Metrics>, flags: &Flags) -> Pages {
         let state = Arc::clone(&sources.state);
         let graph_dot: GraphDot = Arc::new(move |uids| lock(&state).graph().dot(uids));
         let (lease, flags) = (flags.lease(), Arc::new(flags.values.clone().into()));
@@ -134,7 +134,7 @@ impl Pages {
 }
 
 /// TLS and access control for the secure port.
-pub struct Security {
+pub(crate) struct Security {
     /// The server's certificate.
     pub certificate: Certificate,
     /// Who may read the pages.
@@ -143,10 +143,10 @@ pub struct Security {
 
 /// Renders the graph in DOT format: the connected components of the given UIDs, or the whole graph if the slice is
 /// empty. Tests replace it with a function that panics or returns a huge page.
-pub type GraphDot = Arc<dyn Fn(&[Uid]) -> String + Send + Sync>;
+pub(crate) type GraphDot = Arc<dyn Fn(&[Uid]) -> String + Send + Sync>;
 
 /// A running server. Dropping it stops the server.
-pub struct Server {
+pub(crate) struct Server {
     shared: Arc<Shared>,
     /// The bound address. For port 0, it has the port that the system selected.
     pub local_addr: SocketAddr,
@@ -181,7 +181,7 @@ impl Server {
     ///
     /// The address is in use or does not belong to this machine, or a thread could not be started. The error does not
     /// contain the address.
-    pub fn start(address: SocketAddr, pages: Pages, security: Option<Security>) -> io::Result<Server> {
+    pub(crate) fn start(address: SocketAddr, pages: Pages, security: Option<Security>) -> io::Result<Server> {
         // For a wildcard address, try `::` first, because an IPv6 socket also accepts IPv4. Fall back to `0.0.0.0` on
         // systems without IPv6.
         let all = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
@@ -457,7 +457,7 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
 type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<Viewer<'a>, Answer>;
 
 /// Parses a request's head (the request line and the headers), and returns the response.
-pub fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
+pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
     if HEAD_BYTES_MAX < head.len() {
         return Answer::error(431, "the head of the request is larger than 8 KiB");
     }
@@ -610,7 +610,7 @@ fn remaining(query: &Query, pages: &Pages) -> Option<Remaining> {
     Some(Remaining { last_gone_seconds: pages.sources.journal.last_gone_seconds(&target), ..remaining })
 }
 
-pub struct Answer {
+pub(crate) struct Answer {
     code: u16,
     content_type: &'static str,
     body: String,
@@ -633,7 +633,7 @@ impl Answer {
         Answer { code, content_type: PLAIN_TEXT, body: format!("{what}\n"), head_only: false }
     }
 
-    pub fn to_bytes(&self) -> Vec<u8> {
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let status = StatusCode::from_u16(self.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         let Answer { code, content_type, body, head_only } = self;
         let hint = match code {
@@ -686,4 +686,4 @@ fn decode(text: &str) -> Option<String> {
 }
 
 #[cfg(test)]
-pub mod tests;
+pub(crate) mod tests;

@@ -4,7 +4,7 @@ use gc_client::{Discovery, similar_resource};
 
 /// Returns a warning for each resource in `named`, the value of `flag`, that the API server does not serve. If
 /// discovery of a group failed, its resources are skipped, because they may be served.
-pub fn unserved(flag: &str, named: &[String], discovery: &Discovery) -> Vec<String> {
+pub(crate) fn unserved(flag: &str, named: &[String], discovery: &Discovery) -> Vec<String> {
     let is_served = |name: &String| discovery.resources.iter().any(|it| it.to_string() == *name);
     let has_failed = |name: &String| {
         let group = name.split_once('.').map_or("", |(_, group)| group);

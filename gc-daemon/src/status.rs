@@ -20,12 +20,12 @@ use crate::threads::lock;
 const NAMED_MAX: usize = 100;
 /// `/status` lists an object as failing once this many attempts in a row have failed. Workers also log a warning at
 /// each multiple of this number.
-pub const FAILURES_MIN: u32 = 8;
+pub(crate) const FAILURES_MIN: u32 = 8;
 
 /// The content of `/status`.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Status {
+pub(crate) struct Status {
     pub version: &'static str,
     /// Why `/readyz` fails; empty if it succeeds.
     pub not_ready: String,
@@ -45,14 +45,14 @@ pub struct Status {
 
 /// One section of the page: the total number of problems, and up to `NAMED_MAX` of them.
 #[derive(Debug, Default, Serialize)]
-pub struct Problems {
+pub(crate) struct Problems {
     count: usize,
     items: Vec<Problem>,
 }
 
 /// A problem with an object or a kind.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Problem {
+pub(crate) struct Problem {
     /// The name of the object or the kind.
     pub name: String,
     /// When the problem began; empty if that is not known.
@@ -66,7 +66,7 @@ pub struct Problem {
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct QueueStatus {
+pub(crate) struct QueueStatus {
     name: &'static str,
     /// The number of objects that wait for a worker, including those that were requeued while being processed.
     ready: usize,
@@ -80,7 +80,7 @@ pub struct QueueStatus {
 }
 
 impl Status {
-    pub fn new(sources: &Sources, lease: Option<&Coordinate>) -> Status {
+    pub(crate) fn new(sources: &Sources, lease: Option<&Coordinate>) -> Status {
         let health = sources.health.status(Instant::now());
         let queues = sources.queues().into_iter().map(|(name, queue)| QueueStatus {
             name,
@@ -104,11 +104,11 @@ impl Status {
         let waits_for = format!("waits for {}", state.watches().waited_for().join(", "));
         let owners = state.waiting_orphaning(NAMED_MAX).into_iter();
         let owners = owners.map(|owner| Problem::of(&owner, waits_for.clone()));
-        let cascades = state.held_cascades(NAMED_MAX).into_iter();
+        let cascades = state.cascades().held().take(NAMED_MAX);
         let cascades = cascades.map(|it| Problem {
-            command: cascades::release_command(&it, lease).unwrap_or_default(),
-            name: cascades::name(&it),
-            message: cascades::describe(&it, lease),
+            command: cascades::release_command(it, lease).unwrap_or_default(),
+            name: cascades::name(it),
+            message: cascades::describe(it, lease),
             ..Problem::default()
         });
         Status {
@@ -116,7 +116,7 @@ impl Status {
             unserved_kinds: Problems::new(state.waiting_for_kind_len().1, unserved),
             failing_objects: Problems::new(failing.len(), failing),
             waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
-            held_cascades: Problems::new(state.held_cascades_len(), cascades),
+            held_cascades: Problems::new(state.cascades().held().len(), cascades),
             large_cascades,
             queues: queues.collect(),
             ..health
@@ -134,13 +134,13 @@ fn large_cascades(sources: &Sources) -> Problems {
 }
 
 impl Problems {
-    pub fn new(count: usize, items: impl IntoIterator<Item = Problem>) -> Problems {
+    pub(crate) fn new(count: usize, items: impl IntoIterator<Item = Problem>) -> Problems {
         Problems { count, items: items.into_iter().take(NAMED_MAX).collect() }
     }
 }
 
 impl Problem {
-    pub fn of(object: &impl fmt::Display, message: String) -> Problem {
+    pub(crate) fn of(object: &impl fmt::Display, message: String) -> Problem {
         Problem { name: object.to_string(), message, ..Problem::default() }
     }
 }
@@ -181,23 +181,23 @@ impl fmt::Display for Status {
 }
 
 /// The current time in RFC 3339 format, without fractional seconds.
-pub fn current_time() -> String {
+pub(crate) fn current_time() -> String {
     format!("{:.0}", Timestamp::now())
 }
 
 /// The objects whose attempts keep failing, each with the time of its last failure.
 #[derive(Debug, Default)]
-pub struct Failures(Mutex<HashMap<Uid, (Instant, Problem)>>);
+pub(crate) struct Failures(Mutex<HashMap<Uid, (Instant, Problem)>>);
 
 impl Failures {
     /// The number of failing objects that are still in the graph, up to [`NAMED_MAX`].
-    pub fn count_in(&self, graph: &Graph) -> usize {
+    pub(crate) fn count_in(&self, graph: &Graph) -> usize {
         lock(&self.0).keys().filter(|uid| graph.get(uid).is_some()).count()
     }
 
     /// Records the outcome of an attempt: its error, or `None` if no retry is needed. `count` is the number of attempts
     /// since the last success, including this one.
-    pub fn record(&self, uid: &Uid, count: u32, error: Option<&str>) {
+    pub(crate) fn record(&self, uid: &Uid, count: u32, error: Option<&str>) {
         if count < FAILURES_MIN {
             return;
         }

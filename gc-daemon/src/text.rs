@@ -1,17 +1,21 @@
 //! Helpers that validate names, and that shorten lists and strings for messages.
 
 /// The maximum length of a DNS subdomain (RFC 1123).
-pub const DNS_SUBDOMAIN_BYTES_MAX: usize = 253;
+pub(crate) const DNS_SUBDOMAIN_BYTES_MAX: usize = 253;
 
 /// Checks for a DNS subdomain (RFC 1123), which the names of most objects must be.
-pub fn is_dns_subdomain(text: &str) -> bool {
+pub(crate) fn is_dns_subdomain(text: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     let is_label = |it: &str| !it.is_empty() && it.trim_matches('-') == it && it.chars().all(is_allowed);
     text.len() <= DNS_SUBDOMAIN_BYTES_MAX && text.split('.').all(is_label)
 }
 
 /// Joins at most `max` of the `count` names with commas, and appends "and N more" for the rest.
-pub fn list_names<T: Into<String>>(names: impl IntoIterator<Item = T>, count: usize, max: usize) -> String {
+pub(crate) fn list_names<T: Into<String>>(
+    names: impl IntoIterator<Item = T>,
+    count: usize,
+    max: usize,
+) -> String {
     let names: Vec<String> = names.into_iter().take(max).map(Into::into).collect();
     match count.saturating_sub(names.len()) {
         0 => names.join(", "),
@@ -20,7 +24,7 @@ pub fn list_names<T: Into<String>>(names: impl IntoIterator<Item = T>, count: us
 }
 
 /// Truncates a string to at most `bytes_max` bytes, at a character boundary.
-pub fn truncate(text: &str, bytes_max: usize) -> &str {
+pub(crate) fn truncate(text: &str, bytes_max: usize) -> &str {
     let mut end = bytes_max.min(text.len());
     while !text.is_char_boundary(end) {
         end -= 1;
@@ -29,7 +33,7 @@ pub fn truncate(text: &str, bytes_max: usize) -> &str {
 }
 
 /// Like `truncate`, but a truncated string ends with `…`.
-pub fn shorten(text: &str, bytes_max: usize) -> String {
+pub(crate) fn shorten(text: &str, bytes_max: usize) -> String {
     if text.len() <= bytes_max {
         return text.to_owned();
     }

@@ -79,7 +79,7 @@ const EFFECTS_KEPT: usize = 4_096;
 
 /// What the event loop and the workers share.
 #[derive(Debug)]
-pub struct Shared {
+pub(crate) struct Shared {
     /// The state and the queues. Metrics and the debug graph read them too.
     pub sources: Sources,
     /// What the garbage collector shares with the other controllers.
@@ -110,7 +110,7 @@ pub struct Shared {
 
 impl Shared {
     /// Creates the shared state. `findings` is the channel from the workers to the event loop.
-    pub fn new(sources: Sources, context: Arc<Context>, findings: Sender<Finding>) -> Shared {
+    pub(crate) fn new(sources: Sources, context: Arc<Context>, findings: Sender<Finding>) -> Shared {
         let workers = context.flags.concurrent_gc_syncs;
         Shared {
             searches: Searches::new(context.clone(), &sources),
@@ -131,14 +131,14 @@ impl Shared {
     }
 
     /// Locks the state and sets the current time. Never hold this lock during a request.
-    pub fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         let mut state = lock(&self.sources.state);
         state.set_now(self.now());
         state
     }
 
     /// Adds a state change to the recording, if `--record` is set (R5d). The caller must still hold the state lock.
-    pub fn record(&self, state: &State, what: impl FnOnce() -> Entry) {
+    pub(crate) fn record(&self, state: &State, what: impl FnOnce() -> Entry) {
         if let Some(recording) = &self.context.recording {
             recording.record(state.now(), what());
         }
@@ -163,7 +163,7 @@ impl Shared {
     }
 
     /// Drains `effects`: queues the affected objects, and posts Kubernetes Events.
-    pub fn apply(&self, effects: &mut Vec<Effect>) {
+    pub(crate) fn apply(&self, effects: &mut Vec<Effect>) {
         let flows = self.flows(effects.iter().map(|effect| match effect {
             Effect::AttemptToDelete(uid)
             | Effect::AttemptToDeleteRateLimited(uid)
@@ -261,7 +261,7 @@ impl Shared {
     /// Drops old search results. If a queue is too long, also drops the items whose objects have left the graph (F3).
     /// Without this purge, an object whose owner references keep changing would fill the queue with the UIDs of its
     /// former owners.
-    pub fn drop_stale_items(&self) {
+    pub(crate) fn drop_stale_items(&self) {
         for queue in [&self.sources.to_delete, &self.sources.to_orphan] {
             let state = lock(&self.sources.state);
             if STALE_ITEMS_KEPT + 2 * state.graph().len() < queue.items_len() {
@@ -272,7 +272,7 @@ impl Shared {
     }
 
     /// Tells the workers to exit after their current request.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.context.begin_stop();
         self.resume();
         self.sources.to_delete.shut_down();
@@ -280,18 +280,18 @@ impl Shared {
     }
 
     /// Pauses the workers: no attempt begins until [`Shared::resume`] is called.
-    pub fn pause(&self) {
+    pub(crate) fn pause(&self) {
         *lock(&self.paused) = true;
     }
 
     /// Lets the workers continue.
-    pub fn resume(&self) {
+    pub(crate) fn resume(&self) {
         *lock(&self.paused) = false;
         self.resumed.notify_all();
     }
 
     /// Whether the workers are paused.
-    pub fn is_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         *lock(&self.paused)
     }
 
@@ -300,7 +300,7 @@ impl Shared {
     }
 
     /// The time since the daemon started, which is what `gc_core` uses as the current time.
-    pub fn now(&self) -> Duration {
+    pub(crate) fn now(&self) -> Duration {
         self.sources.journal.now()
     }
 
@@ -356,7 +356,7 @@ impl Shared {
 /// # Errors
 ///
 /// Returns the error of `spawn`, which is called with each thread's name and body.
-pub fn start_missing(
+pub(crate) fn start_missing(
     workers: &mut Vec<JoinHandle<()>>,
     wanted: usize,
     spawn: impl Fn(&str, fn(&Shared)) -> Result<JoinHandle<()>, String>,

@@ -12,6 +12,7 @@
 //! item is ready, if the earliest due time is now sooner, or if items are delayed and there is no timekeeper. A getter
 //! that takes an item calls `wake` too. So each change wakes at most one thread, and that thread wakes the next one.
 
+use std::borrow::Borrow;
 use std::fmt;
 use std::hash::Hash;
 use std::ops::Deref;
@@ -219,12 +220,18 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     }
 
     /// Resets the item's requeue count. Workers call [`Guard::finish_ok`] instead.
-    pub fn forget(&self, item: &T) {
+    pub fn forget<Q: Eq + Hash + ?Sized>(&self, item: &Q)
+    where
+        T: Borrow<Q>,
+    {
         self.lock().queue.forget(item);
     }
 
     /// How often the item was added with a rate limit since it was last forgotten.
-    pub fn num_requeues(&self, item: &T) -> u32 {
+    pub fn num_requeues<Q: Eq + Hash + ?Sized>(&self, item: &Q) -> u32
+    where
+        T: Borrow<Q>,
+    {
         self.lock().queue.num_requeues(item)
     }
 

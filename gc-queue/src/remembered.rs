@@ -1,5 +1,6 @@
 //! The requeue counts of items that have left the queue without a call of `forget`.
 
+use std::borrow::Borrow;
 use std::hash::Hash;
 use std::time::Duration;
 
@@ -40,12 +41,18 @@ impl<T: Eq + Hash> RequeueHistory<T> {
         self.young.len() + self.old.len()
     }
 
-    pub(crate) fn get(&self, item: &T) -> Option<u32> {
+    pub(crate) fn get<Q: Eq + Hash + ?Sized>(&self, item: &Q) -> Option<u32>
+    where
+        T: Borrow<Q>,
+    {
         self.young.get(item).or_else(|| self.old.get(item)).copied()
     }
 
     /// Removes and returns the requeue count of an item that re-enters the queue or is forgotten.
-    pub(crate) fn take(&mut self, item: &T) -> Option<u32> {
+    pub(crate) fn take<Q: Eq + Hash + ?Sized>(&mut self, item: &Q) -> Option<u32>
+    where
+        T: Borrow<Q>,
+    {
         if self.len() == 0 {
             return None;
         }

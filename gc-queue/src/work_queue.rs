@@ -1,5 +1,6 @@
 //! [`WorkQueue`], the single-threaded core of the queue. It reads no clock: the caller passes the current time.
 
+use std::borrow::Borrow;
 use std::hash::{BuildHasher, Hash};
 use std::time::Duration;
 
@@ -248,7 +249,10 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// back of its flow.
     ///
     /// Returns false, and does nothing, if the item was not being processed.
-    pub fn done(&mut self, now: Duration, item: &T) -> bool {
+    pub fn done<Q: Eq + Hash + ?Sized>(&mut self, now: Duration, item: &Q) -> bool
+    where
+        T: Borrow<Q>,
+    {
         let slot = self.find(item).filter(|&slot| self.entries[slot as usize].is_processing());
         let Some(slot) = slot else { return false };
         self.done_slot(now, slot, LastStep::Nothing);
@@ -256,7 +260,10 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     /// Resets the item's requeue count, after a success or when the caller gives up.
-    pub fn forget(&mut self, item: &T) {
+    pub fn forget<Q: Eq + Hash + ?Sized>(&mut self, item: &Q)
+    where
+        T: Borrow<Q>,
+    {
         if let Some(slot) = self.find(item) {
             self.entries[slot as usize].forget();
         } else {
@@ -265,7 +272,21 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     /// Number of times that the item was added with a rate limit since it was last forgotten.
-    pub fn num_requeues(&self, item: &T) -> u32 {
+    ///
+    /// As in a `HashMap`, `item` can be a borrowed form of the item type:
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// let mut queue = gc_queue::WorkQueue::<String>::default();
+    /// queue.add_rate_limited(Duration::ZERO, "default/web".to_owned());
+    /// assert_eq!(queue.num_requeues("default/web"), 1);
+    /// queue.forget("default/web");
+    /// assert_eq!(queue.num_requeues("default/web"), 0);
+    /// ```
+    pub fn num_requeues<Q: Eq + Hash + ?Sized>(&self, item: &Q) -> u32
+    where
+        T: Borrow<Q>,
+    {
         match self.find(item) {
             Some(slot) => u32::from(self.entries[slot as usize].requeues),
             None => self.remembered.get(item).unwrap_or(0),
@@ -638,13 +659,19 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         (self.entries, self.free, self.processing) = (entries, Vec::new(), Vec::new());
     }
 
-    fn find(&self, item: &T) -> Option<u32> {
+    fn find<Q: Eq + Hash + ?Sized>(&self, item: &Q) -> Option<u32>
+    where
+        T: Borrow<Q>,
+    {
         self.find_hashed(item, Hash32::of(&self.hasher, item))
     }
 
-    fn find_hashed(&self, item: &T, hash: Hash32) -> Option<u32> {
+    fn find_hashed<Q: Eq + Hash + ?Sized>(&self, item: &Q, hash: Hash32) -> Option<u32>
+    where
+        T: Borrow<Q>,
+    {
         let is_item = |place: &Place| {
-            place.hash == hash && self.entries[place.slot as usize].item.as_ref() == Some(item)
+            place.hash == hash && self.entries[place.slot as usize].item.as_ref().map(T::borrow) == Some(item)
         };
         self.table.find(hash.spread(), is_item).map(|place| place.slot)
     }
@@ -652,7 +679,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
 impl Hash32 {
     #[expect(clippy::cast_possible_truncation, reason = "half of a good hash is a good hash")]
-    pub(crate) fn of<T: Hash>(hasher: &DefaultHashBuilder, item: &T) -> Self {
+    pub(crate) fn of<T: Hash + ?Sized>(hasher: &DefaultHashBuilder, item: &T) -> Self {
         Self(hasher.hash_one(item) as u32)
     }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use gc_client::{ApiResource, Client, Config, Method, Options, Request, Response, Writer};
+use gc_client::{ApiResource, Client, Config, Method, Options, Propagation, Request, Response, Writer};
 use serde_json::{Value, json};
 
 use crate::failure::{Doing, Failure, Result, ensure};
@@ -18,21 +18,6 @@ const DEFINITION_DEADLINE: Duration = Duration::from_secs(300);
 pub struct Api {
     client: Client,
     writer: Writer,
-}
-
-/// The `propagationPolicy` of a DELETE request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Policy {
-    /// The object is deleted at once, its dependents afterwards.
-    Background,
-    /// The object is deleted after its blocking dependents.
-    Foreground,
-    /// The dependents stay, and their owner references to the object are removed.
-    Orphan,
-}
-
-impl Policy {
-    pub const ALL: [Policy; 3] = [Policy::Background, Policy::Foreground, Policy::Orphan];
 }
 
 impl Api {
@@ -96,7 +81,7 @@ impl Api {
     }
 
     /// Sends a DELETE request with a propagation policy. Returns whether the object existed.
-    pub fn delete(&self, path: &str, policy: Policy) -> Result<bool> {
+    pub fn delete(&self, path: &str, policy: Propagation) -> Result<bool> {
         let options = json!({
             "apiVersion": "v1",
             "kind": "DeleteOptions",
@@ -201,7 +186,7 @@ impl Api {
     /// Deletes a CustomResourceDefinition with all its objects, and waits until they are no longer served.
     pub fn undefine(&self, resource: &ApiResource) -> Result<()> {
         let path = kinds::definition_path(resource);
-        self.delete(&path, Policy::Background)?;
+        self.delete(&path, Propagation::Background)?;
         let served = resource.path("", "");
         eventually(&format!("{path} is gone"), DEFINITION_DEADLINE, || {
             let is_defined = self.get(&path)?.is_some();

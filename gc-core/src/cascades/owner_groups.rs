@@ -5,12 +5,12 @@
 use std::fmt;
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Effect, Node, Observation, SourceId, Uid, group_of};
+use gc_graph::{Coordinate, Effect, Graph, Node, Observation, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use super::Root;
-use crate::State;
+use super::{Cascades, Cluster, Root};
+use crate::Kinds;
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
@@ -43,7 +43,7 @@ impl fmt::Display for GroupKind {
 /// The owners that were deleted together, by kind. Memory is bounded by the size of the graph, because an owner leaves
 /// its group when it has no dependents left.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct OwnerGroups {
+pub(crate) struct OwnerGroups {
     #[serde(with = "crate::recording::pairs")]
     groups: HashMap<GroupKind, Group>,
     /// Maps the name of each deleted CustomResourceDefinition to its UID and the time of its last watch event.
@@ -64,111 +64,107 @@ impl OwnerGroups {
     pub(super) fn is_empty(&self) -> bool {
         self.groups.is_empty()
     }
-}
 
-impl State {
     /// Records whether a CustomResourceDefinition is being deleted or gone. Ignores objects of other kinds.
-    pub(crate) fn observe_definition(&mut self, seen: &Observation<'_>, is_deleted: bool) {
+    pub(crate) fn observe(&mut self, seen: &Observation<'_>, is_deleted: bool, graph: &Graph, now: Duration) {
         if seen.kind != "CustomResourceDefinition" || group_of(seen.api_version) != "apiextensions.k8s.io" {
             return;
         }
-        let now = self.now();
-        let deleted = &mut self.cascades.groups.deleted_definitions;
+        let deleted = &mut self.deleted_definitions;
         if is_deleted {
-            deleted.retain(|_, (uid, at)| now < *at + DEFINITION_LASTS || self.graph.get(uid).is_some());
+            deleted.retain(|_, (uid, at)| now < *at + DEFINITION_LASTS || graph.get(uid).is_some());
             deleted.insert(seen.name.into(), (Uid::new(seen.uid), now));
         } else {
             deleted.remove(seen.name);
         }
     }
 
+    /// Groups all owners of a resource's kind when the resource stops being served. They may be gone by the time it is
+    /// served again.
+    pub(crate) fn add_unserved(&mut self, source: SourceId, cluster: &Cluster<'_>) {
+        if let Some(resource) = cluster.watches.resource(source)
+            && 1 < cluster.graph.source_len(source)
+            && !cluster.limits.is_empty()
+        {
+            let kind = GroupKind { group: resource.group.clone(), kind: resource.kind.clone() };
+            let owners = cluster.graph.owners_of_kind(&resource.group, &resource.kind);
+            self.groups.entry(kind).or_default().owners.extend(owners);
+        }
+    }
+
+    /// Removes the owners that have no dependents any more, or that exist again.
+    pub(crate) fn prune(&mut self, graph: &Graph, kinds: &Kinds) {
+        let mut groups = std::mem::take(&mut self.groups);
+        groups.retain(|kind, group| {
+            let has_deleted_definition = self.has_deleted_definition(kind, kinds);
+            let is_deleted =
+                |uid: &Uid| has_deleted_definition || graph.get(uid).is_none_or(Node::is_virtual);
+            group.owners.retain(|uid| graph.is_owner(uid) && is_deleted(uid));
+            !group.owners.is_empty()
+        });
+        self.groups = groups;
+    }
+
+    pub(super) fn owners(&self, kind: &GroupKind) -> impl Iterator<Item = &Uid> {
+        self.groups.get(kind).into_iter().flat_map(|group| &group.owners)
+    }
+
+    fn has_deleted_definition(&self, GroupKind { group, kind }: &GroupKind, kinds: &Kinds) -> bool {
+        let deleted = &self.deleted_definitions;
+        kinds.resolve_in_group(group, kind).is_none_or(|it| deleted.contains_key(&it.to_string()))
+    }
+}
+
+impl Cascades {
     /// Groups the owners that are missing from a relist, if there are at least two. `effects` are the effects that the
     /// graph returned when the relist completed.
-    pub(crate) fn group_missing_owners(&mut self, effects: &[Effect]) {
+    pub(crate) fn group_missing_owners(&mut self, effects: &[Effect], cluster: &Cluster<'_>) {
         let missing = effects.iter().filter_map(|effect| match effect {
             Effect::Absent(owner) => Some(owner),
             _ => None,
         });
         let missing: Vec<_> = missing.collect();
         if let [first, _, ..] = missing[..]
-            && !self.options.cascade_limits.is_empty()
+            && !cluster.limits.is_empty()
         {
-            self.extend_group(&GroupKind::of(first), missing.iter().map(|it| it.uid.clone()).collect());
-        }
-    }
-
-    /// Groups all owners of a resource's kind when the resource stops being served. They may be gone by the time it is
-    /// served again.
-    pub(crate) fn group_unserved_owners(&mut self, source: SourceId) {
-        if let Some(resource) = self.watches.resource(source)
-            && 1 < self.graph.source_len(source)
-            && !self.options.cascade_limits.is_empty()
-        {
-            let kind = GroupKind { group: resource.group.clone(), kind: resource.kind.clone() };
-            let owners = self.graph.owners_of_kind(&resource.group, &resource.kind);
-            self.cascades.groups.groups.entry(kind).or_default().owners.extend(owners);
+            self.extend_group(&GroupKind::of(first), missing.iter().map(|it| it.uid.clone()), cluster);
         }
     }
 
     /// The kind of this owner, if it was deleted together with others.
-    pub(super) fn find_group(&mut self, owner: &Coordinate) -> Option<GroupKind> {
+    pub(super) fn find_group(&mut self, owner: &Coordinate, cluster: &Cluster<'_>) -> Option<GroupKind> {
         let kind = GroupKind::of(owner);
-        let group = self.cascades.groups.groups.get(&kind);
+        let group = self.groups.groups.get(&kind);
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
             return Some(kind);
         }
         // After a restart, the graph may learn of a dependent only after this instance has inherited the held cascade.
         // The dependent's owner was never observed and is not in the group yet, so add it here.
-        let is_late = self.graph.was_never_observed(&owner.uid);
-        let is_inherited =
-            self.cascades.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
-        if !(self.has_deleted_definition(&kind) || (is_late && is_inherited)) {
+        let is_late = cluster.graph.was_never_observed(&owner.uid);
+        let is_inherited = self.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
+        let has_deleted_definition = self.groups.has_deleted_definition(&kind, cluster.kinds);
+        if !(has_deleted_definition || (is_late && is_inherited)) {
             return None;
         }
-        if self.has_deleted_definition(&kind) && group.is_none_or(|group| group.next_search_at <= self.now())
-        {
-            self.search_group(&kind);
+        if has_deleted_definition && group.is_none_or(|group| group.next_search_at <= cluster.now) {
+            self.search_group(&kind, cluster);
         }
-        self.cascades.groups.groups.entry(kind.clone()).or_default().owners.insert(owner.uid.clone());
+        self.groups.groups.entry(kind.clone()).or_default().owners.insert(owner.uid.clone());
         Some(kind)
     }
 
     /// Adds to the group all owners of this kind that are gone. If their CRD is being deleted or their kind is not
     /// served, also adds the owners that are still in the graph.
-    pub(super) fn search_group(&mut self, kind: &GroupKind) {
-        let owners = self.graph.owners_of_kind(&kind.group, &kind.kind).collect();
-        self.extend_group(kind, owners);
+    pub(super) fn search_group(&mut self, kind: &GroupKind, cluster: &Cluster<'_>) {
+        self.extend_group(kind, cluster.graph.owners_of_kind(&kind.group, &kind.kind), cluster);
     }
 
-    fn extend_group(&mut self, kind: &GroupKind, owners: Vec<Uid>) {
-        let next_search_at = self.now() + SEARCH_INTERVAL;
-        let group = self.cascades.groups.groups.entry(kind.clone()).or_default();
+    fn extend_group(&mut self, kind: &GroupKind, owners: impl Iterator<Item = Uid>, cluster: &Cluster<'_>) {
+        let group = self.groups.groups.entry(kind.clone()).or_default();
         group.owners.extend(owners);
-        group.next_search_at = next_search_at;
+        group.next_search_at = cluster.now + SEARCH_INTERVAL;
         // Force a recount of the cascade, because the last count does not include the dependents of the new owners.
-        self.cascades.admitted.remove(&Root::Kind(kind.clone()));
-        self.prune_groups();
-    }
-
-    /// Removes the owners that have no dependents any more, or that exist again.
-    pub(crate) fn prune_groups(&mut self) {
-        let mut groups = std::mem::take(&mut self.cascades.groups.groups);
-        groups.retain(|kind, group| {
-            let has_deleted_definition = self.has_deleted_definition(kind);
-            let is_deleted =
-                |uid: &Uid| has_deleted_definition || self.graph.get(uid).is_none_or(Node::is_virtual);
-            group.owners.retain(|uid| self.graph.is_owner(uid) && is_deleted(uid));
-            !group.owners.is_empty()
-        });
-        self.cascades.groups.groups = groups;
-    }
-
-    pub(super) fn owners_in_group(&self, kind: &GroupKind) -> impl Iterator<Item = &Uid> {
-        self.cascades.groups.groups.get(kind).into_iter().flat_map(|group| &group.owners)
-    }
-
-    fn has_deleted_definition(&self, GroupKind { group, kind }: &GroupKind) -> bool {
-        let deleted = &self.cascades.groups.deleted_definitions;
-        self.kinds.resolve_in_group(group, kind).is_none_or(|it| deleted.contains_key(&it.to_string()))
+        self.admitted.remove(&Root::Kind(kind.clone()));
+        self.groups.prune(cluster.graph, cluster.kinds);
     }
 }

@@ -75,9 +75,9 @@ impl Health {
     }
 }
 
-/// A Lease, with which the instances of a controller elect their leader.
+/// Who holds a controller's leader election Lease, and when the holder last renewed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Lease {
+pub struct LeaseStatus {
     /// `NAMESPACE/NAME`.
     pub name: String,
     /// The identity of the holder. Empty if the last holder has released the Lease.
@@ -92,7 +92,7 @@ pub struct ControllerEvidence {
     /// The current time, in seconds since the Unix epoch.
     pub now_s: i64,
     /// All Leases in the cluster, or at least those that [`FoundBy::Leases`] names.
-    pub leases: Vec<Lease>,
+    pub leases: Vec<LeaseStatus>,
     /// All pods in the cluster, as `NAMESPACE/NAME`. `None` if they could not be listed.
     pub pods: Option<Vec<String>>,
 }
@@ -124,7 +124,7 @@ impl ControllerEvidence {
     }
 
     fn holder(&self, names: &str) -> Health {
-        let belongs = |lease: &&Lease| names.split(',').any(|name| name == lease.name);
+        let belongs = |lease: &&LeaseStatus| names.split(',').any(|name| name == lease.name);
         let found: Vec<Health> = self.leases.iter().filter(belongs).map(|it| self.holder_of(it)).collect();
         let is_running = |it: &Health| matches!(it, Health::Running(_));
         // If only some of the Leases are held, the health is unknown, because the holder may not run this controller.
@@ -168,13 +168,13 @@ impl ControllerEvidence {
 
     /// The most recently renewed Lease for which `belongs` is true. Leases that are held take precedence. Otherwise,
     /// anybody could make a controller seem dead by creating a Lease with the same name in another namespace.
-    fn newest(&self, belongs: impl Fn(&&Lease) -> bool) -> Option<&Lease> {
-        let is_held = |lease: &Lease| matches!(self.holder_of(lease), Health::Running(_));
+    fn newest(&self, belongs: impl Fn(&&LeaseStatus) -> bool) -> Option<&LeaseStatus> {
+        let is_held = |lease: &LeaseStatus| matches!(self.holder_of(lease), Health::Running(_));
         self.leases.iter().filter(belongs).max_by_key(|lease| (is_held(lease), lease.renewed_s))
     }
 
-    fn holder_of(&self, lease: &Lease) -> Health {
-        let Lease { name, holder, .. } = lease;
+    fn holder_of(&self, lease: &LeaseStatus) -> Health {
+        let LeaseStatus { name, holder, .. } = lease;
         if holder.is_empty() {
             return Health::Stopped(format!("nobody holds the Lease {name}"));
         }

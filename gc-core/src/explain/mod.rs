@@ -32,7 +32,7 @@ mod remaining;
 
 pub use causes::{Cause, FoundCause};
 pub use finalizers::{FoundBy, KnownFinalizer};
-pub use health::{ControllerEvidence, FieldManager, Health, Lease, ObjectHistory, Outlook, age};
+pub use health::{ControllerEvidence, FieldManager, Health, LeaseStatus, ObjectHistory, Outlook, age};
 pub use inventory::{Inventory, Scope};
 pub use preview::Preview;
 pub use relatives::{FOUND_MAX, Relative, RelativeState, Relatives, search};

@@ -9,15 +9,13 @@ use serde::{Deserialize, Serialize};
 
 use super::conditions::{conditions, merge};
 use super::{Listing, Namespace, NamespacedKinds};
+use crate::evidence::valid_until;
 use crate::{ApiResource, Request};
 
-/// How long after a read of the namespace its objects may be deleted, or its finalizer removed. A restore from a backup
-/// could undo the deletion of the namespace, but takes longer than this (S7).
-const READ_AGE_MAX: Duration = Duration::from_secs(5);
 /// The namespace is read again before more deletions if the last read is older than this.
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(2);
 /// The maximum number of deletions in one step. A server that is not overloaded handles this many within
-/// [`READ_AGE_MAX`].
+/// [`crate::PROOF_AGE_MAX`].
 const DELETIONS_AT_ONCE: usize = 200;
 /// The maximum number of list-and-delete rounds in one attempt, so that other namespaces get their turn.
 const ROUNDS_MAX: u32 = 10;
@@ -301,15 +299,16 @@ impl Termination {
         self.read_again(AfterRead::Report)
     }
 
-    /// Returns the next batch of deletions, unless the last read of the namespace is too old (N3).
+    /// Returns the next batch of deletions, unless the last read of the namespace is too old (N3). A restore from a
+    /// backup may have undone the deletion of the namespace since then (S7).
     fn delete(&mut self, now: Duration) -> Step {
-        let read_at = self.read_at();
-        if READ_AGE_MAX <= now.saturating_sub(read_at) {
+        let deadline = valid_until(self.read_at());
+        if deadline <= now {
             return self.wait_for_faster_answers(now);
         }
         self.stage = Stage::Delete;
         let first = self.attempt.deletions.len().saturating_sub(DELETIONS_AT_ONCE);
-        Step::Delete(self.attempt.deletions.split_off(first), read_at + READ_AGE_MAX)
+        Step::Delete(self.attempt.deletions.split_off(first), deadline)
     }
 
     fn read_at(&self) -> Duration {
@@ -379,7 +378,7 @@ impl Termination {
             return Step::Done(Outcome::Wait(finalize_at.saturating_sub(now), reason));
         }
         match &self.read {
-            Some((namespace, read_at)) if now.saturating_sub(*read_at) < READ_AGE_MAX => {
+            Some((namespace, read_at)) if now < valid_until(*read_at) => {
                 self.stage = Stage::Finalize;
                 Step::Finalize(namespace.finalized())
             }

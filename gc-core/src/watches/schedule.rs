@@ -110,6 +110,7 @@ impl Schedule {
 
     /// Whether the last discovery was complete, and no extra discoveries are pending for a recent CRD or APIService
     /// change.
+    #[cfg(any(test, feature = "fixture"))]
     pub fn is_quiet(&self) -> bool {
         self.failures == 0 && self.since_change == AFTER_CHANGE.len()
     }

@@ -932,7 +932,7 @@ fn is_deleted(world: &mut World, uid: &str) -> bool {
 #[test]
 fn r5_suggested_release_works_after_a_refused_one() {
     let mut world = World::with_cascade_limits("");
-    let suggested = |world: &World| world.state.held_cascades(1)[0].release().unwrap();
+    let suggested = |world: &World| world.state.cascades().held().next().unwrap().release().unwrap();
     play(&mut world, &(dependents("cm/o#o", 1..=4) + "release ns/o:3; attempt 1"));
     assert_eq!(suggested(&world), "ns/o:4");
     play(&mut world, "both cm/4 @ns uid=4; later 60; release ns/o:3");
@@ -940,7 +940,8 @@ fn r5_suggested_release_works_after_a_refused_one() {
     play(&mut world, "release ns/o:4");
     assert!(is_deleted(&mut world, "1"));
     play(&mut world, &(dependents("cm/o#$(reboot)", 5..=8) + "attempt 5"));
-    assert_eq!(world.state.held_cascades(1)[0].release(), None, "users paste the release into a shell");
+    let held = world.state.cascades().held().next().unwrap();
+    assert_eq!(held.release(), None, "users paste the release into a shell");
 }
 
 /// A cascade is cluster-wide only if a watch has shown its cluster-scoped owner, because a tenant can invent owners.
@@ -951,7 +952,7 @@ fn r5g_cluster_wide_cascades_are_saved_first() {
     play(&mut world, &(dependents("node/a#a", 1..=4) + &dependents("cm/b#b", 11..=16)));
     play(&mut world, &dependents("node/invented#c", 21..=25));
     play(&mut world, "gone node/a uid=a; gone cm/b @ns uid=b; attempt 1; attempt 11; attempt 21");
-    let saved = world.state.cascades_to_save();
+    let saved = world.state.cascades().to_save();
     let keys: Vec<_> = saved.iter().map(|it| (&*it.key, &*it.namespace, it.size.objects)).collect();
     assert_eq!(keys, [("/a", "", 4), ("ns/b", "ns", 6), ("/c", "ns", 5)]);
     assert!(saved.iter().all(|it| it.size.by_resource.is_empty()), "the Lease must stay small");
@@ -963,7 +964,7 @@ fn r5_too_many_references_exceed_every_limit() {
     let owners: String = (0..=CASCADE_LIMIT_MAX / 100).map(|it| format!("cm/o{it}#o{it},")).collect();
     play(&mut world, &(dependents("cm/o0#o0", 0..=0) + &dependents(&owners, 1..=100)));
     assert!(!is_deleted(&mut world, "0"));
-    assert!(CASCADE_LIMIT_MAX < world.state.held_cascades(1)[0].size.objects);
+    assert!(CASCADE_LIMIT_MAX < world.state.cascades().held().next().unwrap().size.objects);
 }
 
 #[test]
@@ -977,7 +978,7 @@ fn r5_r1b_time_or_new_limits_end_an_allowance() {
     }
 }
 
-/// Unless there are releases, gc-daemon calls `recheck_cascades` only while `has_cascades_to_recheck` returns true. So
+/// Unless there are releases, gc-daemon calls `recheck_cascades` only while `needs_recheck` returns true. So
 /// that function must return true until nothing is left to recount or to free.
 #[test]
 fn r5_f3_cascades_are_rechecked_until_forgotten() {
@@ -986,7 +987,7 @@ fn r5_f3_cascades_are_rechecked_until_forgotten() {
         play(&mut world, script);
         let entries = world.state.cache_entries();
         let (_, objects) = entries.iter().find(|(name, _)| *name == "cascade_objects").unwrap();
-        assert_eq!((world.state.has_cascades_to_recheck(), *objects), expected, "{script}");
+        assert_eq!((world.state.cascades().needs_recheck(), *objects), expected, "{script}");
     };
     let gone = "gone cm/1 @ns uid=1; gone cm/2 @ns uid=2; gone cm/3 @ns uid=3; later 60; release";
     // The cascade of one owner.

@@ -388,7 +388,7 @@ impl World {
     }
 
     fn restart(&mut self) {
-        let saved = self.state.cascades_to_save();
+        let saved = self.state.cascades().to_save();
         self.state = State::new(Options::default());
         self.repeat_discovery();
         self.relist();
@@ -406,7 +406,7 @@ impl World {
         };
         let mut lines: Vec<String> = held.iter().map(describe).collect();
         lines.sort();
-        format!("{}{} in total", lines.concat(), self.state.held_cascades_len())
+        format!("{}{} in total", lines.concat(), self.state.cascades().held().len())
     }
 
     fn counts(&self) -> String {

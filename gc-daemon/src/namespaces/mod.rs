@@ -25,11 +25,11 @@ use crate::controller::{Context, WatchStatus};
 use crate::readers::Watch;
 use crate::threads::lock;
 use kinds::KindsCache;
-pub use worker::REQUESTS_IN_PARALLEL;
+pub(crate) use worker::REQUESTS_IN_PARALLEL;
 
 /// The state that the watch and the workers share.
 #[derive(Debug)]
-pub struct NamespaceController {
+pub(crate) struct NamespaceController {
     context: Arc<Context>,
     writer: Writer,
     queue: Queue<Uid>,
@@ -55,7 +55,7 @@ impl NamespaceController {
     /// # Errors
     ///
     /// Returns a one-line message in dry-run mode, which this controller does not support.
-    pub fn new(context: &Arc<Context>, queue: Queue<Uid>) -> Result<NamespaceController, String> {
+    pub(crate) fn new(context: &Arc<Context>, queue: Queue<Uid>) -> Result<NamespaceController, String> {
         Ok(NamespaceController {
             context: Arc::clone(context),
             writer: context.writer.clone().ok_or("the namespace controller cannot run dry")?,
@@ -73,7 +73,7 @@ impl NamespaceController {
     /// # Errors
     ///
     /// A one-line message if the thread could not be started.
-    pub fn watch(self: &Arc<Self>) -> Result<Watch, String> {
+    pub(crate) fn watch(self: &Arc<Self>) -> Result<Watch, String> {
         let controller = Arc::clone(self);
         let mut unlisted = HashSet::new();
         Watch::start(&self.context.client, &namespaces(), ReflectorOptions::default(), move |event| {
@@ -84,19 +84,19 @@ impl NamespaceController {
 
     /// Whether namespaces have been listed, and their watch is healthy or has only been failing briefly; see
     /// [`WatchStatus::works`].
-    pub fn is_watched(&self) -> bool {
+    pub(crate) fn is_watched(&self) -> bool {
         lock(&self.status).works()
     }
 
     /// Drops the queue items of namespaces that no longer exist (F3). Otherwise, the queue would grow without limit on
     /// a standby instance, whose workers process nothing.
-    pub fn drop_stale_items(&self) {
+    pub(crate) fn drop_stale_items(&self) {
         let terminations = lock(&self.terminations);
         self.queue.retain(|uid| terminations.contains_key(uid));
     }
 
     /// Shuts down the queue, so that the workers exit.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.queue.shut_down();
     }
 

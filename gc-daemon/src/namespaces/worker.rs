@@ -19,11 +19,11 @@ use crate::requests;
 use crate::threads::{in_parallel, lock};
 
 /// The maximum number of lists or writes that each namespace worker sends in parallel.
-pub const REQUESTS_IN_PARALLEL: usize = 4;
+pub(crate) const REQUESTS_IN_PARALLEL: usize = 4;
 
 impl NamespaceController {
     /// Runs a worker until the program stops.
-    pub fn work(&self) {
+    pub(crate) fn work(&self) {
         self.context.run_worker(&self.queue, |item| {
             let termination = lock(&self.terminations).get(&*item).cloned();
             let Some(mut termination) = termination else { return item.finish_ok() };

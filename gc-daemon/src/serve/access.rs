@@ -35,7 +35,7 @@ const DECISION_TTL: Duration = Duration::from_secs(30);
 const DECISIONS_MAX: usize = 1_000;
 
 /// Asks the API server who may read which page.
-pub struct Access {
+pub(crate) struct Access {
     client: Client,
     /// The cache of granted permissions. It maps a token and a path to the time of the review and the token's user.
     /// Denials are not cached, so that a new permission works at once, and so that nobody can fill the cache with
@@ -46,7 +46,7 @@ pub struct Access {
 }
 
 /// The client that sent a request. Its permissions determine which objects the live page shows (R14b).
-pub enum Viewer<'a> {
+pub(crate) enum Viewer<'a> {
     /// A client of the plain port, who may see everything. Health checks use this variant on both ports.
     Unrestricted,
     /// A user of the secure port.
@@ -55,7 +55,7 @@ pub enum Viewer<'a> {
 
 impl Viewer<'_> {
     /// Whether the client may list `resource`, such as `deployments.apps`. An empty `namespace` means all namespaces.
-    pub fn may_list(&self, resource: &str, namespace: &str) -> bool {
+    pub(crate) fn may_list(&self, resource: &str, namespace: &str) -> bool {
         let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
         let attributes =
             json!({ "verb": "list", "group": group, "resource": resource, "namespace": namespace });
@@ -63,12 +63,12 @@ impl Viewer<'_> {
     }
 
     /// Whether the client may list all resources in all namespaces.
-    pub fn may_list_all(&self) -> bool {
+    pub(crate) fn may_list_all(&self) -> bool {
         self.may("resourceAttributes", json!({ "verb": "list", "group": "*", "resource": "*" }))
     }
 
     /// Whether the client may get this non-resource URL.
-    pub fn may_get(&self, path: &str) -> bool {
+    pub(crate) fn may_get(&self, path: &str) -> bool {
         self.may("nonResourceAttributes", json!({ "verb": "get", "path": path }))
     }
 
@@ -108,7 +108,7 @@ impl Access {
     /// # Errors
     ///
     /// Returns a one-line message if the configuration is invalid.
-    pub fn new(config: &Config, options: &Options) -> Result<Access, String> {
+    pub(crate) fn new(config: &Config, options: &Options) -> Result<Access, String> {
         let (qps, burst) = (REVIEWS_PER_SECOND, REVIEWS_PER_SECOND as u32);
         let response_timeout = REVIEW_TIMEOUT;
         let options =
@@ -122,7 +122,7 @@ impl Access {
     /// # Errors
     ///
     /// The token is missing or invalid (401), access is denied (403), or a review has failed (503).
-    pub fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<Viewer<'_>, Answer> {
+    pub(crate) fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<Viewer<'_>, Answer> {
         let Some(token) = bearer_token(authorization) else {
             return Err(Answer::error(401, "send a token in the header: Authorization: Bearer TOKEN"));
         };
@@ -167,7 +167,7 @@ impl Access {
     }
 
     /// Aborts all reviews in flight.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.client.shut_down();
     }
 }

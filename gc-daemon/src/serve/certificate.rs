@@ -16,7 +16,7 @@ use crate::threads::lock;
 const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The certificate and its key, either loaded from files or self-signed.
-pub struct Certificate {
+pub(crate) struct Certificate {
     files: Option<Files>,
     /// The last valid certificate, and when the files were last read.
     current: Mutex<(Arc<ServerConfig>, Instant)>,
@@ -24,7 +24,7 @@ pub struct Certificate {
 
 /// The files of `--tls-cert-file` and `--tls-private-key-file`, in PEM.
 #[derive(Clone, Debug)]
-pub struct Files {
+pub(crate) struct Files {
     /// The certificate chain, leaf first.
     pub certificate: PathBuf,
     /// The private key of the leaf certificate.
@@ -37,13 +37,13 @@ impl Certificate {
     /// # Errors
     ///
     /// Returns a one-line message that names the invalid file and says how to fix it.
-    pub fn new(files: Option<Files>) -> Result<Certificate, String> {
+    pub(crate) fn new(files: Option<Files>) -> Result<Certificate, String> {
         let config = files.as_ref().map_or_else(self_signed, Files::read)?;
         Ok(Certificate { files, current: Mutex::new((config, Instant::now())) })
     }
 
     /// The TLS configuration for a new connection. Rereads the files periodically, to pick up a rotated certificate.
-    pub fn server_config(&self, now: Instant) -> Arc<ServerConfig> {
+    pub(crate) fn server_config(&self, now: Instant) -> Arc<ServerConfig> {
         let mut current = lock(&self.current);
         let (config, read_at) = &mut *current;
         if let Some(files) = &self.files

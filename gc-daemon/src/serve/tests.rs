@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, ServerConfig};
 use serde_json::{Value, json};
 
-pub fn pages() -> Pages {
+pub(crate) fn pages() -> Pages {
     let sources = Sources::new(State::new(gc_core::Options::default()), 1);
     Pages {
         sources: sources.clone(),

@@ -32,7 +32,7 @@ type Allowed<'a> = Option<&'a [String]>;
 /// # Errors
 ///
 /// A one-line message with the file, the key and the problem.
-pub fn read(flags: &Flags, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
+pub(crate) fn read(flags: &Flags, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
     let Some(file) = &flags.ttl_config else { return Ok(Vec::new()) };
     let error = |what: &str| format!("--ttl-config {}: {what}", file.display());
     let bytes = gc_client::read_file(file, "check the path").map_err(|it| error(&it))?;
@@ -43,7 +43,7 @@ pub fn read(flags: &Flags, allowed: Allowed<'_>) -> Result<Vec<Profile>, String>
 
 /// Returns the built-in profiles followed by `given`. A profile in `given` replaces the built-in one for the same
 /// resource.
-pub fn with_built_in(given: Vec<Profile>) -> Vec<Profile> {
+pub(crate) fn with_built_in(given: Vec<Profile>) -> Vec<Profile> {
     let mut profiles = vec![Profile::batch_job(), Profile::volcano_job()];
     profiles.retain(|built_in| given.iter().all(|profile| profile.name() != built_in.name()));
     profiles.extend(given);
@@ -51,7 +51,7 @@ pub fn with_built_in(given: Vec<Profile>) -> Vec<Profile> {
 }
 
 /// Parses the profiles in `text`. Returns a one-line message on error.
-pub fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
+pub(crate) fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, String> {
     if text.trim().is_empty() {
         return Err("it is empty; add profiles, see docs/ttl.md".to_owned());
     }

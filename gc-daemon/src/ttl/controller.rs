@@ -33,7 +33,7 @@ const CLOCK_CHECK_MS: i64 = 5_000;
 
 /// A controller that deletes the finished jobs of one resource when their TTL has expired.
 #[derive(Debug)]
-pub struct TtlController {
+pub(crate) struct TtlController {
     /// The controller's name in `--controllers`. It prefixes log lines and is the source of Events.
     name: &'static str,
     profile: Arc<Profile>,
@@ -68,7 +68,7 @@ struct State {
 
 impl TtlController {
     /// Creates a controller. Its watch starts after the first discovery.
-    pub fn new(profile: Profile, context: &Arc<Context>) -> Result<TtlController, String> {
+    pub(crate) fn new(profile: Profile, context: &Arc<Context>) -> Result<TtlController, String> {
         let in_flight_max = workers(&context.flags, &profile) * IN_FLIGHT_PER_WORKER;
         let profile = Arc::new(profile);
         let fields = Fields::new(profile.paths()).map_err(|e| format!("{}: {e}", profile.name()))?;
@@ -95,7 +95,7 @@ impl TtlController {
     }
 
     /// Puts due jobs into the queue until the program stops.
-    pub fn schedule(&self) {
+    pub(crate) fn schedule(&self) {
         let mut state = lock(&self.state);
         while !self.context.is_stopping() {
             if !self.context.leadership.is_leader() {
@@ -118,7 +118,7 @@ impl TtlController {
     }
 
     /// Deletes due jobs until the program stops.
-    pub fn work(&self) {
+    pub(crate) fn work(&self) {
         self.context.run_worker(&self.queue, |item| {
             let job = Job::clone(&item);
             let Some(outcome) = self.attempt(&job) else { return };
@@ -218,7 +218,7 @@ impl TtlController {
     }
 
     /// Starts or stops the watch after a discovery (T4).
-    pub fn discovered(self: &Arc<Self>, discovery: &Discovery) {
+    pub(crate) fn discovered(self: &Arc<Self>, discovery: &Discovery) {
         let (mut guard, name) = (lock(&self.state), self.profile.name());
         let state = &mut *guard;
         if state.generation == 0 {
@@ -289,13 +289,13 @@ impl TtlController {
 
     /// Whether the resource has been listed and is watched. Also true if no watch is needed, because the resource is
     /// not served or its objects must not be deleted (T7).
-    pub fn is_watched(&self) -> bool {
+    pub(crate) fn is_watched(&self) -> bool {
         let state = lock(&self.state);
         !state.needs_setup && (state.watch.is_none() || state.status.works())
     }
 
     /// Updates the job counts in the metrics. Counting iterates over all jobs, so call this only about once per second.
-    pub fn count_jobs(&self) {
+    pub(crate) fn count_jobs(&self) {
         let mut state = lock(&self.state);
         if std::mem::take(&mut state.needs_recount) {
             self.context.metrics.ttl.jobs(self.profile.name(), state.engine.counts(now_ms()));
@@ -303,7 +303,7 @@ impl TtlController {
     }
 
     /// Wakes the threads that wait for jobs, and stops the watch. Returns the thread of the watch.
-    pub fn stop(&self) -> Option<JoinHandle<()>> {
+    pub(crate) fn stop(&self) -> Option<JoinHandle<()>> {
         self.queue.shut_down();
         let mut state = lock(&self.state);
         self.has_earlier_job.notify_one();

@@ -18,7 +18,7 @@ const STATES_IN_USE: &str = "\
     suspended synced unknown up updated updating valid waiting";
 
 /// Checks that a profile describes finished jobs. If not, returns the offending key and the reason.
-pub fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String)> {
+pub(super) fn find_violation(spec: &ProfileSpec) -> Option<(&'static str, String)> {
     let ProfileSpec { group, resource, finished, .. } = spec;
     let is_job = JOBS_OF_KUBERNETES.contains(&(group.as_str(), resource.as_str()));
     if is_group_of_kubernetes(group) && !is_job {

@@ -11,7 +11,7 @@ use crate::metrics::{Labels, register};
 
 /// The metrics of the TTL controllers. A profile appears in them when its controller starts.
 #[derive(Clone, Debug)]
-pub struct TtlMetrics {
+pub(crate) struct TtlMetrics {
     /// The deletion delay histogram that kube-controller-manager also exports. It has no labels and covers only
     /// `batch/v1` Jobs.
     batch_job_lateness: Family<Labels<0>, Histogram>,
@@ -26,7 +26,7 @@ fn lateness_histograms<const N: usize>() -> Family<Labels<N>, Histogram> {
 }
 
 impl TtlMetrics {
-    pub fn register(registry: &mut Registry) -> TtlMetrics {
+    pub(crate) fn register(registry: &mut Registry) -> TtlMetrics {
         let name = "ttl_after_finished_controller_job_deletion_duration_seconds";
         let help = "The time it took to delete the job since it became eligible for deletion";
         let batch_job_lateness = register(registry, name, help, lateness_histograms());
@@ -40,7 +40,7 @@ impl TtlMetrics {
     }
 
     /// Initializes the time series of a profile to zero.
-    pub fn begin(&self, profile: &str) {
+    pub(crate) fn begin(&self, profile: &str) {
         if profile == Profile::batch_job().name() {
             drop(self.batch_job_lateness.get_or_create(&[]));
         }
@@ -51,12 +51,12 @@ impl TtlMetrics {
     }
 
     /// Counts a finished attempt under its outcome.
-    pub fn outcome(&self, profile: &str, outcome: &'static str) {
+    pub(crate) fn outcome(&self, profile: &str, outcome: &'static str) {
         self.outcomes.get_or_create(&[("profile", profile.into()), ("outcome", outcome.into())]).inc();
     }
 
     /// Records how long after the end of its TTL an object was deleted.
-    pub fn late(&self, profile: &str, lateness_ms: i64) {
+    pub(crate) fn late(&self, profile: &str, lateness_ms: i64) {
         let seconds = lateness_ms as f64 / 1e3;
         if profile == Profile::batch_job().name() {
             self.batch_job_lateness.get_or_create(&[]).observe(seconds);
@@ -65,7 +65,7 @@ impl TtlMetrics {
     }
 
     /// Sets the number of objects in each state.
-    pub fn jobs(&self, profile: &str, counts: [(&str, i64); 5]) {
+    pub(crate) fn jobs(&self, profile: &str, counts: [(&str, i64); 5]) {
         for (state, count) in counts {
             self.jobs.get_or_create(&[("profile", profile.into()), ("state", state.into())]).set(count);
         }

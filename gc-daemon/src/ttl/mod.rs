@@ -10,25 +10,25 @@
 //! and sends the resourceVersion of that read as a precondition. Therefore the TTL controllers need no pause during a
 //! relist or after a restore from a backup.
 
-pub mod config;
+pub(crate) mod config;
 mod controller;
 mod eligible;
-pub mod list;
-pub mod metrics;
+pub(crate) mod list;
+pub(crate) mod metrics;
 
 use gc_client::{ApiResource, Discovery};
 use gc_core::Propagation;
 use gc_core::ttl::Profile;
 
 use crate::flags::{Controller, Flags};
-pub use controller::TtlController;
+pub(crate) use controller::TtlController;
 
 /// The profiles of the TTL controllers that the flags enable.
 ///
 /// # Errors
 ///
 /// A one-line message if `--ttl-config` is invalid, or conflicts with another flag.
-pub fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, String> {
+pub(crate) fn enabled_profiles(flags: &Flags) -> Result<Vec<Profile>, String> {
     let given = config::read(flags, Some(&flags.ttl_allowed_resources))?;
     if let Some(profile) = given.iter().find(|it| !flags.runs(controller_of(it))) {
         let (profile, name) = (profile.name(), controller_of(profile).name());
@@ -59,7 +59,7 @@ fn controller_of(profile: &Profile) -> Controller {
 }
 
 /// The number of workers for a profile.
-pub fn workers(flags: &Flags, profile: &Profile) -> usize {
+pub(crate) fn workers(flags: &Flags, profile: &Profile) -> usize {
     match controller_of(profile) {
         Controller::VolcanoGc => flags.worker_threads_for_gc,
         _ => flags.concurrent_ttl_after_finished_syncs,

@@ -5,10 +5,10 @@ use std::fmt;
 use std::io::{ErrorKind, Read};
 use std::time::Duration;
 
-use gc_client::{ApiResource, Error, Method, Status, Stream};
+use gc_client::{ApiResource, Error, Method, Propagation, Status, Stream};
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::servers::object;
 use crate::failure::{Failure, Result};
 use crate::json::ValueExt;
@@ -139,7 +139,7 @@ pub fn patch_as(api: &Api, path: &str, content_type: &str, body: &Value) -> Repl
 }
 
 /// Sends a DELETE request. `preconditions` may be null.
-pub fn delete(api: &Api, path: &str, policy: Policy, preconditions: &Value) -> Reply {
+pub fn delete(api: &Api, path: &str, policy: Propagation, preconditions: &Value) -> Reply {
     let options = json!({
         "apiVersion": "v1",
         "kind": "DeleteOptions",

@@ -3,10 +3,10 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::ask::{self, Reply, delete, get, get_as, patch};
 use crate::assumptions::extension::{Behavior, Extension};
 use crate::assumptions::servers::{
@@ -92,7 +92,8 @@ pub fn definitions_outlive_objects(servers: &Servers) -> Result<String> {
 
     // Before the server removes a CRD, it deletes the CRD's objects. The object `kept` has a finalizer, so it blocks
     // the CRD's deletion.
-    delete(&servers.first, &definition_path, Policy::Background, &Value::Null).expect(&definition_path)?;
+    delete(&servers.first, &definition_path, Propagation::Background, &Value::Null)
+        .expect(&definition_path)?;
     eventually("the object is being deleted", DEADLINE, || {
         let found = get(&servers.second, &path).expect("an object of a deleted definition")?;
         let is_deleted = !found.meta("deletionTimestamp").is_empty();

@@ -2,9 +2,10 @@
 
 use std::thread;
 
+use gc_client::Propagation;
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::ask::{self, Reply, delete, get, put};
 use crate::assumptions::servers::{NAMESPACE, Servers, ensure_refused, object};
 use crate::failure::{Failure, Result, ensure};
@@ -28,7 +29,7 @@ pub fn leases(servers: &Servers) -> Result<String> {
     let repeated = put(&servers.second, &path, &lease).expect(&path)?;
     ensure(repeated == lease, || format!("{path} has changed without a change: {repeated}"))?;
     // Updates by a former leader must be rejected after its Lease was deleted, and also after it was recreated.
-    delete(&servers.first, &path, Policy::Background, &Value::Null).expect(&path)?;
+    delete(&servers.first, &path, Propagation::Background, &Value::Null).expect(&path)?;
     ensure_refused(&put(&servers.second, &path, &lease), &[409], "an update of a deleted Lease")?;
     let new = one_wins(servers, &new, create)?;
     let update = put(&servers.second, &path, &lease);

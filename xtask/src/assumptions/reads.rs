@@ -6,11 +6,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use gc_client::wire::{Format, read_list};
-use gc_client::{ApiResource, Request};
+use gc_client::{ApiResource, Propagation, Request};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::ask::{self, Reply, delete, get, patch, version_of};
 use crate::assumptions::servers::{NAMESPACE, Servers, ensure_refused, object, thing, widgets};
 use crate::failure::{Doing, Failure, Result, ensure};
@@ -161,7 +161,7 @@ fn each_change_shows(
         let changed = patch(writer, &path, &json!({ "metadata": { "labels": { "changed": "yes" } } }));
         let Some(changed) = changed.ok() else { continue };
         compare(reader, resource, &name, version_of(&changed), "after a change")?;
-        if delete(writer, &path, Policy::Background, &Value::Null).ok().is_some() {
+        if delete(writer, &path, Propagation::Background, &Value::Null).ok().is_some() {
             compare(reader, resource, &name, 0, "after its deletion")?;
         }
     }
@@ -227,7 +227,7 @@ pub fn pages(servers: &Servers) -> Result<String> {
             create(&format!("page-{}x", 10 + 5 * round))?;
             create(&format!("page-{}x", 28 - round))?;
             let last = format!("{collection}/page-{}", 29 - round);
-            delete(&servers.first, &last, Policy::Background, &Value::Null).expect(&last)?;
+            delete(&servers.first, &last, Propagation::Background, &Value::Null).expect(&last)?;
             if compacts && round == 1 {
                 servers.compact()?;
             }

@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::Path;
 
+use gc_client::Propagation;
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::ask::{self, Reply, delete, get, version_of};
 use crate::assumptions::servers::{DEADLINE, NAMESPACE, ensure_refused};
 use crate::failure::{Doing, Result, ensure};
@@ -37,7 +38,7 @@ pub fn restored_etcd(rig: &mut Rig, api: &Api) -> Result<String> {
         let change = json!({ "metadata": { "labels": { "changed": number.to_string() } } });
         ask::patch(api, &after, &change).expect(&after)?;
     }
-    delete(api, &before, Policy::Background, &Value::Null).expect(&before)?;
+    delete(api, &before, Propagation::Background, &Value::Null).expect(&before)?;
     let version_before = version_of(&get(api, &collection).expect(&collection)?);
     rig.etcd.kill();
     fs::remove_dir_all(rig.dir().join("etcd"))

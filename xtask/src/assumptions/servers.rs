@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::ask::{self, Reply, version_of};
 use crate::assumptions::compaction::compact;
 use crate::assumptions::etcd_proxy::EtcdProxy;
@@ -133,7 +133,7 @@ impl CreatedObject {
     }
 
     /// Sends a DELETE request without preconditions.
-    pub fn delete(&self, api: &Api, policy: Policy) -> Result<Value> {
+    pub fn delete(&self, api: &Api, policy: Propagation) -> Result<Value> {
         ask::delete(api, &self.path, policy, &Value::Null).expect(&self.path)
     }
 }

@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_client::{ApiResource, Error};
+use gc_client::{ApiResource, Error, Propagation};
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::ask::{self, Next, Watch, delete, get, patch, version_of};
 use crate::assumptions::servers::{DEADLINE, FINALIZER, NAMESPACE, Servers, thing, widgets};
 use crate::failure::{Failure, Result, ensure};
@@ -79,7 +79,7 @@ fn write(servers: &Servers, resource: &ApiResource, namespace: &str) -> Changes 
             return changes;
         }
         thread::sleep(PAUSE);
-        if delete(api, &path, Policy::Background, &Value::Null).ok().is_some() {
+        if delete(api, &path, Propagation::Background, &Value::Null).ok().is_some() {
             changes.deleted.push(uid);
         }
     }
@@ -201,7 +201,7 @@ pub fn deleted_events(servers: &Servers) -> Result<String> {
             let from = version_of(&made.value);
             let collection = resource.path(NAMESPACE, "");
             let mut last = made.patch(&servers.first, &json!({ "ownerReferences": owner }))?;
-            made.delete(&servers.first, Policy::Background)?;
+            made.delete(&servers.first, Propagation::Background)?;
             if finalizers != json!([]) {
                 last = made.get(&servers.first)?;
                 made.patch(&servers.first, &json!({ "finalizers": [] }))?;
@@ -243,7 +243,7 @@ pub fn old_and_future_versions(servers: &Servers) -> Result<String> {
         let collection = thing(number).path(NAMESPACE, "");
         let from = version_of(&ask::list(&servers.first, &collection)?);
         let made = servers.create(&thing(number), Value::Null)?;
-        made.delete(&servers.first, Policy::Background)?;
+        made.delete(&servers.first, Propagation::Background)?;
         if compacts {
             servers.compact()?;
         }

@@ -2,12 +2,12 @@
 
 use std::thread;
 
-use gc_client::{ApiResource, Error, OwnerReferenceRef, Request};
+use gc_client::{ApiResource, Error, OwnerReferenceRef, Propagation, Request};
 use gc_tests::encode::{EncodeMeta, full_object};
 use hashbrown::HashMap;
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::assumptions::ask::{self, Reply, delete, get, patch, patch_as, put, version_of};
 use crate::assumptions::extension::start_webhook;
 use crate::assumptions::servers::{
@@ -62,7 +62,7 @@ pub fn delete_preconditions(servers: &Servers) -> Result<String> {
 /// `made` is the object as it was created. `current` is its current state, or a replacement with the same name.
 fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value) -> Result<()> {
     let other = json!({ "uid": OTHER_UID, "resourceVersion": current.meta("resourceVersion") });
-    for policy in Policy::ALL {
+    for policy in Propagation::ALL {
         for (preconditions, whose) in
             [(identity(&made.value), "a former object"), (other.clone(), "another UID")]
         {
@@ -77,7 +77,7 @@ fn refuses_deletes(servers: &Servers, made: &CreatedObject, current: &Value) -> 
     // Retry on a conflict, because kube-apiserver itself updates objects of some kinds after their creation.
     eventually(&format!("{} can be deleted as it is", made.path), DEADLINE, || {
         let now = made.get(&servers.first)?;
-        match delete(&servers.second, &made.path, Policy::Background, &identity(&now)) {
+        match delete(&servers.second, &made.path, Propagation::Background, &identity(&now)) {
             reply if reply.is_refused_with(&[409]) => Ok(Poll::NotYet(reply.to_string())),
             reply => reply.expect(&made.path).map(|_| Poll::Done(())),
         }
@@ -100,7 +100,7 @@ fn race(servers: &Servers, resource: &ApiResource, round: usize) -> Result<()> {
     metadata["labels"] = json!({ "changed": "in a race" });
     let (patched, deleted) = thread::scope(|scope| {
         let patching = scope.spawn(|| patch(one, &made.path, &json!({ "metadata": metadata })));
-        let deleted = delete(other, &made.path, Policy::Background, &preconditions);
+        let deleted = delete(other, &made.path, Propagation::Background, &preconditions);
         (patching.join(), deleted)
     });
     let both = matches!((patched, deleted), (Ok(Reply::Ok(_)), Reply::Ok(_)));
@@ -143,7 +143,7 @@ fn replaced_on_a_stale_server(servers: &Servers) -> Result<()> {
         // List the resource, so that the second server's watch cache has the old object before it becomes stale.
         ask::list(&servers.second, &resource.path("", ""))?;
         servers.while_second_is_stale(|| {
-            made.delete(&servers.first, Policy::Background)?;
+            made.delete(&servers.first, Propagation::Background)?;
             let again =
                 ask::create_named(&servers.first, &resource, NAMESPACE, &made.name).expect(&made.path)?;
             refuses_deletes(servers, &made, &again)
@@ -297,7 +297,7 @@ pub fn object_versions(servers: &Servers) -> Result<String> {
             ensure(version_of(&changed) > last, || format!("the same version after {change}"))?;
             last = version_of(&changed);
         }
-        made.delete(&servers.first, Policy::Foreground)?;
+        made.delete(&servers.first, Propagation::Foreground)?;
         let deleted = made.get(&servers.second)?;
         ensure(version_of(&deleted) > last, || "the same version after a delete".into())?;
     }
@@ -307,7 +307,7 @@ pub fn object_versions(servers: &Servers) -> Result<String> {
 pub fn deletion_is_final(servers: &Servers) -> Result<String> {
     for resource in [kinds::config_map(), widgets()] {
         let made = servers.create(&resource, json!({ "finalizers": [FINALIZER] }))?;
-        made.delete(&servers.first, Policy::Background)?;
+        made.delete(&servers.first, Propagation::Background)?;
         let more = json!({ "metadata": { "finalizers": [FINALIZER, "assume.example/new"] } });
         let reply = patch(&servers.second, &made.path, &more);
         ensure_refused(&reply, &[422], "a new finalizer on a deleted object")?;
@@ -329,7 +329,9 @@ pub fn deletion_is_final(servers: &Servers) -> Result<String> {
 
 pub fn deletion_policies(servers: &Servers) -> Result<String> {
     for resource in [kinds::config_map(), widgets()] {
-        for (policy, finalizer) in [(Policy::Orphan, "orphan"), (Policy::Foreground, "foregroundDeletion")] {
+        for (policy, finalizer) in
+            [(Propagation::Orphan, "orphan"), (Propagation::Foreground, "foregroundDeletion")]
+        {
             let made = servers.create(&resource, Value::Null)?;
             made.delete(&servers.first, policy)?;
             has_finalizers(servers, &made, &[finalizer])?;
@@ -339,9 +341,9 @@ pub fn deletion_policies(servers: &Servers) -> Result<String> {
         // updates the finalizers to match.
         let made = servers.create(&resource, json!({ "finalizers": [FINALIZER] }))?;
         for (policy, finalizers) in [
-            (Policy::Foreground, &[FINALIZER, "foregroundDeletion"][..]),
-            (Policy::Orphan, &[FINALIZER, "orphan"]),
-            (Policy::Background, &[FINALIZER]),
+            (Propagation::Foreground, &[FINALIZER, "foregroundDeletion"][..]),
+            (Propagation::Orphan, &[FINALIZER, "orphan"]),
+            (Propagation::Background, &[FINALIZER]),
         ] {
             made.delete(&servers.first, policy)?;
             has_finalizers(servers, &made, finalizers)?;
@@ -353,12 +355,14 @@ pub fn deletion_policies(servers: &Servers) -> Result<String> {
 
 pub fn background_delete_refused(servers: &Servers) -> Result<String> {
     for resource in [kinds::config_map(), widgets()] {
-        for (finalizer, policy) in [("orphan", Policy::Orphan), ("foregroundDeletion", Policy::Foreground)] {
+        for (finalizer, policy) in
+            [("orphan", Propagation::Orphan), ("foregroundDeletion", Propagation::Foreground)]
+        {
             let made = servers.create(&resource, json!({ "finalizers": [finalizer] }))?;
-            let reply = delete(&servers.first, &made.path, Policy::Background, &identity(&made.value));
+            let reply = delete(&servers.first, &made.path, Propagation::Background, &identity(&made.value));
             ensure_refused(&reply, &[409], &format!("delete of {} with {finalizer}", made.path))?;
             let only_uid = json!({ "uid": made.value.meta("uid") });
-            delete(&servers.first, &made.path, Policy::Background, &only_uid).expect(&made.path)?;
+            delete(&servers.first, &made.path, Propagation::Background, &only_uid).expect(&made.path)?;
             // With both the UID and the resourceVersion as preconditions, a DELETE succeeds if its propagation policy
             // matches the object's finalizer. This is how gc-daemon deletes such objects (D10).
             let made = servers.create(&resource, json!({ "finalizers": [finalizer] }))?;
@@ -379,7 +383,7 @@ pub fn refused_with_404(servers: &Servers) -> Result<String> {
     ask::create(&servers.first, &webhooks, &webhook).expect("a webhook")?;
     eventually("a deletion is refused", DEADLINE, || {
         let made = servers.create(&config_maps, json!({ "labels": { "refused": "yes" } }))?;
-        match delete(&servers.first, &made.path, Policy::Background, &identity(&made.value)) {
+        match delete(&servers.first, &made.path, Propagation::Background, &identity(&made.value)) {
             Reply::Ok(_) => Ok(Poll::NotYet("the webhook is not called yet".into())),
             reply => {
                 let name = made.value.meta("name");
@@ -521,7 +525,7 @@ pub fn dry_run(servers: &Servers) -> Result<String> {
     let label = json!({ "assume.example/refuse": "true" });
     let metadata = json!({ "finalizers": [FINALIZER], "labels": label });
     let made = servers.create(&kinds::config_map(), metadata)?;
-    delete(&servers.first, &made.path, Policy::Background, &identity(&made.value)).expect(&made.path)?;
+    delete(&servers.first, &made.path, Propagation::Background, &identity(&made.value)).expect(&made.path)?;
     let before = made.get(&servers.first)?;
     let check = || servers.first.client().check_update(&kinds::config_map(), NAMESPACE, &made.name);
     check()?;
@@ -532,7 +536,7 @@ pub fn dry_run(servers: &Servers) -> Result<String> {
         Err(Error::Status(status)) if status.message.contains("webhook ") => Ok(Poll::Done(())),
         other => Ok(Poll::NotYet(format!("{other:?}"))),
     });
-    servers.first.delete(&webhooks.path("", &made.name), Policy::Background)?;
+    servers.first.delete(&webhooks.path("", &made.name), Propagation::Background)?;
     refused?;
     let after = made.get(&servers.first)?;
     ensure(before == after, || format!("{before} has become {after}"))?;

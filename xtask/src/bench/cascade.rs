@@ -3,9 +3,10 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gc_client::Propagation;
 use serde_json::json;
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::bench::load::{self, CreatedObject, Shape};
 use crate::bench::request_counts::RequestCounts;
 use crate::bench::testbed::{Contender, Running, Testbed};
@@ -32,7 +33,7 @@ const WARM_UP_OBJECTS: usize = 2_000;
 struct Cascade {
     row: &'static str,
     shape: Shape,
-    policy: Policy,
+    policy: Propagation,
 }
 
 /// Runs the selected cascade benchmarks.
@@ -42,10 +43,10 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     let [one, many] = if plan.is_quick { [(1, 1_000), (100, 10)] } else { [(1, 5_000), (500, 10)] };
     let shape = |(owners, dependents_per_owner), blocking| Shape { owners, dependents_per_owner, blocking };
     let cascades = [
-        Cascade { row: "background", shape: background(plan), policy: Policy::Background },
-        Cascade { row: "foreground-one", shape: shape(one, true), policy: Policy::Foreground },
-        Cascade { row: "foreground-many", shape: shape(many, true), policy: Policy::Foreground },
-        Cascade { row: "orphan-one", shape: shape(one, false), policy: Policy::Orphan },
+        Cascade { row: "background", shape: background(plan), policy: Propagation::Background },
+        Cascade { row: "foreground-one", shape: shape(one, true), policy: Propagation::Foreground },
+        Cascade { row: "foreground-many", shape: shape(many, true), policy: Propagation::Foreground },
+        Cascade { row: "orphan-one", shape: shape(one, false), policy: Propagation::Orphan },
     ];
     for (round, who) in plan.turns() {
         if who == Contender::Ours && plan.selects(rows_of("background")) {
@@ -71,7 +72,7 @@ pub fn measure(testbed: &mut Testbed<'_>, plan: &Plan, results: &mut Results) ->
     }
     if plan.selects(&["background-limited"]) {
         let shape = shape((30, 20), false);
-        let cascade = Cascade { row: "background-limited", shape, policy: Policy::Background };
+        let cascade = Cascade { row: "background-limited", shape, policy: Propagation::Background };
         for who in [Contender::Ours, Contender::Limited] {
             plan.print_progress(&format!("{who}: background-limited"));
             cascade.run(testbed, plan, who, results)?;
@@ -110,7 +111,7 @@ impl Cascade {
         let (took, peak) = self.time(testbed, &namespace, &owners, &mut running)?;
         let dependents = self.shape.dependents() as f64;
         let cpu = running.cpu()?.saturating_sub(cpu).as_secs_f64();
-        if self.policy == Policy::Orphan {
+        if self.policy == Propagation::Orphan {
             results.add("orphan-one", who, took.as_secs_f64());
             results.add("orphan-memory", who, (peak - resident).max(0.0));
             results.add("orphan-cpu", who, cpu);
@@ -125,7 +126,7 @@ impl Cascade {
             let own = requests.for_single("configmaps") - owners.len() as f64;
             results.add("requests-per-dependent", who, own / dependents);
         }
-        if self.policy != Policy::Orphan {
+        if self.policy != Propagation::Orphan {
             let verbs = requests.by_verb("configmaps");
             let note = format!("{who}, {}: {:.2} s, {cpu:.2} CPU-s, {verbs}", self.row, took.as_secs_f64());
             results.note(&note);
@@ -150,7 +151,7 @@ impl Cascade {
         loop {
             interrupt::check()?;
             peak = peak.max(running.resident()?);
-            let left = if self.policy == Policy::Orphan {
+            let left = if self.policy == Propagation::Orphan {
                 let owner = kinds::config_map().path(namespace, &owners[0].name);
                 usize::from(testbed.api().get(&owner)?.is_some())
             } else {
@@ -223,7 +224,7 @@ fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64> {
     let owner = retry(POLL_INTERVAL, SERVED_WITHIN, create_owner)?;
     api.create_owned(&resource, &namespace, "dependent", &[kinds::reference_to(&resource, &owner, false)])?;
     let began = Instant::now();
-    testbed.api().delete(&resource.path(&namespace, "owner"), Policy::Background)?;
+    testbed.api().delete(&resource.path(&namespace, "owner"), Propagation::Background)?;
     while testbed.api().get(&resource.path(&namespace, "dependent"))?.is_some() {
         interrupt::check()?;
         if began.elapsed() > DEADLINE {
@@ -235,6 +236,6 @@ fn definition(testbed: &mut Testbed<'_>, who: Contender) -> Result<f64> {
     }
     let took = began.elapsed();
     drop(running);
-    testbed.api().delete(&kinds::definition_path(&resource), Policy::Background)?;
+    testbed.api().delete(&kinds::definition_path(&resource), Propagation::Background)?;
     Ok(took.as_secs_f64())
 }

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use gc_client::Propagation;
 use jiff::Timestamp;
 use serde_json::json;
 
-use crate::api::Policy;
 use crate::bench::load::{self, Shape};
 use crate::bench::testbed::{Contender, Running, Testbed};
 use crate::bench::{Plan, Results};
@@ -112,7 +112,7 @@ fn rate(testbed: &mut Testbed<'_>, running: &mut Running) -> Result<f64> {
     let owners = testbed.loader.fill(&namespace, CASCADES)?;
     running.wait_until_quiet()?;
     let began = Instant::now();
-    testbed.loader.delete(&namespace, &owners, Policy::Background)?;
+    testbed.loader.delete(&namespace, &owners, Propagation::Background)?;
     eventually_to(4 * PRECISION, "all dependents are deleted", DEADLINE, || {
         Ok(match load::remaining(testbed.api(), &namespace)? {
             0 => Poll::Done(()),

@@ -10,7 +10,7 @@ use gc_client::{
 };
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::failure::{Doing, Failure, Result};
 use crate::json::ValueExt;
 use crate::kinds;
@@ -96,7 +96,7 @@ impl Loader {
     }
 
     /// Deletes ConfigMaps like a user does, without preconditions.
-    pub fn delete(&self, namespace: &str, objects: &[CreatedObject], policy: Policy) -> Result<()> {
+    pub fn delete(&self, namespace: &str, objects: &[CreatedObject], policy: Propagation) -> Result<()> {
         self.delete_at(objects.len(), policy, |n| kinds::config_map().path(namespace, &objects[n].name))
     }
 
@@ -104,7 +104,7 @@ impl Loader {
     pub fn delete_at(
         &self,
         count: usize,
-        policy: Policy,
+        policy: Propagation,
         path: impl Fn(usize) -> String + Sync,
     ) -> Result<()> {
         let options = json!({
@@ -160,7 +160,7 @@ impl Loader {
         for_each_object(api, &resource, namespace, |item| {
             left.push(resource.path(namespace, item.meta("name")));
         })?;
-        self.delete_at(left.len(), Policy::Background, |n| left[n].clone())
+        self.delete_at(left.len(), Propagation::Background, |n| left[n].clone())
     }
 
     fn send(&self, method: Method, path: &str, content_type: &str, body: &str) -> Result<Response> {

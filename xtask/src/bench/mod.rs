@@ -64,6 +64,9 @@ impl Plan {
         let named: Vec<&'static str> = flags.rows.iter().flat_map(|name| rows::named(name)).collect();
         let mut rows: Vec<_> = if named.is_empty() { all() } else { named };
         rows.retain(|row| flags.baseline.is_none() || !queue::is_queue(row));
+        if rows.is_empty() {
+            return Err(Failure::new("--baseline cannot compare the rows of the queue; choose other --rows"));
+        }
         Ok(Plan {
             rows,
             began: Instant::now(),
@@ -171,7 +174,8 @@ pub fn run(flags: &flags::Bench) -> Result<bool> {
     });
     // Print partial results even after a failure, because they took long to measure.
     let table = if flags.baseline.is_some() { report::baseline_table } else { report::table };
-    print!("{}", table(&plan, &results, &report::conditions(rig::DEFAULT_RELEASE, &plan)?));
+    let conditions = report::conditions(rig::DEFAULT_RELEASE, &plan, flags.baseline.as_deref())?;
+    print!("{}", table(&plan, &results, &conditions));
     outcome.inspect_err(|_| dirs::keep())?;
     let below = if plan.is_quick { report::below_floor(&plan, &results) } else { Vec::new() };
     below.iter().for_each(|line| println!("FAILED {line}"));

@@ -1,5 +1,7 @@
 //! The results as a Markdown table.
 
+use std::path::Path;
+
 use crate::bench::rows::{Goal, ROWS, Row, Unit};
 use crate::bench::testbed::Contender;
 use crate::bench::{Plan, Results, median};
@@ -7,7 +9,7 @@ use crate::failure::Result;
 use crate::process;
 
 /// Describes the date, the machine and the programs of this run.
-pub fn conditions(kubernetes: &str, plan: &Plan) -> Result<String> {
+pub fn conditions(kubernetes: &str, plan: &Plan, baseline: Option<&Path>) -> Result<String> {
     let cpus = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
     let model = model.map_or("unknown processor", |(_, name)| name);
@@ -16,9 +18,11 @@ pub fn conditions(kubernetes: &str, plan: &Plan) -> Result<String> {
     uname.args(["-s", "-r"]);
     let kernel = process::output("uname", uname)?;
     let date = jiff::Timestamp::now().strftime("%Y-%m-%d");
+    let reference =
+        baseline.map_or("kube-controller-manager,".into(), |path| format!("baseline {};", path.display()));
     Ok(format!(
         "{date}; median of {} rounds; {} objects in the filled cluster; {model}, {cores} cores, {}; gc-daemon {}; \
-         kube-controller-manager, kube-apiserver and etcd of Kubernetes {kubernetes}",
+         {reference} kube-apiserver and etcd of Kubernetes {kubernetes}",
         plan.rounds,
         plan.objects,
         kernel.trim(),
@@ -57,8 +61,12 @@ fn range(samples: &[f64]) -> Option<(f64, f64)> {
     samples.iter().copied().reduce(f64::min).zip(samples.iter().copied().reduce(f64::max))
 }
 
-/// Says whether every round was better, or every round was worse, than all rounds of the baseline.
+/// Says whether every round was better, or every round was worse, than all rounds of the baseline. A single round says
+/// nothing about the noise, so it is not judged.
 fn change(row: &Row, ours: &[f64], baseline: &[f64]) -> &'static str {
+    if ours.len().min(baseline.len()) < 2 {
+        return "";
+    }
     let Some(((min, max), (baseline_min, baseline_max))) = range(ours).zip(range(baseline)) else {
         return "";
     };
@@ -227,5 +235,6 @@ mod tests {
             conditions.
         "#]]
         .assert_eq(&baseline_table(&plan, &results, "conditions"));
+        assert_eq!(change(&ROWS[0], &[2.0], &[1.0]), "");
     }
 }

@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use gc_client::Propagation;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::api::Policy;
 use crate::bench::load;
 use crate::bench::request_counts::RequestCounts;
 use crate::bench::testbed::{Contender, Running, Testbed};
@@ -193,7 +193,9 @@ fn sweep(testbed: &Testbed<'_>, namespace: &str, count: usize) -> Result<()> {
         testbed.loader.patch(&path, r#"{"metadata":{"finalizers":null}}"#)
     })?;
     let staying: Vec<String> = staying.into_iter().collect();
-    testbed.loader.delete_at(staying.len(), Policy::Background, |i| kinds::job().path(namespace, &staying[i]))
+    testbed
+        .loader
+        .delete_at(staying.len(), Propagation::Background, |i| kinds::job().path(namespace, &staying[i]))
 }
 
 fn job_kind(n: usize) -> JobKind {

@@ -6,9 +6,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
+use gc_client::Propagation;
 use serde_json::json;
 
-use crate::api::Policy;
 use crate::bench::load::CONNECTIONS;
 use crate::bench::median;
 use crate::bench::scale::resource;
@@ -35,7 +35,7 @@ pub fn run(flags: &flags::BenchWhy) -> Result<bool> {
     eprintln!("creating {} objects of {KINDS} kinds", flags.objects);
     let uid = fill(&testbed, flags.objects)?;
     let mut running = testbed.start_with(Contender::Ours, &["--dry-run"])?;
-    testbed.api().delete(&kinds::config_map().path(NAMESPACE, "gone"), Policy::Background)?;
+    testbed.api().delete(&kinds::config_map().path(NAMESPACE, "gone"), Propagation::Background)?;
     running.wait_until_quiet()?;
     let held = "Finalizer example.com/hold on configmap/held";
     let all = format!(" and {} more", flags.objects.saturating_sub(3));
@@ -86,9 +86,9 @@ fn fill(testbed: &Testbed<'_>, objects: usize) -> Result<String> {
     let owner = create(json!({ "name": "owner" }))?;
     let owners = [kinds::reference_to(&maps, &owner, true)];
     create(json!({ "name": "held", "finalizers": ["example.com/hold"], "ownerReferences": owners }))?;
-    api.delete(&maps.path(NAMESPACE, "owner"), Policy::Foreground)?;
-    api.delete(&maps.path(NAMESPACE, "held"), Policy::Background)?;
-    api.delete(&kinds::namespace().path("", NAMESPACE), Policy::Background)?;
+    api.delete(&maps.path(NAMESPACE, "owner"), Propagation::Foreground)?;
+    api.delete(&maps.path(NAMESPACE, "held"), Propagation::Background)?;
+    api.delete(&kinds::namespace().path("", NAMESPACE), Propagation::Background)?;
     Ok(owner.meta("uid").to_owned())
 }
 

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::chaos::proxy::{Mode, Proxy};
 use crate::chaos::scenario_run::{Figures, Setup};
 use crate::collector::{Collector, sum_of_samples};
@@ -64,7 +64,7 @@ pub fn hanging_kind(setup: &mut Setup<'_>) -> Result<Figures> {
     attack.measure()?;
     let figures = attack.finish()?;
     setup.api.merge_patch(&definition, &json!({ "spec": { "conversion": null } }))?;
-    setup.api.delete(&definition, Policy::Background)?;
+    setup.api.delete(&definition, Propagation::Background)?;
     Ok(figures)
 }
 
@@ -98,7 +98,7 @@ pub fn busy_kind(setup: &mut Setup<'_>) -> Result<Figures> {
     attack.wait_for_metric("gc_requests_total", "code=\"429\"", 1.0)?;
     attack.measure()?;
     for path in [schemas, levels] {
-        attack.api.delete(&format!("{path}/fair-busy"), Policy::Background)?;
+        attack.api.delete(&format!("{path}/fair-busy"), Propagation::Background)?;
     }
     attack.wait_until_collected()?;
     attack.finish()
@@ -171,7 +171,7 @@ pub fn large_cascade(setup: &mut Setup<'_>) -> Result<Figures> {
     in_parallel(ATTACKERS, dependents, |i| {
         attack.create(&format!("dependent-{i}"), std::slice::from_ref(&owner))
     })?;
-    attack.api.delete(&kinds::config_map().path(attack.namespace, "owner"), Policy::Background)?;
+    attack.api.delete(&kinds::config_map().path(attack.namespace, "owner"), Propagation::Background)?;
     attack.measure()?;
     attack.wait_until_collected()?;
     attack.finish()
@@ -341,7 +341,7 @@ impl<'p> Attack<'p> {
         let owner = self.api.create_owned(&kinds::config_map(), OTHERS, &format!("owner-{number}"), &[])?;
         self.api.create_owned(&kinds::config_map(), OTHERS, &format!("dependent-{number}"), &[owner])?;
         let path = |name: &str| kinds::config_map().path(OTHERS, &format!("{name}-{number}"));
-        self.api.delete(&path("owner"), Policy::Background)?;
+        self.api.delete(&path("owner"), Propagation::Background)?;
         let start = Instant::now();
         let collector = &mut self.collector;
         eventually_to(Duration::from_millis(5), "others' cascade", DEADLINE, || {
@@ -373,7 +373,7 @@ impl<'p> Attack<'p> {
         let longest = self.cascades.last().copied().unwrap_or_default();
         let peak_bytes = self.collector.process.peak_bytes()?;
         let grown = peak_bytes.saturating_sub(self.resident_before);
-        self.api.delete(&kinds::config_map().path(self.namespace, ""), Policy::Background)?;
+        self.api.delete(&kinds::config_map().path(self.namespace, ""), Propagation::Background)?;
         let figures = format!(
             "others' cascade {} ms (limit {}), at most {} ms (limit {}); memory grown by {} MiB (limit {})",
             median.as_millis(),

@@ -2,9 +2,8 @@
 //! objects that are connected only to each other by owner references. Each family is created and deleted in a fixed
 //! way, so that the result does not depend on timing.
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 
-use crate::api::Policy;
 use crate::kinds;
 use crate::random::Random;
 
@@ -59,7 +58,7 @@ pub struct Member {
     /// The owners at the end, or `None` if the object must be deleted by then.
     pub in_the_end: Option<Vec<Owner>>,
     /// If set, a user deletes this object with this propagation policy after the whole family has been created.
-    pub deleted: Option<Policy>,
+    pub deleted: Option<Propagation>,
 }
 
 /// A group of objects with no owner references to other families. Owners come before their dependents.
@@ -82,8 +81,8 @@ pub fn families(random: &mut Random, objects: usize, prefix: &str) -> Vec<Family
 }
 
 const MAKERS: [fn(&mut Maker<'_>); 8] = [
-    |maker| maker.tree(Policy::Background),
-    |maker| maker.tree(Policy::Foreground),
+    |maker| maker.tree(Propagation::Background),
+    |maker| maker.tree(Propagation::Foreground),
     |maker| maker.orphans(),
     |maker| maker.chain(),
     |maker| maker.two_owners(),
@@ -100,8 +99,8 @@ struct Maker<'r> {
 
 impl Maker<'_> {
     /// Adds a tree whose root is deleted with `policy`. The whole tree must be deleted.
-    fn tree(&mut self, policy: Policy) {
-        let blocks = policy == Policy::Foreground;
+    fn tree(&mut self, policy: Propagation) {
+        let blocks = policy == Propagation::Foreground;
         let root = self.deleted_owner(Kind::ConfigMap, policy);
         for _ in 0..3 {
             let middle = self.below(root, blocks);
@@ -113,7 +112,7 @@ impl Maker<'_> {
 
     /// Adds an owner that is deleted with the Orphan policy. Its dependents, and their dependents, must survive.
     fn orphans(&mut self) {
-        let root = self.deleted_owner(Kind::ConfigMap, Policy::Orphan);
+        let root = self.deleted_owner(Kind::ConfigMap, Propagation::Orphan);
         for _ in 0..8 {
             let child = self.add_any(&[member(root, true)], Some(&[]));
             self.add_any(&[member(child, false)], Some(&[member(child, false)]));
@@ -154,7 +153,7 @@ impl Maker<'_> {
 
     /// Adds a cluster-scoped owner that is deleted. Its namespaced dependents must be deleted too.
     fn cluster_scoped_owner(&mut self) {
-        let root = self.deleted_owner(Kind::ClusterRole, Policy::Background);
+        let root = self.deleted_owner(Kind::ClusterRole, Propagation::Background);
         for _ in 0..6 {
             self.below(root, true);
         }
@@ -173,14 +172,14 @@ impl Maker<'_> {
     }
 
     /// Adds an object without owners, which a user deletes with `policy`.
-    fn deleted_owner(&mut self, kind: Kind, policy: Policy) -> usize {
+    fn deleted_owner(&mut self, kind: Kind, policy: Propagation) -> usize {
         let index = self.add(kind, &[], None);
         self.family[index].deleted = Some(policy);
         index
     }
 
-    fn cascading_policy(&mut self) -> Policy {
-        if self.random.below(2) == 0 { Policy::Background } else { Policy::Foreground }
+    fn cascading_policy(&mut self) -> Propagation {
+        if self.random.below(2) == 0 { Propagation::Background } else { Propagation::Foreground }
     }
 
     /// Adds an object of a random namespaced kind.

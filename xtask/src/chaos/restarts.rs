@@ -3,10 +3,10 @@
 
 use std::time::{Duration, Instant};
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::json;
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::chaos::scenario_run::{Figures, Setup};
 use crate::collector::Supervisor;
 use crate::e2e::{HOLD, State};
@@ -140,8 +140,8 @@ impl Scene {
         blocked: &[Family],
     ) -> Result<()> {
         let delete = |scene: &Scene| {
-            let orphaned = orphaned.iter().map(|family| (family, Policy::Orphan));
-            let blocked = blocked.iter().map(|family| (family, Policy::Foreground));
+            let orphaned = orphaned.iter().map(|family| (family, Propagation::Orphan));
+            let blocked = blocked.iter().map(|family| (family, Propagation::Foreground));
             orphaned
                 .chain(blocked)
                 .try_for_each(|(family, policy)| scene.api.delete(&family.owner, policy).map(drop))
@@ -221,7 +221,7 @@ impl Scene {
     fn settle(&mut self, round: u32) -> Result<()> {
         let name = format!("garbage-{round}");
         let family = self.family(&name, false)?;
-        self.api.delete(&family.owner, Policy::Background)?;
+        self.api.delete(&family.owner, Propagation::Background)?;
         self.wait_until_gone(&family.dependent)
     }
 

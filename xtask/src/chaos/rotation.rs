@@ -5,9 +5,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use gc_client::Propagation;
 use serde_json::{Value, json};
 
-use crate::api::Policy;
 use crate::chaos::RECOVERY;
 use crate::chaos::pki::write;
 use crate::chaos::plan::Kind;
@@ -31,7 +31,7 @@ pub fn token(run: &mut ScenarioRun<'_, '_>) -> Result<()> {
     let (secret, token) = new_token(run)?;
     write(&file, &token)?;
     start_daemon(run, json!({ "tokenFile": file }), None)?;
-    run.setup.api.delete(&secret, Policy::Background)?;
+    run.setup.api.delete(&secret, Propagation::Background)?;
     sleep(REVOCATION_DELAY)?;
     let late = late_garbage(run)?;
     run.quiet(IN_BETWEEN)?;

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::json;
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::cargo::build_release_daemon;
 use crate::chaos::comparison::compare;
 use crate::chaos::plan::{Kind, families};
@@ -93,7 +93,7 @@ impl Soak {
         }
         users.clean_up()?;
         let path = kinds::namespace().path("", &namespace);
-        api.delete(&path, Policy::Background)?;
+        api.delete(&path, Propagation::Background)?;
         self.daemon.eventually("the namespace is deleted", DEADLINE, || api.is_gone(&path))
     }
 

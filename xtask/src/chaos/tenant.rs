@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::chaos::fairness::{ATTACKERS, Attack, absent_owner_references, reference};
 use crate::chaos::scenario_run::{Figures, Setup};
 use crate::e2e::HOLD;
@@ -32,7 +32,7 @@ pub fn nested_owners(setup: &mut Setup<'_>) -> Result<Figures> {
         let created = attack.api.create_bare(&config_map, attack.namespace, &metadata)?;
         owners.push(kinds::reference_to(&config_map, &created, true));
     }
-    in_parallel(ATTACKERS, OBJECTS, |i| attack.api.delete(&path(i), Policy::Foreground).map(drop))?;
+    in_parallel(ATTACKERS, OBJECTS, |i| attack.api.delete(&path(i), Propagation::Foreground).map(drop))?;
     let writes = attack.while_writing(WRITERS, LASTS, |api, write| {
         let change = json!({ "metadata": { "annotations": { "write": write.to_string() } } });
         api.merge_patch(&path(write % OBJECTS), &change).ok();
@@ -59,7 +59,7 @@ pub fn large_objects(setup: &mut Setup<'_>) -> Result<Figures> {
             json!({ "name": format!("large-{i}"), "ownerReferences": owners, "finalizers": [HOLD] });
         attack.api.create_bare(&config_map, attack.namespace, &metadata)?;
     }
-    (0..OBJECTS).try_for_each(|i| attack.api.delete(&path(i), Policy::Foreground).map(drop))?;
+    (0..OBJECTS).try_for_each(|i| attack.api.delete(&path(i), Propagation::Foreground).map(drop))?;
     let outcome = attack.wait_for_finalizers(OBJECTS);
     let released = json!({ "metadata": { "finalizers": null, "ownerReferences": null } });
     (0..OBJECTS).try_for_each(|i| attack.api.merge_patch(&path(i), &released).map(drop))?;
@@ -82,7 +82,7 @@ pub fn huge_objects(setup: &mut Setup<'_>) -> Result<Figures> {
             json!({ "name": format!("huge-{i}"), "ownerReferences": owners, "managedFields": [{}] });
         attack.api.create(&path, &json!({ "metadata": metadata }))?;
     }
-    attack.api.delete(&format!("{path}/owner"), Policy::Orphan)?;
+    attack.api.delete(&format!("{path}/owner"), Propagation::Orphan)?;
     let outcome = attack.wait_for_finalizers(1);
     let released = json!({ "metadata": { "ownerReferences": null } });
     (0..OBJECTS)
@@ -133,7 +133,7 @@ fn orphan_under_attack(
     (0..OBJECTS)
         .try_for_each(|i| change(&attack.api, i, &json!({ "ownerReferences": [owner] })).map(drop))?;
     let owner_path = resource.path(owner_namespace, namespace);
-    attack.api.delete(&owner_path, Policy::Orphan)?;
+    attack.api.delete(&owner_path, Propagation::Orphan)?;
     let writes = attack.while_writing(WRITERS, NAMED_FOR, |api, i| {
         change(api, i, &json!({ "ownerReferences": [owner], "annotations": { "write": i.to_string() } }))
             .ok();
@@ -142,7 +142,7 @@ fn orphan_under_attack(
     in_parallel(ATTACKERS, OBJECTS, |i| {
         change(&attack.api, i, &json!({ "finalizers": null, "ownerReferences": null })).map(drop)
     })?;
-    attack.api.delete(&kinds::role().path(namespace, ""), Policy::Background)?;
+    attack.api.delete(&kinds::role().path(namespace, ""), Propagation::Background)?;
     attack.note(format!("{} writes", writes?));
     if !matches!(is_gone, Poll::Done(())) {
         return Err(Failure::new(format!("{owner_path} still exists after {} s", NAMED_FOR.as_secs())));
@@ -185,7 +185,7 @@ pub fn shared_dependents(setup: &mut Setup<'_>) -> Result<Figures> {
     in_parallel(ATTACKERS, DEPENDENTS, |i| attack.create(&format!("dependent-{i}"), &owners).map(drop))?;
     in_parallel(ATTACKERS, OWNERS, |i| {
         let path = kinds::config_map().path(attack.namespace, &format!("owner-{i}"));
-        attack.api.delete(&path, Policy::Orphan).map(drop)
+        attack.api.delete(&path, Propagation::Orphan).map(drop)
     })?;
     attack.wait_for_finalizers(OWNERS)?;
     attack.finish()
@@ -236,7 +236,7 @@ pub fn full_objects(setup: &mut Setup<'_>) -> Result<Figures> {
     }
     let all = objects + OBJECTS;
     (objects..all).try_for_each(|i| create(i, fits).map(drop))?;
-    attack.api.delete(&config_map.path("fair-full", "owner"), Policy::Background)?;
+    attack.api.delete(&config_map.path("fair-full", "owner"), Propagation::Background)?;
     let outcome = (0..4).try_for_each(|_| attack.measure());
     let emptied = json!({ "metadata": { "finalizers": null, "labels": null }, "data": null });
     in_parallel(ATTACKERS, all, |i| {

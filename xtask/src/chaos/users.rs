@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gc_client::Propagation;
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::chaos::plan::{Family, KINDS, Owner};
 use crate::failure::{Failure, Result};
 use crate::kinds;
@@ -126,12 +127,12 @@ impl<'p> Users<'p> {
     /// Deletes the surviving objects, so that they do not stay in gc-daemon's graph during later scenarios.
     pub fn clean_up(&self) -> Result<()> {
         for kind in KINDS.into_iter().filter(|kind| kind.resource().namespaced) {
-            self.api.delete(&kind.resource().path(self.namespace, ""), Policy::Background)?;
+            self.api.delete(&kind.resource().path(self.namespace, ""), Propagation::Background)?;
         }
         let cluster_scoped =
             self.families.iter().flatten().filter(|member| !member.kind.resource().namespaced);
         for member in cluster_scoped.filter(|member| member.in_the_end.is_some()) {
-            self.api.delete(&member.kind.resource().path("", &member.name), Policy::Background)?;
+            self.api.delete(&member.kind.resource().path("", &member.name), Propagation::Background)?;
         }
         Ok(())
     }

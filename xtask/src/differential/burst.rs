@@ -7,7 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::api::Policy;
+use gc_client::Propagation;
+
 use crate::differential::model::{
     IMPOSSIBLE_NAME, Identity, Kind, Object, Place, Reference, Snapshot, Step, Uid,
 };
@@ -90,7 +91,7 @@ impl Burst {
                 }
                 self.allows_create(owners, undecidable || !finalizers.is_empty())
             }
-            Step::Delete { number, policy: Some(Policy::Orphan) } => {
+            Step::Delete { number, policy: Some(Propagation::Orphan) } => {
                 // When an owner is deleted with the Orphan policy, the collector misses dependents that it has not seen
                 // yet (kubernetes/kubernetes#131307). For dependents with an unresolvable owner reference, the
                 // collectors differ on purpose, see "undecidable" in `intended`.
@@ -101,7 +102,7 @@ impl Burst {
             Step::Delete { number, policy } => {
                 let around = self.around([*number]);
                 if self.may_stall(&around) {
-                    let foreground = *policy == Some(Policy::Foreground);
+                    let foreground = *policy == Some(Propagation::Foreground);
                     return self.is_untouched(&around)
                         && self.is_confluent(*number, foreground)
                         && !(self.circumstances.has_kill
@@ -190,7 +191,9 @@ impl Burst {
             Step::EndNamespace { place } => {
                 let inside = |(_, object): &(&u32, &Object)| object.identity.place == *place;
                 let numbers: Vec<u32> = self.objects.iter().filter(inside).map(|(n, _)| *n).collect();
-                numbers.into_iter().for_each(|number| self.push_delete(number, Some(Policy::Background)));
+                numbers
+                    .into_iter()
+                    .for_each(|number| self.push_delete(number, Some(Propagation::Background)));
                 self.circumstances.ended.insert(*place);
             }
             Step::Own { number, owners } => {
@@ -217,10 +220,10 @@ impl Burst {
         self.steps.push(step);
     }
 
-    fn push_delete(&mut self, number: u32, policy: Option<Policy>) {
-        let alone = policy == Some(Policy::Orphan) || self.may_stall(&self.around([number]));
+    fn push_delete(&mut self, number: u32, policy: Option<Propagation>) {
+        let alone = policy == Some(Propagation::Orphan) || self.may_stall(&self.around([number]));
         self.done.insert(number, if alone { Done::Alone } else { Done::Doomed });
-        let goes_at_once = policy == Some(Policy::Background)
+        let goes_at_once = policy == Some(Propagation::Background)
             && self.objects.get(&number).is_some_and(|object| !object.is_held());
         if goes_at_once {
             self.objects.remove(&number);

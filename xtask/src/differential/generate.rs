@@ -8,7 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::api::Policy;
+use gc_client::Propagation;
+
 use crate::differential::burst::{Burst, Circumstances};
 use crate::differential::model::{
     HOLDS, IMPOSSIBLE_NAME, Identity, Kind, Object, Place, Reference, Snapshot, Step, Uid,
@@ -286,7 +287,7 @@ impl Generator {
                     self.features.insert(Feature::OwnedWhileDeleting);
                 }
             }
-            Step::Delete { number, policy: Some(Policy::Orphan) } => {
+            Step::Delete { number, policy: Some(Propagation::Orphan) } => {
                 self.orphaned.insert(*number);
             }
             Step::EndNamespace { place } => {
@@ -406,9 +407,9 @@ impl Generator {
             None
         };
         let policy = match self.random.below(10) {
-            0..3 => Some(Policy::Background),
-            3..7 => Some(Policy::Foreground),
-            7..9 => Some(Policy::Orphan),
+            0..3 => Some(Propagation::Background),
+            3..7 => Some(Propagation::Foreground),
+            7..9 => Some(Propagation::Orphan),
             _ => None,
         };
         Step::Delete { number: again.unwrap_or(number), policy }
@@ -619,7 +620,7 @@ fn opening(random: &mut Random) -> Vec<Vec<Step>> {
         creates.push(Step::Create { number, identity, owners, finalizers: Vec::new() });
     }
     let number = u32::try_from(chain.len()).unwrap_or_default();
-    let deletion = vec![Step::Delete { number: 1, policy: Some(Policy::Foreground) }];
+    let deletion = vec![Step::Delete { number: 1, policy: Some(Propagation::Foreground) }];
     match (shape, chain.last()) {
         (5..8, _) => vec![deletion, vec![Step::Hold { number, finalizer: HOLDS[0].into() }], creates],
         (8, Some(bottom)) => {

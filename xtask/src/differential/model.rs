@@ -4,10 +4,9 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
-use crate::api::Policy;
 use crate::json::ValueExt;
 use crate::kinds;
 
@@ -304,7 +303,7 @@ pub enum Step {
     /// Creates an object, which gets the next number.
     Create { number: u32, identity: Identity, owners: Vec<Reference>, finalizers: Vec<String> },
     /// Deletes an object. Without a policy, the server chooses one.
-    Delete { number: u32, policy: Option<Policy> },
+    Delete { number: u32, policy: Option<Propagation> },
     /// Replaces the owner references of an object.
     Own { number: u32, owners: Vec<Reference> },
     /// Adds a finalizer.

@@ -1,6 +1,7 @@
 //! Parses scripts of steps. Scripts use the format in which `cargo xtask differential` prints the steps of a history.
 
-use crate::api::Policy;
+use gc_client::Propagation;
+
 use crate::differential::model::{Identity, Kind, OTHER_VERSION, Place, Reference, Step, Uid};
 use crate::failure::{Failure, Result};
 
@@ -57,8 +58,8 @@ fn place(text: &str) -> Option<Place> {
     [Place::One, Place::Two, Place::Cluster].into_iter().find(|place| place.to_string() == text)
 }
 
-fn policy(text: &str) -> Option<Policy> {
-    Policy::ALL.into_iter().find(|policy| format!("{policy:?}") == text)
+fn policy(text: &str) -> Option<Propagation> {
+    Propagation::ALL.into_iter().find(|policy| format!("{policy:?}") == text)
 }
 
 fn owners(rest: &str) -> Option<Vec<Reference>> {

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-use crate::api::Policy;
+use gc_client::Propagation;
+
 use crate::differential::generate::{Class, releases};
 use crate::differential::model::{Snapshot, Step, Uid, text};
 use crate::differential::pair::{Pair, SettleTimes, Settled};
@@ -21,7 +22,7 @@ const BACK_OFF: Duration = Duration::from_secs(60);
 struct Deletion {
     history: String,
     number: u32,
-    policy: Policy,
+    policy: Propagation,
     predicted: BTreeSet<u32>,
 }
 
@@ -72,7 +73,7 @@ pub fn check(
 }
 
 /// Chooses an object to delete, preferably an owner, and a propagation policy.
-fn choose(before: &Snapshot, seed: u64) -> Option<(u32, Policy)> {
+fn choose(before: &Snapshot, seed: u64) -> Option<(u32, Propagation)> {
     let living: Vec<u32> = before.keys().copied().filter(|it| is_living(before, *it)).collect();
     let is_owner = |number: &u32| {
         let mut owners = before.values().flat_map(|object| &object.owners);
@@ -81,7 +82,7 @@ fn choose(before: &Snapshot, seed: u64) -> Option<(u32, Policy)> {
     let owners: Vec<u32> = living.iter().copied().filter(is_owner).collect();
     let mut random = Random::new(seed);
     let from = if owners.is_empty() { &living } else { &owners };
-    Some((*random.pick(from)?, *random.pick(&Policy::ALL)?))
+    Some((*random.pick(from)?, *random.pick(&Propagation::ALL)?))
 }
 
 fn is_living(snapshot: &Snapshot, number: u32) -> bool {

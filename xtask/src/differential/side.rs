@@ -5,10 +5,11 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use gc_client::Propagation;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::collector::{Collector, Launcher, Supervisor};
 use crate::differential::evidence;
 use crate::differential::model::{
@@ -108,7 +109,7 @@ impl Side {
             // Errors are ignored, because the collector may delete the object first.
             let nothing = json!({ "metadata": { "finalizers": null, "ownerReferences": null } });
             self.api().merge_patch(&path, &nothing).ok();
-            self.api().delete(&path, Policy::Background).ok();
+            self.api().delete(&path, Propagation::Background).ok();
         }
         self.histories.remove(history);
         [Place::One, Place::Two].into_iter().try_for_each(|place| self.end_namespace(history, place))
@@ -117,7 +118,7 @@ impl Side {
     /// Deletes a namespace. Succeeds if the namespace is already terminating.
     fn end_namespace(&self, history: &str, place: Place) -> Result<()> {
         let path = kinds::namespace().path("", &place.namespace(history));
-        unless_conflict(self.api().delete(&path, Policy::Background))
+        unless_conflict(self.api().delete(&path, Propagation::Background))
     }
 
     /// The objects of all running histories.
@@ -149,7 +150,7 @@ impl Side {
         program: &Path,
         history: &str,
         number: u32,
-        policy: Policy,
+        policy: Propagation,
     ) -> Result<BTreeSet<u32>> {
         let unknown = || Failure::new(format!("{history} has no object {number}"));
         let known = self.histories.get(history).ok_or_else(unknown)?;
@@ -205,8 +206,10 @@ impl Side {
                 self.end_namespace(history, *place)?;
                 for kind in Kind::ALL.into_iter().filter(|kind| kind.is_namespaced()) {
                     // A DELETE on the collection path deletes all objects of the kind in this namespace.
-                    self.api()
-                        .delete(&kind.resource().path(&place.namespace(history), ""), Policy::Background)?;
+                    self.api().delete(
+                        &kind.resource().path(&place.namespace(history), ""),
+                        Propagation::Background,
+                    )?;
                 }
                 Ok(())
             }

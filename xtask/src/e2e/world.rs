@@ -4,10 +4,10 @@ use std::borrow::Borrow;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::{Value, json};
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::collector::{Collector, Duty, Settings, Supervisor};
 use crate::e2e::object::{Draft, Object, State};
 use crate::failure::{Failure, Result, ensure};
@@ -113,7 +113,7 @@ impl World<'_> {
         self.leftovers.push(path);
     }
 
-    pub fn delete(&self, object: &Object, policy: Policy) -> Result<()> {
+    pub fn delete(&self, object: &Object, policy: Propagation) -> Result<()> {
         let existed = self.api().delete(&object.path, policy)?;
         ensure(existed, || format!("{object} was gone before it was deleted"))
     }
@@ -301,10 +301,10 @@ impl Drop for World<'_> {
     fn drop(&mut self) {
         for path in &self.leftovers {
             self.api().merge_patch(path, &json!({ "metadata": { "finalizers": null } })).ok();
-            self.api().delete(path, Policy::Background).ok();
+            self.api().delete(path, Propagation::Background).ok();
         }
         for namespace in self.other_namespaces.iter().chain([&self.namespace]) {
-            self.api().delete(&kinds::namespace().path("", namespace), Policy::Background).ok();
+            self.api().delete(&kinds::namespace().path("", namespace), Propagation::Background).ok();
         }
     }
 }

@@ -4,11 +4,10 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
 use crate::extension::{self, ALL_VERBS, Request, Response};
@@ -29,7 +28,7 @@ pub fn object_without_uid(world: &mut World<'_>) -> Result<()> {
     if world.metric("gc_kind_synced", "gc-e2e-no-uid.example")? != 1.0 {
         return Err(Failure::new("the kind has not been listed"));
     }
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     server.wait_for_objects(&["default-allow"], DEADLINE)
 }
 
@@ -43,7 +42,7 @@ pub fn two_resources_of_a_kind(world: &mut World<'_>) -> Result<()> {
     server.add(&json!({ "metadata": { "name": "garbage", "ownerReferences": [owner.reference(false)] } }));
     let dependent = world.config_map("dependent").owner(&absent).create()?;
     world.start_collector()?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     server.wait_for_objects(&[], DEADLINE)?;
     world.all_gone(&[&dependent])
 }

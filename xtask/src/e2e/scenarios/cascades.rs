@@ -1,8 +1,8 @@
 //! Tests `--cascade-limit`, which holds large cascading deletions until they are confirmed (R5).
 
+use gc_client::Propagation;
 use serde_json::json;
 
-use crate::api::Policy;
 use crate::collector::Collector;
 use crate::dirs::RunDir;
 use crate::e2e::object::Object;
@@ -32,7 +32,7 @@ pub fn wait_for_a_release(world: &mut World<'_>) -> Result<()> {
     }
 
     let first = world.start_instance(&FLAGS)?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     one_is_held(world, &first)?;
     world.all_stay(&cascade)?;
     first.terminate(DEADLINE)?;
@@ -57,7 +57,7 @@ pub fn restored_objects_wait(world: &mut World<'_>) -> Result<()> {
     for i in 0..4 {
         let owner = format!("owner-{i}");
         let old = world.config_map(&owner).create()?;
-        world.delete(&old, Policy::Background)?;
+        world.delete(&old, Propagation::Background)?;
         world.config_map(&owner).create()?;
         restored.push(world.config_map(&format!("child-{i}")).owner(&old).create()?);
     }
@@ -78,7 +78,7 @@ pub fn survives_a_crash(world: &mut World<'_>) -> Result<()> {
     let saved = world.config_map("saved").owner(&owner).create()?;
     let rest = children(world, &owner, 3)?;
     let first = world.start_instance(&FLAGS)?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     world.event(&owner, "CascadeHeld")?;
     lease_holds(world, &owner.uid, true)?;
     let second = world.start_instance(&FLAGS)?;
@@ -112,7 +112,7 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<()> {
     let instance = world.start_instance(&FLAGS)?;
     // The test removes the owners' finalizers only after gc-daemon has observed that the CRD is being deleted.
     // Otherwise the owners could disappear first.
-    world.api().delete(&kinds::definition_path(&widgets), Policy::Background)?;
+    world.api().delete(&kinds::definition_path(&widgets), Propagation::Background)?;
     world.wait_for_instance_page(&instance, &format!("/debug/journal?name={widgets}"), "observedDeletion")?;
     owners.iter().try_for_each(|owner| world.release(owner))?;
     let release = release_in_log(world, &instance)?;
@@ -131,7 +131,7 @@ pub fn limit_is_reloaded(world: &mut World<'_>) -> Result<()> {
     let instance = world.start_instance(&[&format!("--config={}", file.display())])?;
     dir.write("config.yaml", "cascade-limit: 3")?;
     world.wait_for_instance_page(&instance, "/flagz", "cascade-limit=3")?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     one_is_held(world, &instance)?;
     world.all_stay(&dependents)?;
     instance.terminate(DEADLINE)?;

@@ -1,8 +1,8 @@
 //! Chains of owners and dependents.
 
+use gc_client::Propagation;
 use serde_json::{Value, json};
 
-use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, HOLD, World};
 use crate::failure::{Doing, Result};
@@ -19,7 +19,7 @@ pub fn experiment(world: &mut World<'_>) -> Result<()> {
 pub fn background(world: &mut World<'_>) -> Result<()> {
     let bystander = Chain::create(world, "bystander")?;
     let chain = Chain::create(world, "chain")?;
-    chain.collect(world, Policy::Background)?;
+    chain.collect(world, Propagation::Background)?;
     wait_until_seen(world)?;
     world.all_stay(&[&bystander.deployment, &bystander.replica_set, &bystander.pod])
 }
@@ -28,7 +28,7 @@ pub fn background(world: &mut World<'_>) -> Result<()> {
 /// the Deployment stay in foreground deletion.
 pub fn foreground(world: &mut World<'_>) -> Result<()> {
     let chain = Chain::create_held(world, "chain")?;
-    world.delete(&chain.deployment, Policy::Foreground)?;
+    world.delete(&chain.deployment, Propagation::Foreground)?;
     world.becomes(&chain.pod, "is being deleted", |state| state.being_deleted && state.has(HOLD))?;
     wait_until_seen(world)?;
     world.settle()?;
@@ -45,7 +45,7 @@ pub fn foreground(world: &mut World<'_>) -> Result<()> {
 /// change.
 pub fn orphan(world: &mut World<'_>) -> Result<()> {
     let chain = Chain::create(world, "chain")?;
-    world.delete(&chain.deployment, Policy::Orphan)?;
+    world.delete(&chain.deployment, Propagation::Orphan)?;
     world.all_gone(&[&chain.deployment])?;
     world.becomes(&chain.replica_set, "has no owner", |state| state.owners.is_empty())?;
     wait_until_seen(world)?;
@@ -72,7 +72,7 @@ impl Chain {
     }
 
     /// Deletes the Deployment, and waits until the whole chain is gone.
-    pub fn collect(&self, world: &mut World<'_>, policy: Policy) -> Result<()> {
+    pub fn collect(&self, world: &mut World<'_>, policy: Propagation) -> Result<()> {
         world.delete(&self.deployment, policy)?;
         world.all_gone(&[&self.deployment, &self.replica_set, &self.pod])
     }

@@ -1,9 +1,8 @@
 //! Custom resources whose definitions are created and deleted while the collector runs.
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 use serde_json::json;
 
-use crate::api::Policy;
 use crate::e2e::scenarios::survival::owned_by;
 use crate::e2e::world::World;
 use crate::failure::Result;
@@ -47,13 +46,13 @@ fn owner_and_dependent(world: &mut World<'_>, widgets: &ApiResource) -> Result<(
     let child = world.config_map("child").blocking_owner(&owner).create()?;
     world.catch_up(widgets, json!({}))?;
     world.all_stay(&[&owner, &child])?;
-    world.delete(&owner, Policy::Foreground)?;
+    world.delete(&owner, Propagation::Foreground)?;
     world.all_gone(&[&owner, &child])?;
 
     let owner = world.config_map("owner").create()?;
     let child = world.object(widgets, "child").owner(&owner).create()?;
     let grandchild = world.object(widgets, "grandchild").owner(&child).create()?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     world.all_gone(&[&owner, &child, &grandchild])
 }
 
@@ -63,11 +62,11 @@ fn references_are_patched(world: &mut World<'_>, widgets: &ApiResource) -> Resul
     let staying = world.object(widgets, "staying").create()?;
     let child = world.object(widgets, "child-of-three");
     let child = child.owner(&going).blocking_owner(&orphaning).owner(&staying).create()?;
-    world.delete(&going, Policy::Background)?;
+    world.delete(&going, Propagation::Background)?;
     world.becomes(&child, "has two owners left", |state| state.is_owned_by(&[&orphaning, &staying]))?;
-    world.delete(&orphaning, Policy::Orphan)?;
+    world.delete(&orphaning, Propagation::Orphan)?;
     world.all_gone(&[&going, &orphaning])?;
     world.becomes(&child, "has one owner left", |state| state.is_owned_by(&[&staying]))?;
-    world.delete(&staying, Policy::Background)?;
+    world.delete(&staying, Propagation::Background)?;
     world.all_gone(&[&staying, &child])
 }

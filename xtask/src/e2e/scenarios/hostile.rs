@@ -1,10 +1,9 @@
 //! Valid objects that a tenant could use to block the collection of other objects.
 
-use gc_client::{ApiResource, Method};
+use gc_client::{ApiResource, Method, Propagation};
 use gc_tests::encode::{EncodeMeta, full_object, nested};
 use serde_json::json;
 
-use crate::api::Policy;
 use crate::collector::sum_of_samples;
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::ttl;
@@ -56,11 +55,11 @@ pub fn unreadable_owners(world: &mut World<'_>) -> Result<()> {
     let long_name = json!({ "name": "n".repeat(7_001), "ownerReferences": [owner.reference(false)] });
     world.api().create_bare(&roles, &name, &long_name)?;
     world.start_collector()?;
-    world.delete(&owner, Policy::Orphan)?;
+    world.delete(&owner, Propagation::Orphan)?;
     world.all_gone(&[&owner])?;
-    world.api().delete(&roles.path(&name, &"n".repeat(7_001)), Policy::Background)?;
+    world.api().delete(&roles.path(&name, &"n".repeat(7_001)), Propagation::Background)?;
     world.all_stay(&dependents)?;
-    dependents.iter().try_for_each(|it| world.delete(it, Policy::Background))
+    dependents.iter().try_for_each(|it| world.delete(it, Propagation::Background))
 }
 
 /// S5, O3: no object is missed when a page of a list ends with a very long name or with invalid UTF-8. The continue
@@ -85,7 +84,7 @@ pub fn odd_name_ends_a_page(world: &mut World<'_>) -> Result<()> {
         let kept = world.object(&budgets, &format!("cé-kept-{round}")).owner(&owner).create()?;
         let garbage = world.garbage(&budgets, "cé-garbage").create()?;
         world.start_collector()?;
-        world.delete(&owner, Policy::Orphan)?;
+        world.delete(&owner, Propagation::Orphan)?;
         world.all_gone(&[&owner, &garbage])?;
         world.becomes(&kept, "has no owner", |state| state.owners.is_empty())?;
         world.kill_collector();
@@ -113,7 +112,7 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<()> {
     let owner = world.config_map("owner").create()?;
     let child = world.object(&gadgets, "child").owner(&owner).create()?;
     let grandchild = world.config_map("grandchild").owner(&child).create()?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     world.all_gone(&[&child])?;
     let lists = cluster_wide_lists(world, &gadgets)?;
     world.all_gone(&[&grandchild])?;
@@ -133,8 +132,8 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<()> {
     let middle = world.config_map("middle").blocking_owner(&top).create()?;
     let direct = world.object(&gadgets, "direct").blocking_owner(&owner).held().create()?;
     let indirect = world.object(&gadgets, "indirect").blocking_owner(&middle).held().create()?;
-    world.delete(&owner, Policy::Foreground)?;
-    world.delete(&top, Policy::Foreground)?;
+    world.delete(&owner, Propagation::Foreground)?;
+    world.delete(&top, Propagation::Foreground)?;
     for (owner, blocker) in [(owner, direct), (top, indirect)] {
         world.becomes(&blocker, "is being deleted", |state| state.being_deleted)?;
         world.settle()?;

@@ -1,8 +1,8 @@
 //! The journal, which records why an object was deleted (R5b).
 
+use gc_client::Propagation;
 use serde_json::Value;
 
-use crate::api::Policy;
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::world::World;
 use crate::failure::{Doing, Failure, Result, ensure};
@@ -11,7 +11,7 @@ use crate::json::ValueExt;
 /// The audit ID links a journal entry with the API server's audit log, in both directions.
 pub fn matches_the_audit_log(world: &mut World<'_>) -> Result<()> {
     let chain = Chain::create(world, "chain")?;
-    chain.collect(world, Policy::Background)?;
+    chain.collect(world, Propagation::Background)?;
 
     let entry = find(world, &format!("uid={}", chain.pod.uid))?;
     let causes = entry["causes"].elements().map(|cause| &cause["uid"]);

@@ -1,8 +1,7 @@
 //! Runs the collector with a limit on open files that is too low.
 
-use gc_client::ApiResource;
+use gc_client::{ApiResource, Propagation};
 
-use crate::api::Policy;
 use crate::e2e::world::World;
 use crate::failure::Result;
 use crate::kinds::{self, simple_definition};
@@ -35,14 +34,14 @@ pub fn few_open_files(world: &mut World<'_>) -> Result<()> {
 fn collects(world: &mut World<'_>, name: &str) -> Result<()> {
     let owner = world.config_map(name).create()?;
     let child = world.config_map(&format!("{name}-child")).owner(&owner).create()?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     world.all_gone(&[&owner, &child])
 }
 
 /// Removes the definitions, so that they do not affect later scenarios.
 fn undefine_many(world: &mut World<'_>) -> Result<()> {
     for number in 0..DEFINITIONS {
-        world.api().delete(&kinds::definition_path(&resource(number)), Policy::Background)?;
+        world.api().delete(&kinds::definition_path(&resource(number)), Propagation::Background)?;
     }
     world.eventually("no definition is served", |api| {
         let groups = api.get("/apis")?.unwrap_or_default().to_string();

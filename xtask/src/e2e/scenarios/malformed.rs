@@ -1,10 +1,9 @@
 //! Objects that a tenant can create, but that the collector cannot read in full (S9).
 
-use gc_client::{ApiResource, OwnerReferenceRef};
+use gc_client::{ApiResource, OwnerReferenceRef, Propagation};
 use gc_tests::encode::{EncodeMeta, full_object};
 use serde_json::json;
 
-use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::world::World;
 use crate::failure::{Result, ensure};
@@ -51,7 +50,7 @@ pub fn do_not_stop_collection(world: &mut World<'_>) -> Result<()> {
         // The Event shows that the collector has seen the dependent. Until then, the dependent would not block its
         // owner's deletion.
         world.event(object, "MalformedObject")?;
-        world.delete(owner, Policy::Foreground)?;
+        world.delete(owner, Propagation::Foreground)?;
     }
     everything_else_is_collected(world, &resources, &all)?;
     world.kill_collector();
@@ -153,7 +152,7 @@ fn create_in_protobuf(
 /// because a name cannot be changed.
 fn repair(world: &mut World<'_>, object: &Object, owner: &Object) -> Result<()> {
     if object.name.contains(INVALID) {
-        world.api().delete(&object.path, Policy::Background)?;
+        world.api().delete(&object.path, Propagation::Background)?;
         return Ok(());
     }
     let metadata = json!({ "finalizers": null, "ownerReferences": [owner.reference(true)] });

@@ -1,8 +1,8 @@
 //! Namespace deletion.
 
+use gc_client::Propagation;
 use serde_json::{Value, json};
 
-use crate::api::Policy;
 use crate::collector::Duty;
 use crate::e2e::world::{HOLD, World};
 use crate::failure::{Failure, Result};
@@ -24,7 +24,7 @@ pub fn contents(world: &mut World<'_>) -> Result<()> {
     let config_map = world.config_map("plain").in_namespace(&name).create()?;
     let widget = world.object(&widgets, "held").in_namespace(&name).held().create()?;
     let path = kinds::namespace().path("", &name);
-    world.api().delete(&path, Policy::Background)?;
+    world.api().delete(&path, Propagation::Background)?;
     has_condition(world, &name, "NamespaceContentRemaining", "pods. has 1 resource instances")?;
     has_condition(world, &name, "NamespaceFinalizersRemaining", &format!("{HOLD} in 1 resource instances"))?;
     for object in [&config_map, &widget] {

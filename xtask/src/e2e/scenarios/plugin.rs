@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::api::Policy;
+use gc_client::Propagation;
+
 use crate::cargo::build_cli;
 use crate::dirs::workspace;
 use crate::e2e::scenarios::chains::Chain;
@@ -32,12 +33,12 @@ pub fn of_kubectl(world: &mut World<'_>) -> Result<()> {
     expect(world, 0, "__complete gc why deployments/w", "deployments/web\n:4")?;
     expect(world, 0, "__complete gc stuck -n kube-sys", "kube-system\n:4")?;
 
-    world.delete(&chain.deployment, Policy::Foreground)?;
+    world.delete(&chain.deployment, Propagation::Foreground)?;
     world.becomes(&chain.pod, "is being deleted", |state| state.being_deleted)?;
     expect(world, 2, "gc why deploy/web", "Finalizer article.example/hold on pod/web\n")?;
 
-    world.api().delete(&kinds::namespace().path("", &shop), Policy::Background)?;
-    world.delete(&held, Policy::Background)?;
+    world.api().delete(&kinds::namespace().path("", &shop), Propagation::Background)?;
+    world.delete(&held, Propagation::Background)?;
     expect(world, 2, &format!("gc why ns {shop}"), "Finalizer article.example/hold on configmap/held\n")
 }
 

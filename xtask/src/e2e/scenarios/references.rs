@@ -3,7 +3,8 @@
 use std::thread;
 use std::time::Duration;
 
-use crate::api::Policy;
+use gc_client::Propagation;
+
 use crate::e2e::world::World;
 use crate::failure::{Result, ensure};
 use crate::kinds;
@@ -30,7 +31,7 @@ pub fn owner_replaced(world: &mut World<'_>) -> Result<()> {
     let old = world.config_map("owner").create()?;
     // The finalizer keeps `child_of_old` in existence until the new owner has been created.
     let child_of_old = world.config_map("child-of-old").owner(&old).held().create()?;
-    world.delete(&old, Policy::Background)?;
+    world.delete(&old, Propagation::Background)?;
     let new = world.config_map("owner").create()?;
     let child_of_new = world.config_map("child-of-new").owner(&new).create()?;
     world.becomes(&child_of_old, "is being deleted", |state| state.being_deleted)?;
@@ -48,7 +49,7 @@ pub fn cluster_scoped_dependent(world: &mut World<'_>) -> Result<()> {
     world.event(&child, "OwnerRefInvalidNamespace")?;
     world.all_stay(&[&child])?;
     no_loop(world)?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     world.all_gone(&[&owner])?;
     world.all_stay(&[&child])?;
     no_loop(world)
@@ -71,6 +72,6 @@ pub fn namespaced_dependent(world: &mut World<'_>) -> Result<()> {
     let owner = world.object(&kinds::cluster_role(), "owner").create()?;
     let child = world.config_map("child").owner(&owner).create()?;
     world.all_stay(&[&child, &owner])?;
-    world.delete(&owner, Policy::Background)?;
+    world.delete(&owner, Propagation::Background)?;
     world.all_gone(&[&owner, &child])
 }

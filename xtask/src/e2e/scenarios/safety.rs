@@ -1,6 +1,7 @@
 //! Rules that must hold during the whole run.
 
-use crate::api::Policy;
+use gc_client::Propagation;
+
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::scenarios::ttl;
 use crate::e2e::world::World;
@@ -12,7 +13,7 @@ use crate::ttl_kinds::TtlKind;
 pub fn every_delete_is_conditional(world: &mut World<'_>) -> Result<()> {
     // Cause some deletions, so that there is something to check even if this scenario runs alone.
     world.start_collector()?;
-    for (policy, name) in [(Policy::Background, "background"), (Policy::Foreground, "foreground")] {
+    for (policy, name) in [(Propagation::Background, "background"), (Propagation::Foreground, "foreground")] {
         let chain = Chain::create(world, name)?;
         chain.collect(world, policy)?;
     }

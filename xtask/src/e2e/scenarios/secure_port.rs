@@ -2,10 +2,10 @@
 
 use std::io::{BufRead, BufReader};
 
-use gc_client::{Client, Request};
+use gc_client::{Client, Propagation, Request};
 use serde_json::json;
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
 use crate::failure::{Doing, Failure, Result};
@@ -102,10 +102,10 @@ pub fn hides_objects(world: &mut World<'_>) -> Result<()> {
         world.config_map("gone-private").in_namespace(&other).create()?,
         world.config_map("gone-own").create()?,
     ];
-    [&own, &private].into_iter().try_for_each(|it| world.delete(it, Policy::Background))?;
+    [&own, &private].into_iter().try_for_each(|it| world.delete(it, Propagation::Background))?;
     let [port] = net::free_ports()?;
     let instance = world.start_instance(&["--bind-address=127.0.0.1", &format!("--secure-port={port}")])?;
-    gone.iter().try_for_each(|it| world.delete(it, Policy::Background))?;
+    gone.iter().try_for_each(|it| world.delete(it, Propagation::Background))?;
     // The tenant's object `probe` has an owner reference with the UID of `gone-private` and a made-up name. The journal
     // must not reveal the owner's real name.
     let guessed = Object { name: "guessed".into(), ..gone[0].clone() };

@@ -1,8 +1,9 @@
 //! Kills the collector in the middle of its work. A new collector process must complete that work.
 
+use gc_client::Propagation;
 use serde_json::Value;
 
-use crate::api::{Api, Policy};
+use crate::api::Api;
 use crate::e2e::object::{Object, State};
 use crate::e2e::world::World;
 use crate::failure::{Failure, Result, ensure};
@@ -18,7 +19,7 @@ pub fn orphan_thousand(world: &mut World<'_>) -> Result<()> {
     }
     // With few workers, orphaning is slow enough that the collector can be killed halfway through.
     world.start_slow_collector()?;
-    world.delete(&owner, Policy::Orphan)?;
+    world.delete(&owner, Propagation::Orphan)?;
     world.eventually("some dependents have lost their owner", |api| {
         let owned = owned_by(api, &owner)?;
         Ok(if owned < DEPENDENTS - 50 { Poll::Done(()) } else { Poll::NotYet(format!("{owned} owned")) })
@@ -53,10 +54,10 @@ pub fn orphan_with_absent_owner(world: &mut World<'_>) -> Result<()> {
     let shared = world.config_map("shared").owner(&orphaned);
     let shared = many.iter().fold(shared, |it, owner| it.owner(owner)).create()?;
     for owner in &many {
-        world.delete(owner, Policy::Background)?;
+        world.delete(owner, Propagation::Background)?;
     }
-    world.delete(&gone, Policy::Background)?;
-    world.delete(&orphaned, Policy::Orphan)?;
+    world.delete(&gone, Propagation::Background)?;
+    world.delete(&orphaned, Propagation::Orphan)?;
     world.start_collector()?;
     world.all_gone(&[&orphaned])?;
     world.becomes(&dependent, "has no owner", |state| state.owners.is_empty())?;

@@ -1,8 +1,8 @@
 //! Garbage collection must continue while parts of the API fail.
 
+use gc_client::Propagation;
 use serde_json::json;
 
-use crate::api::Policy;
 use crate::e2e::object::Object;
 use crate::e2e::scenarios::chains::Chain;
 use crate::e2e::world::{DEADLINE, World};
@@ -68,8 +68,8 @@ pub fn unconvertible_object(world: &mut World<'_>) -> Result<()> {
         let orphaning = world.config_map("orphaning").create()?;
         let kept = world.object(&gadgets, name).owner(&orphaning).create()?;
         let garbage = world.object(&gadgets, "garbage").owner(&owner).create()?;
-        world.delete(&owner, Policy::Background)?;
-        world.delete(&orphaning, Policy::Orphan)?;
+        world.delete(&owner, Propagation::Background)?;
+        world.delete(&orphaning, Propagation::Orphan)?;
         world.all_gone(&[&garbage, &orphaning])?;
         world.becomes(&kept, "has no owner", |state| state.owners.is_empty())?;
         world.kill_collector();
@@ -121,7 +121,7 @@ pub fn busy_object_during_outage(world: &mut World<'_>) -> Result<()> {
         })?;
     }
     world.exist(&[&busy])?;
-    world.api().delete(&binding, Policy::Background)?;
+    world.api().delete(&binding, Propagation::Background)?;
     world.all_gone(&[&busy])
 }
 
@@ -153,7 +153,8 @@ fn refuse_deletion(world: &mut World<'_>, object: &Object) -> Result<String> {
 
 /// Checks that background and foreground deletion still work for a Deployment, its ReplicaSet and its Pod.
 fn collects(world: &mut World<'_>, name: &str) -> Result<()> {
-    for (policy, suffix) in [(Policy::Background, "background"), (Policy::Foreground, "foreground")] {
+    for (policy, suffix) in [(Propagation::Background, "background"), (Propagation::Foreground, "foreground")]
+    {
         let chain = Chain::create(world, &format!("{name}-{suffix}"))?;
         chain.collect(world, policy)?;
     }
