@@ -134,7 +134,7 @@ fn x1_contradictory_evidence_does_not_count_as_running() {
 /// A Lease without a holder must not hide a held Lease of the same name in another namespace. Otherwise any tenant
 /// could make a controller look stopped by creating a Lease that is named after it.
 #[test]
-fn x1_released_lease_does_not_hide_one_that_is_held() {
+fn x1_released_lease_does_not_hide_a_held_lease() {
     let lease = |(name, holder, age_s): (&str, &str, i64)| LeaseStatus {
         name: name.into(),
         holder: holder.into(),

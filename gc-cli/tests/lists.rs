@@ -136,7 +136,7 @@ fn x3_lists_that_fail_are_named() {
 }
 
 #[test]
-fn x3_searching_in_a_namespace_that_does_not_exist_fails() {
+fn x3_searching_in_a_missing_namespace_fails() {
     check(&expect![[r#"
         cm/a @shop
         $ jobs -n shpo
@@ -170,7 +170,7 @@ fn x3_unknown_resource_may_belong_to_a_missing_api() {
 }
 
 #[test]
-fn x2_owners_of_an_api_that_is_down_are_unknown() {
+fn x2_owners_in_an_unavailable_api_are_unknown() {
     check(&expect![[r#"
         define Widget widgets.example.com
         widgets/w @shop

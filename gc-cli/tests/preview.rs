@@ -129,7 +129,7 @@ fn x2_preview_of_a_namespace_that_owns_objects_elsewhere() {
 /// The preview must report `cm/child` as possibly deleted: its other owner, the widget, may turn out not to exist when
 /// the widget's API recovers.
 #[test]
-fn x2_preview_with_an_owner_whose_kind_is_not_served() {
+fn x2_preview_reports_possible_deletions_for_unserved_owners() {
     check(&expect![[r#"
         define Widget widgets.example.com
         cm/owner @shop

@@ -290,7 +290,7 @@ fn x1_namespace_with_blocking_dependents_elsewhere() {
 }
 
 #[test]
-fn x1_the_servers_clock_decides_whether_a_lease_has_expired() {
+fn x1_lease_expiry_uses_the_server_clock() {
     let (front, _) = start(
         "lease kube-system/kube-controller-manager 605s
         deploy/web @shop finalizers=[foreground] deleting

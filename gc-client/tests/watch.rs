@@ -782,7 +782,7 @@ fn s11_broken_storage_ends_the_lists_by_namespace() {
 /// reflector must check the cache with another request, so that it can log a warning. It must not relist, which could
 /// make the server decode a very slow object again.
 #[test]
-fn s5_slow_probe_leads_to_a_check_of_the_watch_cache() {
+fn s5_slow_probe_triggers_a_watch_cache_check() {
     let probe = late(3, list(&[], "9", ""));
     let script = vec![list(&[], "5", ""), whole(PROTOBUF_WATCH, b""), probe, cache_is_behind()];
     expect![[r#"

@@ -499,7 +499,7 @@ mod tests {
     }
 
     #[test]
-    fn d7_only_missing_kinds_of_the_same_group_may_return() {
+    fn d7_only_groups_with_missing_kinds_may_return() {
         let mut progress = open();
         progress.set_missing_kinds(&["all kinds of tap.linkerd.io/v1".into(), "widgets.example.com".into()]);
         let is_undefined =

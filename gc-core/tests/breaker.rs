@@ -160,7 +160,7 @@ fn f1_only_many_consecutive_errors_stop_a_resource() {
 /// API servers answer 500 if an object is too large to be marked as deleted. A tenant can create such objects, so these
 /// errors must not block other namespaces.
 #[test]
-fn f2_failing_objects_of_one_namespace_do_not_stop_others() {
+fn f2_failures_in_one_namespace_do_not_stop_others() {
     let (mut breaker, hostile) = (CircuitBreaker::new(WORKERS), resource("pods"));
     let other = Target { namespace: "other".into(), ..hostile.clone() };
     let fail = |breaker: &mut CircuitBreaker, now| {

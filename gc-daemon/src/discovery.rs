@@ -191,7 +191,7 @@ mod tests {
     use gc_client::Status;
 
     #[test]
-    fn s8_a_definition_without_a_served_version_has_no_objects() {
+    fn s8_definition_without_a_served_version_has_no_objects() {
         let is_served = |established: &str, served: [bool; 2]| {
             let definition = serde_json::json!({
                 "metadata": { "name": "widgets.example.com", "resourceVersion": "7" },

@@ -633,7 +633,7 @@ mod tests {
     /// The server behind an old version's APIService is down. After ten minutes, owner references must no longer
     /// resolve to that version.
     #[test]
-    fn d7_owners_are_not_read_in_a_version_that_failed_for_long() {
+    fn d7_persistently_failing_version_no_longer_resolves_owners() {
         let (mut monitors, mut discovery) = one_watch();
         let old =
             ApiResource { version: "v1beta1".into(), preferred: false, ..discovery.resources[0].clone() };

@@ -72,7 +72,7 @@ fn r5_grown_cascade_needs_another_release() {
 
 /// Objects in another namespace cannot be dependents of the owner, so they are not part of its cascade.
 #[test]
-fn r5_f2_objects_in_another_namespace_do_not_hold_a_cascade() {
+fn r5_f2_cross_namespace_references_do_not_hold_a_cascade() {
     check_with_cascade_limits(expect![[r#"
         graph cm/owner @ns uid=o
         both cm/1 @ns uid=1 owners=[cm/owner#o]
@@ -356,7 +356,7 @@ fn r5e_restored_objects_hold_nothing_in_other_namespaces() {
 
 /// If the same backup is restored again, its objects must be held again, despite the earlier release.
 #[test]
-fn r5e_a_release_does_not_apply_to_the_next_restore() {
+fn r5e_release_does_not_apply_to_the_next_restore() {
     check_with_restore_limit(expect![[r#"
         both cm/1 @ns uid=1 owners=[cm/a#a]
         both cm/2 @ns uid=2 owners=[cm/a#a]

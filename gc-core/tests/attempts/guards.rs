@@ -631,7 +631,7 @@ fn d7_observed_deletion_proves_absence_of_unserved_owner() {
 /// seconds. So once the proof of the owner's absence has expired, the dependent must wait until the kind is known to be
 /// gone.
 #[test]
-fn d7_s8_dependents_are_deleted_although_their_owners_kind_is_gone() {
+fn d7_s8_dependents_of_a_removed_kind_are_deleted() {
     check_from_graph(expect![[r#"
         graph old/owner @ns uid=o
         both cm/first @ns uid=c rv=7 owners=[old/owner#o]
@@ -654,7 +654,7 @@ fn d7_s8_dependents_are_deleted_although_their_owners_kind_is_gone() {
 /// While the CRD watch is down, an expired proof must not lead to a deletion: the server may have been restored from a
 /// backup that contains the CRD and the owner.
 #[test]
-fn s7_old_proof_is_not_sufficient_while_definitions_are_unknown() {
+fn s7_old_proof_is_insufficient_while_definitions_are_unknown() {
     check_from_graph(expect![[r#"
         graph old/owner @ns uid=o
         both cm/child @ns uid=c rv=7 owners=[old/owner#o]
@@ -709,7 +709,7 @@ fn d7_owner_is_found_in_another_version() {
 /// The reference uses an unserved version, which may be a typo, and the owner was never observed. The dependent must be
 /// kept, as in kube-controller-manager.
 #[test]
-fn d7_owner_that_nobody_has_seen_in_any_version_is_not_absent() {
+fn d7_unseen_owner_in_unserved_version_is_not_absent() {
     check(expect![[r#"
         both cm/child @ns uid=c rv=7 owners=[v0/owner#o]
         attempt o
@@ -768,7 +768,7 @@ fn s7_restored_owner_no_longer_counts_as_orphaned() {
 /// The owner's deletion was observed in one version of its kind. It must also count as proof for a dependent that
 /// refers to another version.
 #[test]
-fn d7_proof_for_a_deleted_kind_counts_in_every_version() {
+fn d7_proof_for_deleted_kind_counts_in_every_version() {
     check_from_graph(expect![[r#"
         graph old1/owner @ns uid=o
         both cm/child @ns uid=c rv=7 owners=[old/owner#o]

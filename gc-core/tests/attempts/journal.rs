@@ -226,7 +226,7 @@ fn r5b_deletions_by_others_are_explained() {
 }
 
 #[test]
-fn r5b_reference_with_a_wrong_kind_makes_no_owner_absent() {
+fn r5b_reference_with_wrong_kind_makes_no_owner_absent() {
     check_from_graph(expect![[r#"
         both cm/owner @ns uid=o
         both cm/child @ns uid=c owners=[cm/owner#o]

@@ -58,7 +58,7 @@ fn o1_dependent_patch_has_limited_retries() {
 /// New dependents delay the removal of the `orphan` finalizer for only a few rounds. Otherwise, anybody could block the
 /// deletion of a cluster-scoped owner for ever by creating dependents.
 #[test]
-fn o1_f2_new_dependents_keep_the_owner_for_a_few_rounds() {
+fn o1_f2_new_dependents_delay_the_owner_only_briefly() {
     let mut script =
         "both cm/o @ns uid=o finalizers=[orphan] deleting\nboth cm/0 @ns uid=0 owners=[cm/o#o]".to_owned();
     for i in 1..100 {

@@ -58,7 +58,7 @@ fn o1_unconfirmed_absence_of_a_dependent_is_retried() {
 /// A cross-namespace reference is invalid. If it counted, anybody could block an owner's deletion by adding such
 /// references repeatedly.
 #[test]
-fn o1_f2_object_in_another_namespace_does_not_keep_the_owner() {
+fn o1_f2_cross_namespace_reference_does_not_keep_the_owner() {
     check(expect![[r#"
         both cm/o @ns uid=o finalizers=[orphan] deleting
         both cm/hostile @other uid=h owners=[cm/o#o]
@@ -70,7 +70,7 @@ fn o1_f2_object_in_another_namespace_does_not_keep_the_owner() {
 /// No request can change or delete an object whose name is too long for a URL, so it need not be orphaned. Such names
 /// can occur, because the API server accepts almost any name for a Role.
 #[test]
-fn o1_f2_dependent_with_a_very_long_name_does_not_keep_the_owner() {
+fn o1_f2_overlong_dependent_name_does_not_keep_the_owner() {
     let name = "n".repeat(30_000);
     let mut world = World::new(&format!(
         "both cm/o @ns uid=o finalizers=[orphan] deleting

@@ -83,7 +83,7 @@ fn n5_s8_a_list_that_fails_keeps_the_namespace() {
 /// The API server has just started, so discovery lacks custom resources, and a proxy answers the CRD list with 404. The
 /// controller must retry instead of finalizing a namespace that still contains custom resources.
 #[test]
-fn n5_s8_a_404_does_not_prove_that_definitions_are_unserved() {
+fn n5_s8_404_does_not_prove_that_definitions_are_unserved() {
     let world = world("cm/a @old", ALONE);
     world.load("thing/b @old");
     world.server(|server| server.switches.is_starting = true);
