@@ -223,7 +223,7 @@ fn remove_owner(
         _ if !is_gone => {
             return Err(Failure::Refused(format!(
                 "without this owner, the garbage collector may delete {}, whose other owners are [{states}]; \
-                 first release it from those that are gone, unknown or waiting for their dependents",
+                 first release it from the owners that are gone, unknown or waiting for their dependents",
                 target_name(target)
             )));
         }

@@ -66,7 +66,7 @@ pub(crate) fn why_it_stays(
             format!("is not being deleted. Its owners are orphaning it, so it stays until {until}.")
         }
         _ if owners.iter().any(|(_, (class, _))| *class == Some(Class::Orphaned)) => {
-            "is not being deleted, but may be, because only some of its owners are orphaning it.".into()
+            "is not being deleted, but may be deleted later, because only some of its owners are orphaning it.".into()
         }
         (_, Some(Verdict::Delete { .. })) => {
             "should be deleted, because all of its owners have been deleted.".into()

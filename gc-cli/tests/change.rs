@@ -66,7 +66,7 @@ fn x6_release_refused_with_orphaning_and_gone_owners() {
         cm/other @shop finalizers=[orphan] deleting
         cm/child @shop owners=[cm/owner, cm/other, cm/gone]
         $ release cm/child --owner cm/owner
-        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), configmap/gone (gone)]; first release it from those that are gone, unknown or waiting for their dependents
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), configmap/gone (gone)]; first release it from the owners that are gone, unknown or waiting for their dependents
         > exit status 3
         > owners ["owner", "other", "gone"], finalizers null
         ---
@@ -75,7 +75,7 @@ fn x6_release_refused_with_orphaning_and_gone_owners() {
         cm/other @shop finalizers=[orphan] deleting
         cm/child @shop owners=[cm/owner, cm/other, cm/waiting]
         $ release cm/child --owner cm/owner
-        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), configmap/waiting (being deleted; waits for its dependents)]; first release it from those that are gone, unknown or waiting for their dependents
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), configmap/waiting (being deleted; waits for its dependents)]; first release it from the owners that are gone, unknown or waiting for their dependents
         > exit status 3
         > owners ["owner", "other", "waiting"], finalizers null
     "#]]);
@@ -90,7 +90,7 @@ fn x6_release_refused_with_orphaning_and_unreadable_owners() {
         cm/child @shop owners=[cm/owner, cm/other, widget/gone]
         forbidden widgets/gone
         $ release cm/child --owner cm/owner
-        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from those that are gone, unknown or waiting for their dependents
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/other (being deleted; its dependents stay), widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from the owners that are gone, unknown or waiting for their dependents
         > exit status 3
         > owners ["owner", "other", "gone"], finalizers null
     "#]]);
@@ -132,7 +132,7 @@ fn x6_release_of_the_last_living_owner_is_refused() {
         cm/owner @shop
         cm/child @shop owners=[cm/owner, cm/gone]
         $ release cm/child --owner cm/owner
-        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/gone (gone)]; first release it from those that are gone, unknown or waiting for their dependents
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [configmap/gone (gone)]; first release it from the owners that are gone, unknown or waiting for their dependents
         > exit status 3
         > owners ["owner", "gone"], finalizers null
         $ release cm/child --owner cm/gone
@@ -308,7 +308,7 @@ fn x6_release_needs_to_know_the_other_owners() {
         cm/child @shop owners=[cm/owner, widget/gone]
         forbidden widgets/gone
         $ release cm/child --owner cm/owner
-        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from those that are gone, unknown or waiting for their dependents
+        > error: without this owner, the garbage collector may delete configmap/child, whose other owners are [widget.example.com/gone (unknown: the server answered 403 Forbidden: widgets/gone is forbidden: User "alice" cannot list resource "widgets/gone")]; first release it from the owners that are gone, unknown or waiting for their dependents
         > exit status 3
         > owners ["owner", "gone"], finalizers null
         $ release cm/child --owner widget.example.com/gone

@@ -132,7 +132,7 @@ fn x1_object_with_an_orphaning_owner() {
         > configmap/owner   being deleted; its dependents stay
         > exit status 0
         $ why cm/shared
-        > configmap/shared is not being deleted, but may be, because only some of its owners are orphaning it.
+        > configmap/shared is not being deleted, but may be deleted later, because only some of its owners are orphaning it.
         >
         > OWNER             STATE
         > configmap/owner   being deleted; its dependents stay

@@ -250,9 +250,12 @@ impl State {
         &self.cascades
     }
 
-    pub(crate) fn split_cascades(&mut self) -> (&mut Cascades, Cluster<'_>) {
+    pub(crate) fn split_cascades(&mut self) -> (&mut Cascades, CascadeContext<'_>) {
         let State { cascades, graph, kinds, watches, options, clock, .. } = self;
-        (cascades, Cluster { graph, kinds, watches, limits: &options.cascade_limits, now: clock.now() })
+        (
+            cascades,
+            CascadeContext { graph, kinds, watches, limits: &options.cascade_limits, now: clock.now() },
+        )
     }
 
     /// Returns an outcome if `item` must wait because the cascade of one of its `owners` is held. The caller has
@@ -263,8 +266,8 @@ impl State {
         }
         let owners = owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX);
         let owners = owners.map(|it| (it, self.owner_coordinate(it, namespace))).collect();
-        let (cascades, cluster) = self.split_cascades();
-        cascades.check(item, namespace, owners, &cluster)
+        let (cascades, context) = self.split_cascades();
+        cascades.check(item, namespace, owners, &context)
     }
 
     /// Resumes released cascades and recounts held cascades. Call this about once per second. `releases` is a list such
@@ -272,15 +275,15 @@ impl State {
     ///
     /// A cascade that has shrunk stays held unless it is empty: somebody may be rescuing its objects one by one.
     pub fn recheck_cascades(&mut self, releases: &str, effects: &mut Vec<Effect>) {
-        let (cascades, cluster) = self.split_cascades();
-        cascades.recheck(releases, &cluster, effects);
+        let (cascades, context) = self.split_cascades();
+        cascades.recheck(releases, &context, effects);
     }
 
     /// Holds the cascades that the previous leader held, whatever their size is now (R5g). Call this after the initial
     /// lists, and before the first attempt.
     pub fn inherit_cascades(&mut self, saved: &[HeldCascade]) {
-        let (cascades, cluster) = self.split_cascades();
-        saved.iter().take(SAVED_MAX).for_each(|cascade| cascades.inherit(cascade, &cluster));
+        let (cascades, context) = self.split_cascades();
+        saved.iter().take(SAVED_MAX).for_each(|cascade| cascades.inherit(cascade, &context));
     }
 
     /// Returns up to `max` held cascades that must be reported, and marks them as reported. A cascade must be reported
@@ -296,7 +299,7 @@ impl State {
 }
 
 /// The parts of [`State`] that are read to count a cascade and to compare it with the limits.
-pub(crate) struct Cluster<'a> {
+pub(crate) struct CascadeContext<'a> {
     graph: &'a Graph,
     kinds: &'a Kinds,
     watches: &'a WatchProgress,
@@ -304,7 +307,7 @@ pub(crate) struct Cluster<'a> {
     now: Duration,
 }
 
-impl Cluster<'_> {
+impl CascadeContext<'_> {
     fn restored_limit(&self) -> Option<usize> {
         self.limits.iter().find(|it| it.resource.as_deref() == Some(RESTORED)).map(|it| it.objects)
     }
@@ -337,20 +340,20 @@ impl Cascades {
         item: &Uid,
         namespace: &str,
         owners: Vec<(&OwnerReference, Option<Coordinate>)>,
-        cluster: &Cluster<'_>,
+        context: &CascadeContext<'_>,
     ) -> Option<Outcome> {
         let (mut released, mut checked) = (None, Vec::new());
         for (reference, served) in owners {
             let is_served = served.is_some();
             let owner = served.unwrap_or_else(|| reference.coordinate_in(""));
-            for root in self.roots(&owner, is_served, namespace, cluster) {
+            for root in self.roots(&owner, is_served, namespace, context) {
                 // Several owners can lead to the same cascade. Count the item only once in each cascade.
                 if checked.contains(&root) {
                     continue;
                 }
                 if let Some(objects) = self.released_objects.get(&root).filter(|it| it.contains(item)) {
                     released = released.max(Some(objects.len()));
-                } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace, cluster) {
+                } else if let Some(delay) = self.delay(item, &root, owner.clone(), namespace, context) {
                     return Some(Outcome::RetryAfter(delay, root.describe_wait(reference)));
                 } else if let Root::Owner(uid, namespace) = &root {
                     let release = self.released.get_mut(&owner_key(uid, namespace));
@@ -362,7 +365,7 @@ impl Cascades {
         // The item is part of a released cascade. Release the item's own cascade too, so that its dependents are not
         // held.
         if let Some(objects) = released
-            && cluster.graph.get(item).is_some_and(Node::has_dependents)
+            && context.graph.get(item).is_some_and(Node::has_dependents)
         {
             self.release(owner_key(item, namespace), objects, false);
         }
@@ -375,7 +378,7 @@ impl Cascades {
         owner: &Coordinate,
         is_served: bool,
         namespace: &str,
-        cluster: &Cluster<'_>,
+        context: &CascadeContext<'_>,
     ) -> Vec<Root> {
         let own = Root::Owner(owner.uid.clone(), owner.namespace.clone());
         // If the owner's kind is not served, `own` has no namespace. But the cascade may have been put on hold while
@@ -383,12 +386,12 @@ impl Cascades {
         let earlier = (!is_served).then(|| Root::Owner(owner.uid.clone(), namespace.into()));
         let restored = Root::Restored(namespace.into());
         let is_held = |root: &Root| self.held.contains_key(root);
-        let is_restored = (cluster.restored_limit().is_some() || is_held(&restored))
-            && cluster.graph.was_never_observed(&owner.uid);
+        let is_restored = (context.restored_limit().is_some() || is_held(&restored))
+            && context.graph.was_never_observed(&owner.uid);
         let mut roots: Vec<Root> = earlier.into_iter().chain([own.clone()]).filter(is_held).collect();
-        roots.extend(self.find_group(owner, cluster).map(Root::Kind));
+        roots.extend(self.find_group(owner, context).map(Root::Kind));
         roots.extend(is_restored.then_some(restored));
-        if is_restored && cluster.graph.get(&owner.uid).is_some() {
+        if is_restored && context.graph.get(&owner.uid).is_some() {
             self.absent_virtual_owners.insert(owner.uid.clone());
         }
         // Restored objects are counted per namespace, but the dependents of a cluster-scoped owner can span namespaces.
@@ -407,13 +410,13 @@ impl Cascades {
         root: &Root,
         owner: Coordinate,
         namespace: &str,
-        cluster: &Cluster<'_>,
+        context: &CascadeContext<'_>,
     ) -> Option<Duration> {
-        let now = cluster.now;
+        let now = context.now;
         if self.held.contains_key(root) {
             return Some(HELD_DELAY);
         }
-        if cluster.limits.is_empty() {
+        if context.limits.is_empty() {
             return None;
         }
         if let Some(allowance) = self.admitted.get_mut(root)
@@ -424,18 +427,18 @@ impl Cascades {
             return None;
         }
         let mut wait = Duration::ZERO;
-        if let (Root::Restored(_), Some(limit)) = (root, cluster.restored_limit()) {
+        if let (Root::Restored(_), Some(limit)) = (root, context.restored_limit()) {
             let must_count;
             (wait, must_count) = self.check_restored(namespace, limit, now);
             if !must_count {
                 return Some(wait);
             }
         }
-        let size = self.count(root, cluster);
-        let is_covered = |release: &mut Release| size.objects <= release.subtract_deleted(cluster.graph);
+        let size = self.count(root, context);
+        let is_covered = |release: &mut Release| size.objects <= release.subtract_deleted(context.graph);
         let is_released = matches!(root, Root::Owner(uid, namespace)
             if self.released.get_mut(&owner_key(uid, namespace)).is_some_and(is_covered));
-        if is_released || cluster.is_within_limits(root, &size) {
+        if is_released || context.is_within_limits(root, &size) {
             if !wait.is_zero() {
                 return Some(wait);
             }
@@ -444,7 +447,7 @@ impl Cascades {
             self.admit(root.clone(), size.objects.saturating_sub(1), now + lasts);
             return None;
         }
-        self.hold(self.new_held(item, root, owner, namespace, size, cluster.graph), now);
+        self.insert_held(self.new_held(item, root, owner, namespace, size, context.graph), now);
         Some(HELD_DELAY)
     }
 
@@ -497,9 +500,9 @@ impl Cascades {
         }
     }
 
-    fn count(&self, root: &Root, cluster: &Cluster<'_>) -> CascadeSize {
+    fn count(&self, root: &Root, context: &CascadeContext<'_>) -> CascadeSize {
         let mut kinds: BTreeMap<(&str, &str), usize> = BTreeMap::new();
-        let is_complete = self.visit(root, cluster.graph, |node| {
+        let is_complete = self.visit(root, context.graph, |node| {
             if !node.is_being_deleted() {
                 *kinds.entry((node.api_version(), node.kind())).or_default() += 1;
             }
@@ -507,7 +510,7 @@ impl Cascades {
         let objects = if is_complete { kinds.values().sum() } else { CASCADE_LIMIT_MAX + 1 };
         let mut by_resource = BTreeMap::new();
         for ((api_version, kind), count) in kinds {
-            let resource = cluster.kinds.resolve(api_version, kind).map_or(kind.into(), |it| it.to_string());
+            let resource = context.kinds.resolve(api_version, kind).map_or(kind.into(), |it| it.to_string());
             *by_resource.entry(resource).or_default() += count;
         }
         CascadeSize { objects, by_resource }
@@ -521,26 +524,26 @@ impl Cascades {
             || !self.released_objects.is_empty()
     }
 
-    fn recheck(&mut self, releases: &str, cluster: &Cluster<'_>, effects: &mut Vec<Effect>) {
-        let now = cluster.now;
+    fn recheck(&mut self, releases: &str, context: &CascadeContext<'_>, effects: &mut Vec<Effect>) {
+        let now = context.now;
         if self.pruned_at + RECOUNT_INTERVAL <= now {
             self.pruned_at = now;
-            self.groups.prune(cluster.graph, cluster.kinds);
-            self.released.values_mut().for_each(|it| _ = it.subtract_deleted(cluster.graph));
-            self.absent_virtual_owners.retain(|uid| cluster.graph.get(uid).is_some_and(Node::is_virtual));
+            self.groups.prune(context.graph, context.kinds);
+            self.released.values_mut().for_each(|it| _ = it.subtract_deleted(context.graph));
+            self.absent_virtual_owners.retain(|uid| context.graph.get(uid).is_some_and(Node::is_virtual));
             self.released_objects.retain(|_, objects| {
-                objects.iter().any(|uid| cluster.graph.get(uid).is_some_and(|it| !it.is_being_deleted()))
+                objects.iter().any(|uid| context.graph.get(uid).is_some_and(|it| !it.is_being_deleted()))
             });
         }
         let releases: BTreeMap<String, usize> = releases.split(',').filter_map(parse_release).collect();
         for (key, objects) in releases {
             let held = self.held().filter(|it| it.key == key && it.refused != Some(objects));
             let roots: Vec<Root> = held.map(HeldCascade::root).collect();
-            roots.iter().for_each(|root| self.recount(root, Some(objects), cluster, effects));
+            roots.iter().for_each(|root| self.recount(root, Some(objects), context, effects));
             self.release(key, objects, true);
         }
         if let Some(root) = self.oldest_held(|held| held.counted_at + RECOUNT_INTERVAL <= now) {
-            self.recount(&root, None, cluster, effects);
+            self.recount(&root, None, context, effects);
         }
     }
 
@@ -550,25 +553,25 @@ impl Cascades {
         &mut self,
         root: &Root,
         budget: Option<usize>,
-        cluster: &Cluster<'_>,
+        context: &CascadeContext<'_>,
         effects: &mut Vec<Effect>,
     ) {
-        let size = self.count(root, cluster);
+        let size = self.count(root, context);
         let Some(held) = self.held.get_mut(root) else { return };
         // An inherited cascade only counts as empty once all resources are listed, because its objects may not be in
         // the graph yet.
-        let is_empty = size.objects == 0 && (!held.cascade.is_inherited || cluster.watches.has_listed_all());
+        let is_empty = size.objects == 0 && (!held.cascade.is_inherited || context.watches.has_listed_all());
         if !is_empty && budget.is_none_or(|objects| objects < size.objects) {
             held.is_reported &= held.cascade.size == size && budget.is_none();
             held.cascade.refused = budget.or(held.cascade.refused);
-            (held.cascade.size, held.counted_at) = (size, cluster.now);
+            (held.cascade.size, held.counted_at) = (size, context.now);
             return;
         }
         self.held.remove(root);
         // Requeue the cascade's objects. The visit stops at `CASCADE_LIMIT_MAX`, but the remaining objects are retried
         // after `HELD_DELAY` anyway.
         let mut objects = Vec::new();
-        self.visit(root, cluster.graph, |node| objects.push(node.uid()));
+        self.visit(root, context.graph, |node| objects.push(node.uid()));
         effects.extend(objects.iter().cloned().map(Effect::AttemptToDelete));
         if budget.is_some() && !matches!(root, Root::Owner(..)) {
             self.released_objects.entry(root.clone()).or_default().extend(objects);
@@ -595,7 +598,7 @@ impl Cascades {
         ranked.into_iter().take(SAVED_MAX).map(without_resources).collect()
     }
 
-    fn inherit(&mut self, cascade: &HeldCascade, cluster: &Cluster<'_>) {
+    fn inherit(&mut self, cascade: &HeldCascade, context: &CascadeContext<'_>) {
         let root = cascade.root();
         if let Some(held) = self.held.get_mut(&root) {
             // This instance already held the cascade when it last was the leader. Another leader may have refused a
@@ -604,12 +607,12 @@ impl Cascades {
             return;
         }
         if let Root::Kind(kind) = &root {
-            self.search_group(kind, cluster);
+            self.search_group(kind, context);
         }
         // Keep the saved size for restored objects: they cannot be recounted until their owners have been read.
         let size =
-            if let Root::Restored(_) = root { cascade.size.clone() } else { self.count(&root, cluster) };
-        self.hold(HeldCascade { size, is_inherited: true, ..cascade.clone() }, cluster.now);
+            if let Root::Restored(_) = root { cascade.size.clone() } else { self.count(&root, context) };
+        self.insert_held(HeldCascade { size, is_inherited: true, ..cascade.clone() }, context.now);
     }
 
     /// Records that an attempt wants to delete a restored object. Returns how much longer the restored objects of
@@ -660,7 +663,7 @@ impl Cascades {
         self.admitted.insert(root, Allowance { deletes_left, until });
     }
 
-    fn hold(&mut self, cascade: HeldCascade, now: Duration) {
+    fn insert_held(&mut self, cascade: HeldCascade, now: Duration) {
         if HELD_MAX <= self.held.len()
             && let Some(oldest) = self.oldest_held_of_largest_namespace()
         {
@@ -725,7 +728,7 @@ mod tests {
             let (key, namespace, size) = (uid.to_owned(), namespace.to_owned(), CascadeSize::default());
             let owner = OwnerReference { uid: uid.into(), ..OwnerReference::default() };
             let cause = CascadeCause::Owner(owner.coordinate_in(""));
-            cascades.hold(HeldCascade::new(cause, key, namespace, size), Duration::from_secs(second));
+            cascades.insert_held(HeldCascade::new(cause, key, namespace, size), Duration::from_secs(second));
         };
         hold("other", "other", 0);
         for n in 1..=2 * HELD_MAX as u64 {

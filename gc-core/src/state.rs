@@ -281,8 +281,8 @@ impl State {
         let first = effects.len();
         self.graph.set_proof_time(to_proof_time(since));
         delete(&mut self.graph, effects);
-        let (cascades, cluster) = self.split_cascades();
-        cascades.group_missing_owners(effects.get(first..).unwrap_or_default(), &cluster);
+        let (cascades, context) = self.split_cascades();
+        cascades.group_missing_owners(effects.get(first..).unwrap_or_default(), &context);
         self.update_owner_cache(since, effects, first);
         self.terminating.forget_absent(&self.graph);
     }
@@ -302,8 +302,8 @@ impl State {
 
     /// Records that a resource is no longer served. This does not prove that its objects are gone (S2).
     pub fn unserve(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
-        let (cascades, cluster) = self.split_cascades();
-        cascades.groups.add_unserved(source, &cluster);
+        let (cascades, context) = self.split_cascades();
+        cascades.groups.add_unserved(source, &context);
         self.watches.end(source);
         self.change(self.clock.now(), effects, |graph, effects| graph.unserve(source, effects));
         self.cascades.groups.prune(&self.graph, &self.kinds);

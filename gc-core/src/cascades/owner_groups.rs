@@ -9,7 +9,7 @@ use gc_graph::{Coordinate, Effect, Graph, Node, Observation, SourceId, Uid, grou
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use super::{Cascades, Cluster, Root};
+use super::{CascadeContext, Cascades, Root};
 use crate::Kinds;
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
@@ -81,13 +81,13 @@ impl OwnerGroups {
 
     /// Groups all owners of a resource's kind when the resource stops being served. They may be gone by the time it is
     /// served again.
-    pub(crate) fn add_unserved(&mut self, source: SourceId, cluster: &Cluster<'_>) {
-        if let Some(resource) = cluster.watches.resource(source)
-            && 1 < cluster.graph.source_len(source)
-            && !cluster.limits.is_empty()
+    pub(crate) fn add_unserved(&mut self, source: SourceId, context: &CascadeContext<'_>) {
+        if let Some(resource) = context.watches.resource(source)
+            && 1 < context.graph.source_len(source)
+            && !context.limits.is_empty()
         {
             let kind = GroupKind { group: resource.group.clone(), kind: resource.kind.clone() };
-            let owners = cluster.graph.owners_of_kind(&resource.group, &resource.kind);
+            let owners = context.graph.owners_of_kind(&resource.group, &resource.kind);
             self.groups.entry(kind).or_default().owners.extend(owners);
         }
     }
@@ -118,21 +118,25 @@ impl OwnerGroups {
 impl Cascades {
     /// Groups the owners that are missing from a relist, if there are at least two. `effects` are the effects that the
     /// graph returned when the relist completed.
-    pub(crate) fn group_missing_owners(&mut self, effects: &[Effect], cluster: &Cluster<'_>) {
+    pub(crate) fn group_missing_owners(&mut self, effects: &[Effect], context: &CascadeContext<'_>) {
         let missing = effects.iter().filter_map(|effect| match effect {
             Effect::Absent(owner) => Some(owner),
             _ => None,
         });
         let missing: Vec<_> = missing.collect();
         if let [first, _, ..] = missing[..]
-            && !cluster.limits.is_empty()
+            && !context.limits.is_empty()
         {
-            self.extend_group(&GroupKind::of(first), missing.iter().map(|it| it.uid.clone()), cluster);
+            self.extend_group(&GroupKind::of(first), missing.iter().map(|it| it.uid.clone()), context);
         }
     }
 
     /// The kind of this owner, if it was deleted together with others.
-    pub(super) fn find_group(&mut self, owner: &Coordinate, cluster: &Cluster<'_>) -> Option<GroupKind> {
+    pub(super) fn find_group(
+        &mut self,
+        owner: &Coordinate,
+        context: &CascadeContext<'_>,
+    ) -> Option<GroupKind> {
         let kind = GroupKind::of(owner);
         let group = self.groups.groups.get(&kind);
         if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
@@ -140,14 +144,14 @@ impl Cascades {
         }
         // After a restart, the graph may learn of a dependent only after this instance has inherited the held cascade.
         // The dependent's owner was never observed and is not in the group yet, so add it here.
-        let is_late = cluster.graph.was_never_observed(&owner.uid);
+        let is_late = context.graph.was_never_observed(&owner.uid);
         let is_inherited = self.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
-        let has_deleted_definition = self.groups.has_deleted_definition(&kind, cluster.kinds);
+        let has_deleted_definition = self.groups.has_deleted_definition(&kind, context.kinds);
         if !(has_deleted_definition || (is_late && is_inherited)) {
             return None;
         }
-        if has_deleted_definition && group.is_none_or(|group| group.next_search_at <= cluster.now) {
-            self.search_group(&kind, cluster);
+        if has_deleted_definition && group.is_none_or(|group| group.next_search_at <= context.now) {
+            self.search_group(&kind, context);
         }
         self.groups.groups.entry(kind.clone()).or_default().owners.insert(owner.uid.clone());
         Some(kind)
@@ -155,16 +159,21 @@ impl Cascades {
 
     /// Adds to the group all owners of this kind that are gone. If their CRD is being deleted or their kind is not
     /// served, also adds the owners that are still in the graph.
-    pub(super) fn search_group(&mut self, kind: &GroupKind, cluster: &Cluster<'_>) {
-        self.extend_group(kind, cluster.graph.owners_of_kind(&kind.group, &kind.kind), cluster);
+    pub(super) fn search_group(&mut self, kind: &GroupKind, context: &CascadeContext<'_>) {
+        self.extend_group(kind, context.graph.owners_of_kind(&kind.group, &kind.kind), context);
     }
 
-    fn extend_group(&mut self, kind: &GroupKind, owners: impl Iterator<Item = Uid>, cluster: &Cluster<'_>) {
+    fn extend_group(
+        &mut self,
+        kind: &GroupKind,
+        owners: impl Iterator<Item = Uid>,
+        context: &CascadeContext<'_>,
+    ) {
         let group = self.groups.groups.entry(kind.clone()).or_default();
         group.owners.extend(owners);
-        group.next_search_at = cluster.now + SEARCH_INTERVAL;
+        group.next_search_at = context.now + SEARCH_INTERVAL;
         // Force a recount of the cascade, because the last count does not include the dependents of the new owners.
         self.admitted.remove(&Root::Kind(kind.clone()));
-        self.groups.prune(cluster.graph, cluster.kinds);
+        self.groups.prune(context.graph, context.kinds);
     }
 }
