@@ -30,7 +30,7 @@ pub(crate) fn node_name(node: Node<'_>, shown_namespace: &str) -> String {
     name(node.kind(), node.api_version(), node.namespace(), node.name(), shown_namespace)
 }
 
-/// Like `name`, for a target, and without its namespace.
+/// Formats a target as kubectl does, for example `deployment.apps/web`. The `Display` of `Target` has another format.
 pub(crate) fn target_name(target: &Target) -> String {
     name(&target.resource.kind, &target.resource.api_version(), "", &target.name, "")
 }

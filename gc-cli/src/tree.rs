@@ -16,8 +16,8 @@ use crate::{graph, json};
 /// If an owner has more than this many dependents of one kind that own nothing themselves, the tree collapses them into
 /// one line. `-o wide` disables this limit.
 const SIBLINGS_MAX: usize = 5;
-/// The maximum number of levels of ancestors that are read in addition to the lists. Each level repeats the requests
-/// for all missing owners, so a long chain could otherwise cause any number of requests.
+/// Ancestors that no list returned are read one level at a time, up to this many levels. Each level repeats the
+/// requests for all missing owners, so the limit bounds the number of requests.
 const UNLISTED_LEVELS_MAX: usize = 10;
 
 /// Prints the object with its ancestors and descendants. Other dependents of the ancestors are omitted.

@@ -279,9 +279,9 @@ fn build_agents(
         config: tls::client_config(&config.tls, material, proxy.as_ref())?,
         server_host: config.server_host.clone(),
         server_name: config.tls.server_name.clone(),
-        is_for_watches: false,
+        is_watch: false,
     };
-    let watch_connector = TlsConnector { is_for_watches: true, ..connector.clone() };
+    let watch_connector = TlsConnector { is_watch: true, ..connector.clone() };
     let agent = |connector: &TlsConnector, (input_bytes, output_bytes), idle_max| {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)

@@ -269,7 +269,7 @@ pub(crate) struct TlsConnector {
     /// The kubeconfig's `tls-server-name`, which is sent as SNI and must be in the certificate.
     pub(crate) server_name: Option<ServerName<'static>>,
     /// Whether the connections carry watches, which are numerous and idle most of the time.
-    pub(crate) is_for_watches: bool,
+    pub(crate) is_watch: bool,
 }
 
 impl TlsConnector {
@@ -306,8 +306,7 @@ impl<In: Transport> Connector<In> for TlsConnector {
         conn.complete_io(&mut sock)?;
         log::trace!("opened a TLS connection with handshake {:?}", conn.handshake_kind());
         let stream = StreamOwned { conn, sock };
-        let is_watch = self.is_for_watches;
-        let buffers = plaintext_buffers(is_watch);
+        let (is_watch, buffers) = (self.is_watch, plaintext_buffers(self.is_watch));
         Ok(Some(Either::B(TlsTransport { buffers, is_watch, unsent: Vec::new(), stream })))
     }
 }
@@ -318,7 +317,8 @@ pub(crate) const PLAINTEXT_BYTES: usize = 8 << 10;
 
 /// Buffers for the decrypted content of a connection. They take no memory before they are used.
 fn plaintext_buffers(is_watch: bool) -> LazyBuffers {
-    // A watch allocates its buffers again for each event, so they are as small as possible.
+    // A watch allocates new buffers for each event, so its input buffer has the minimum size. Other connections get
+    // room for a whole TLS record.
     LazyBuffers::new(if is_watch { PLAINTEXT_BYTES } else { RECORD_BYTES }, PLAINTEXT_BYTES)
 }
 

@@ -250,6 +250,7 @@ impl State {
         &self.cascades
     }
 
+    /// Borrows the cascades mutably, and the rest of the state that they need read-only.
     pub(crate) fn split_cascades(&mut self) -> (&mut Cascades, CascadeContext<'_>) {
         let State { cascades, graph, kinds, watches, options, clock, .. } = self;
         (

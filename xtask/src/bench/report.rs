@@ -51,7 +51,7 @@ pub fn baseline_table(plan: &Plan, results: &Results, conditions: &str) -> Strin
             let range = range(samples).map(|(min, max)| format!("{} to {}", show(min), show(max)));
             [median(samples).map(show), range].map(Option::unwrap_or_default)
         });
-        let change = change(row, ours, baseline).to_owned();
+        let change = compare_ranges(row, ours, baseline).to_owned();
         lines.push([row.name.to_owned(), our_median, our_range, baseline_median, baseline_range, change]);
     }
     render(lines, results, conditions)
@@ -61,9 +61,9 @@ fn range(samples: &[f64]) -> Option<(f64, f64)> {
     samples.iter().copied().reduce(f64::min).zip(samples.iter().copied().reduce(f64::max))
 }
 
-/// Says whether every round was better, or every round was worse, than all rounds of the baseline. A single round says
-/// nothing about the noise, so it is not judged.
-fn change(row: &Row, ours: &[f64], baseline: &[f64]) -> &'static str {
+/// Returns "better" or "WORSE" if the range of our samples does not overlap the range of the baseline. Returns ""
+/// otherwise, and also for a single round, whose noise is unknown.
+fn compare_ranges(row: &Row, ours: &[f64], baseline: &[f64]) -> &'static str {
     if ours.len().min(baseline.len()) < 2 {
         return "";
     }
@@ -235,6 +235,6 @@ mod tests {
             conditions.
         "#]]
         .assert_eq(&baseline_table(&plan, &results, "conditions"));
-        assert_eq!(change(&ROWS[0], &[2.0], &[1.0]), "");
+        assert_eq!(compare_ranges(&ROWS[0], &[2.0], &[1.0]), "");
     }
 }
