@@ -8,14 +8,17 @@ use clap::{ArgGroup, Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use gc_core::Propagation;
 use jiff::SignedDuration;
 
+pub(crate) use crate::connection::Connection;
+
 /// Find out why objects are not deleted, and what a deletion would remove.
 ///
 /// Only `release` and `adopt` change anything, and they ask for confirmation first.
 ///
 /// The exit status is 0 if there is nothing to do, 1 after an error, 2 if something was found, and 3 if a change was
 /// refused or a plan has changed.
-#[derive(Debug, Parser)]
-#[command(name = "kubectl-gc", bin_name = "kubectl gc", version)]
+#[derive(Parser)]
+#[command(name = "kubectl-gc", bin_name = "kubectl gc", version, args_override_self = true)]
+#[command(after_help = "All global flags of kubectl are accepted, too; `kubectl options` lists them.")]
 pub(crate) struct Args {
     #[command(flatten)]
     pub(crate) connection: Connection,
@@ -24,31 +27,6 @@ pub(crate) struct Args {
     pub(crate) output: Format,
     #[command(subcommand)]
     pub(crate) command: Command,
-}
-
-/// The flags that select the cluster and the namespaces.
-#[derive(Clone, Debug, ClapArgs)]
-pub(crate) struct Connection {
-    /// The kubeconfig file. Without it, $KUBECONFIG or ~/.kube/config is used, as with kubectl.
-    #[arg(long, global = true, value_name = "FILE")]
-    pub(crate) kubeconfig: Option<PathBuf>,
-
-    /// The context in the kubeconfig.
-    #[arg(long, global = true, value_name = "NAME")]
-    pub(crate) context: Option<String>,
-
-    /// The namespace. Without it, the namespace of the context is used; stuck, orphans, lint and jobs
-    /// search all namespaces.
-    #[arg(short, long, global = true, value_name = "NAME")]
-    pub(crate) namespace: Option<String>,
-
-    /// Search all namespaces. This is already the default for stuck, orphans, lint and jobs.
-    #[arg(short = 'A', long, global = true, conflicts_with = "namespace")]
-    pub(crate) all_namespaces: bool,
-
-    /// The namespace in which ui and why search for gc-daemon.
-    #[arg(long, global = true, value_name = "NAME", default_value = "kube-system")]
-    pub(crate) daemon_namespace: String,
 }
 
 /// The flags of the commands that change an object.

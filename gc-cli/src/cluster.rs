@@ -7,7 +7,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use gc_client::wire::{self, Format};
 use gc_client::{
-    ApiResource, Client, Config, Discovery, Error, ObjectMeta, Options, Request, discover, similar_resource,
+    ApiResource, Client, Discovery, Error, ObjectMeta, Options, Request, discover, similar_resource,
 };
 use gc_core::explain::{Inventory, Remaining, Scope};
 use gc_core::journal::Record;
@@ -67,8 +67,7 @@ impl Cluster {
     pub(crate) fn connect(connection: &Connection) -> Result<Cluster, Failure> {
         let started = Instant::now();
         let other = |error: gc_client::ConfigError| Failure::Other(error.to_string());
-        let config =
-            Config::load(connection.kubeconfig.as_deref(), connection.context.as_deref()).map_err(other)?;
+        let config = connection.config()?;
         let user_agent = concat!("kubectl-gc/", env!("CARGO_PKG_VERSION")).into();
         let client = Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(other)?;
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };

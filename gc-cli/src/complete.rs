@@ -3,7 +3,7 @@
 
 use std::io::Write;
 
-use clap::{Arg, Command, CommandFactory};
+use clap::{Arg, Args as _, Command, CommandFactory, FromArgMatches};
 
 use crate::args::{Args, Connection};
 use crate::cluster::Cluster;
@@ -18,25 +18,27 @@ pub(crate) fn complete(
     let (word, before) = words.split_last().map_or(("", words), |(last, before)| (last.as_str(), before));
     let args = Args::command();
     let (mut command, mut objects) = (&args, Vec::new());
-    let mut connection = connection.clone();
+    let connection_flags = Connection::augment_args(Command::new("")).no_binary_name(true);
+    let mut connection_words = Vec::new();
     let is_namespace = before
         .last()
         .is_some_and(|flag| ["-n", "--namespace", "--daemon-namespace"].contains(&flag.as_str()));
     let mut before = before.iter();
     while let Some(word) = before.next() {
         match word.as_str() {
-            "-n" | "--namespace" => connection.namespace = before.next().cloned(),
-            "--context" => connection.context = before.next().cloned(),
-            "--kubeconfig" => connection.kubeconfig = before.next().map(Into::into),
             flag if flag.starts_with('-') => {
-                let name = flag.trim_start_matches('-');
+                let (name, has_value) = split_flag(flag);
                 let is_it = |it: &&Arg| {
                     it.get_long() == Some(name)
                         || it.get_short().is_some_and(|short| name == short.to_string())
                 };
                 let found = args.get_arguments().chain(command.get_arguments()).find(is_it);
-                if found.is_some_and(|it| it.get_action().takes_values()) {
-                    before.next();
+                let needs_value = |it: &Arg| it.get_action().takes_values() && !it.is_require_equals_set();
+                let value = if !has_value && found.is_some_and(needs_value) { before.next() } else { None };
+                // The last flag may still lack its value, which is the word to complete.
+                let is_complete = has_value || value.is_some() || !found.is_some_and(needs_value);
+                if is_complete && connection_flags.get_arguments().any(|it| is_it(&it)) {
+                    connection_words.extend([word].into_iter().chain(value));
                 }
             }
             word => match command.find_subcommand(word) {
@@ -45,11 +47,10 @@ pub(crate) fn complete(
             },
         }
     }
+    let connection = typed_connection(connection, connection_flags, &connection_words);
+    let connect = || Cluster::connect(connection.as_ref()?).ok();
     let values: Vec<String> = if is_namespace {
-        Cluster::connect(&connection)
-            .ok()
-            .and_then(|it| types_or_names(&it, &["namespaces"], word))
-            .unwrap_or_default()
+        connect().and_then(|it| types_or_names(&it, &["namespaces"], word)).unwrap_or_default()
     } else if word.starts_with('-') {
         flags(&args).chain(flags(command)).collect()
     } else if command.has_subcommands() {
@@ -57,10 +58,7 @@ pub(crate) fn complete(
         visible.map(|it| it.get_name().to_owned()).collect()
     } else if command.get_positionals().next().is_some() {
         // Ignore errors: if the cluster cannot be reached, there are simply no suggestions.
-        Cluster::connect(&connection)
-            .ok()
-            .and_then(|it| types_or_names(&it, &objects, word))
-            .unwrap_or_default()
+        connect().and_then(|it| types_or_names(&it, &objects, word)).unwrap_or_default()
     } else {
         Vec::new()
     };
@@ -69,6 +67,25 @@ pub(crate) fn complete(
     }
     writeln!(out, ":4")?;
     Ok(())
+}
+
+/// Returns the name of a flag, and whether the word contains its value, as `--context=prod` and `-nshop` do.
+fn split_flag(word: &str) -> (&str, bool) {
+    match word.strip_prefix("--") {
+        Some(long) => long.split_once('=').map_or((long, false), |(name, _)| (name, true)),
+        None => (word.get(1..2).unwrap_or_default(), word.len() > 2),
+    }
+}
+
+/// Applies the flags that the user has typed so far. Returns `None` if they are invalid, so that no names of another
+/// cluster are suggested.
+fn typed_connection(base: &Connection, flags: Command, words: &[&String]) -> Option<Connection> {
+    let mut connection = base.clone();
+    let matches = flags.args_override_self(true).try_get_matches_from(words).ok()?;
+    connection.update_from_arg_matches(&matches).ok()?;
+    connection.drop_unused_namespace();
+    connection.never_prompt = true;
+    Some(connection)
 }
 
 fn flags(command: &Command) -> impl Iterator<Item = String> {

@@ -71,12 +71,7 @@ impl PortForward {
             &pod,
             &format!("{port}:{PORT}"),
         ]);
-        if let Some(context) = &connection.context {
-            kubectl.args(["--context", context]);
-        }
-        if let Some(kubeconfig) = &connection.kubeconfig {
-            kubectl.arg("--kubeconfig").arg(kubeconfig);
-        }
+        kubectl.args(connection.kubectl_arguments());
         let mut child =
             kubectl.stdout(Stdio::piped()).spawn().map_err(|error| format!("cannot run kubectl: {error}"))?;
         let output = BufReader::new(child.stdout.take().ok_or("kubectl has no output")?);

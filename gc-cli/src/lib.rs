@@ -6,6 +6,7 @@ mod args;
 mod change;
 mod cluster;
 mod complete;
+mod connection;
 mod daemon;
 mod evidence;
 mod failure;
@@ -66,7 +67,7 @@ pub fn run(
     let program =
         args.peek().and_then(|path| plugin_name(path.as_ref())).unwrap_or_else(|| "kubectl gc".into());
     let matches = Args::command().bin_name(&program).try_get_matches_from(args);
-    let args = match matches.and_then(|matches| Args::from_arg_matches(&matches)) {
+    let mut args = match matches.and_then(|matches| Args::from_arg_matches(&matches)) {
         Ok(args) => args,
         Err(error) => {
             let error = advice::with_advice(error, &program);
@@ -75,6 +76,8 @@ pub fn run(
             return u8::from(error.use_stderr());
         }
     };
+    args.connection.drop_unused_namespace();
+    args.connection.start_log();
     match execute(&program, &args, terminal, out, err) {
         Ok(needs_attention) => 2 * u8::from(needs_attention),
         // Not a failure: the reader of the pipe has exited, as in `kubectl gc stuck | head`.

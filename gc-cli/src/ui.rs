@@ -49,15 +49,13 @@ fn serve(connection: &Connection, args: &Ui, out: &mut dyn Write) -> Result<(), 
         address.map_err(|error| Failure::Other(format!("--port {}: {error}; use a free port", args.port)))?;
     let bind = format!("--metrics-bind-address={address}");
     let flags = ["gc-daemon", "--dry-run", "--controllers=garbage-collector-controller", &bind];
-    let mut flags = flags.map(OsString::from).to_vec();
-    flags.extend(connection.kubeconfig.iter().flat_map(|file| ["--kubeconfig".into(), file.into()]));
-    flags.extend(connection.context.iter().flat_map(|name| ["--context".into(), name.into()]));
-    let flags = Flags::from_args(flags).map_err(|exit| Failure::Other(exit.text))?;
+    let flags = Flags::from_args(flags.map(OsString::from)).map_err(|exit| Failure::Other(exit.text))?;
+    let config = connection.config()?;
     #[cfg(unix)]
     gc_daemon::open_files::raise_limit();
     // The in-process gc-daemon stops when this function returns and drops `_stop`.
     let (_stop, stopped) = crossbeam_channel::bounded(0);
-    let run = move || gc_daemon::daemon::daemon(&flags, &stopped);
+    let run = move || gc_daemon::daemon::daemon_with_config(&flags, &config, &stopped);
     let dry_run = thread::Builder::new().name("event-loop".into()).spawn(run);
     let dry_run = dry_run.map_err(|error| Failure::Other(format!("cannot start a thread: {error}")))?;
     while !dry_run.is_finished() {

@@ -3,15 +3,16 @@
 use std::fmt;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use rustls::pki_types::ServerName;
 use ureq::http::{HeaderName, HeaderValue, Uri};
 
 use crate::auth::Auth;
+use crate::certificates::Material;
 use crate::kubeconfig;
 use crate::proxy;
 use crate::secret::Secret;
-use crate::tls::Material;
 
 /// The directory of a pod's service account.
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -46,6 +47,10 @@ pub(crate) struct Location {
 impl Location {
     pub(crate) fn new(file: impl Into<String>, field: impl Into<String>) -> Location {
         Location { file: file.into(), field: field.into() }
+    }
+
+    pub(crate) fn flag(flag: &str) -> Location {
+        Location::new("the command line", flag)
     }
 
     pub(crate) fn error(&self, cause: &str, fix: &str) -> ConfigError {
@@ -122,6 +127,7 @@ pub struct Config {
     /// The URL without a slash at the end.
     server: String,
     pub(crate) server_host: String,
+    pub(crate) context: String,
     pub(crate) namespace: String,
     pub(crate) tls: TlsSettings,
     pub(crate) auth: Auth,
@@ -129,6 +135,12 @@ pub struct Config {
     pub(crate) impersonate: Vec<(HeaderName, HeaderValue)>,
     /// The proxy's URL, which may contain a password, and the kubeconfig field or environment variable that set it.
     pub(crate) proxy: Option<(Secret, Location)>,
+    /// Whether the client serves a command and not a controller. A command cannot put a failed read back into a queue,
+    /// so the client waits and retries as kubectl does.
+    pub(crate) is_command: bool,
+    pub(crate) asks_for_gzip: bool,
+    /// The time limit for a whole request, except a watch.
+    pub(crate) request_timeout: Option<Duration>,
 }
 
 impl Config {
@@ -167,7 +179,7 @@ impl Config {
         let uri = server.parse::<Uri>().unwrap_or_default();
         let location = Location::new(server, "server");
         let tls = TlsSettings { cluster_location: location, ..TlsSettings::default() };
-        Config::of(server, &uri, tls, Auth::None)
+        Config::of(server, &uri, tls)
     }
 
     /// The URL of the server, without a slash at the end.
@@ -183,33 +195,42 @@ impl Config {
         Some(format!("{}:{} ({file}: {field})", proxy.host(), proxy.port()))
     }
 
+    /// The name of the kubeconfig's context; empty if no context is used.
+    pub fn context(&self) -> &str {
+        &self.context
+    }
+
     /// The namespace of the context or of the pod; empty if none is set.
     pub fn namespace(&self) -> &str {
         &self.namespace
     }
 
-    /// Creates a configuration after validating the URL `server`. The proxy, if any, comes from `environment`.
+    /// Creates a configuration without credentials, after validating the URL `server`. The proxy, if any, comes from
+    /// `environment`.
     pub(crate) fn new(
         server: &str,
         location: &Location,
         tls: TlsSettings,
-        auth: Auth,
         environment: &Environment<'_>,
     ) -> Result<Config, ConfigError> {
         let uri = checked_server(server, location)?;
         let proxy = proxy::from_environment(environment, &uri);
-        Ok(Config { proxy, ..Config::of(server, &uri, tls, auth) })
+        Ok(Config { proxy, ..Config::of(server, &uri, tls) })
     }
 
-    fn of(server: &str, uri: &Uri, tls: TlsSettings, auth: Auth) -> Config {
+    fn of(server: &str, uri: &Uri, tls: TlsSettings) -> Config {
         Config {
             server: server.trim_end_matches('/').to_owned(),
             server_host: uri.host().unwrap_or_default().to_owned(),
+            context: String::new(),
             namespace: String::new(),
             tls: TlsSettings { is_plain: uri.scheme_str() != Some("https"), ..tls },
-            auth,
+            auth: Auth::None,
             impersonate: Vec::new(),
             proxy: None,
+            is_command: false,
+            asks_for_gzip: false,
+            request_timeout: None,
         }
     }
 
@@ -229,14 +250,20 @@ impl Config {
         if !has_valid_port(&uri) {
             return Err(error());
         }
-        ureq::Proxy::new(text).map(Some).map_err(|_| error())
+        // Go lets a SOCKS proxy resolve the server's name, which often exists only behind the proxy. ureq does that
+        // only for the scheme `socks5h`.
+        let url = match with_scheme.split_once("://") {
+            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("socks5") => format!("socks5h://{rest}"),
+            _ => with_scheme,
+        };
+        ureq::Proxy::new(&url).map(Some).map_err(|_| error())
     }
 
     /// Checks everything that can be checked without a connection.
-    fn checked(self) -> Result<Config, ConfigError> {
+    pub(crate) fn checked(self) -> Result<Config, ConfigError> {
         crate::session::Session::new(&self, &crate::http::Options::default())?;
         if let (Auth::None, Some((certificate, _))) = (&self.auth, &self.tls.identity) {
-            crate::tls::check_validity(&certificate.read()?)?;
+            crate::certificates::check_validity(&certificate.read()?)?;
         }
         Ok(self)
     }
@@ -246,24 +273,10 @@ impl Config {
         kubeconfig: Option<&Path>,
         context: Option<&str>,
     ) -> Result<Config, ConfigError> {
-        let list = environment.get("KUBECONFIG").unwrap_or_default();
-        let (value, location) = match kubeconfig {
-            Some(path) => (path.to_string_lossy(), Location::new("the command line", "--kubeconfig")),
-            None => (list.as_str().into(), Location::new("the environment", "$KUBECONFIG")),
-        };
-        kubeconfig::refuse_contents(
-            &value,
-            &location,
-            "write the contents to a file, and use the path of this file",
-        )?;
-        let mut files: Vec<PathBuf> = match kubeconfig {
-            Some(path) => vec![path.to_owned()],
-            None => std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
-        };
+        let mut files = named_files(environment, kubeconfig)?;
         if files.is_empty() {
-            let has_token = environment.service_account.join("token").exists();
-            if context.is_none() && has_token && environment.get("KUBERNETES_SERVICE_HOST").is_some() {
-                return Config::in_cluster_from(environment);
+            if context.is_none() && environment.is_pod() {
+                return Config::in_cluster_from(environment)?.checked();
             }
             // Windows sets only USERPROFILE.
             let home = environment.get("HOME").or_else(|| environment.get("USERPROFILE"));
@@ -275,11 +288,10 @@ impl Config {
             );
             files.push(file.ok_or(ConfigError(cause))?);
         }
-        let read = |file: &Path| read_file(file, "check the path in --kubeconfig or $KUBECONFIG");
-        kubeconfig::load(environment, &files, context, read)?.checked()
+        kubeconfig::load(environment, &files, context, read_kubeconfig)?.checked()
     }
 
-    fn in_cluster_from(environment: &Environment<'_>) -> Result<Config, ConfigError> {
+    pub(crate) fn in_cluster_from(environment: &Environment<'_>) -> Result<Config, ConfigError> {
         let variable = |name: &str| {
             environment.get(name).ok_or_else(|| {
                 let fix = "it is set in every pod; outside of a cluster, set --kubeconfig FILE";
@@ -301,14 +313,37 @@ impl Config {
             cluster_location: location,
             ..TlsSettings::default()
         };
-        let namespace = read_file(&environment.service_account.join("namespace"), "").ok();
-        let namespace = namespace.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or_default();
         let location = Location::new("in-cluster configuration", "$KUBERNETES_SERVICE_HOST");
         // Ignore the pod's proxy variables, which are not meant for the API server's in-cluster address.
         let direct = Environment { get: &|_| None, service_account: environment.service_account.clone() };
-        let config = Config::new(&format!("https://{host}:{port}"), &location, tls, auth, &direct)?;
-        Config { namespace: namespace.trim().to_owned(), ..config }.checked()
+        let config = Config::new(&format!("https://{host}:{port}"), &location, tls, &direct)?;
+        Ok(Config { auth, namespace: environment.account_namespace(), ..config })
     }
+}
+
+/// Returns the file `kubeconfig`, or else the files in `$KUBECONFIG`.
+pub(crate) fn named_files(
+    environment: &Environment<'_>,
+    kubeconfig: Option<&Path>,
+) -> Result<Vec<PathBuf>, ConfigError> {
+    let list = environment.get("KUBECONFIG").unwrap_or_default();
+    let (value, location) = match kubeconfig {
+        Some(path) => (path.to_string_lossy(), Location::flag("--kubeconfig")),
+        None => (list.as_str().into(), Location::new("the environment", "$KUBECONFIG")),
+    };
+    kubeconfig::refuse_contents(
+        &value,
+        &location,
+        "write the contents to a file, and use the path of this file",
+    )?;
+    Ok(match kubeconfig {
+        Some(path) => vec![path.to_owned()],
+        None => std::env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
+    })
+}
+
+pub(crate) fn read_kubeconfig(file: &Path) -> Result<Vec<u8>, String> {
+    read_file(file, "check the path in --kubeconfig or $KUBECONFIG")
 }
 
 /// The environment variables and the service account directory, which tests can fake.
@@ -325,6 +360,17 @@ impl Environment<'_> {
     /// Returns the value of an environment variable, or `None` if it is unset or empty.
     pub(crate) fn get(&self, name: &str) -> Option<String> {
         (self.get)(name).filter(|value| !value.is_empty())
+    }
+
+    /// Whether this process runs in a pod that has the token of a service account.
+    pub(crate) fn is_pod(&self) -> bool {
+        self.get("KUBERNETES_SERVICE_HOST").is_some() && self.service_account.join("token").exists()
+    }
+
+    /// The namespace of the pod's service account; empty if it is not mounted.
+    pub(crate) fn account_namespace(&self) -> String {
+        let bytes = read_file(&self.service_account.join("namespace"), "").unwrap_or_default();
+        String::from_utf8(bytes).unwrap_or_default().trim().to_owned()
     }
 }
 
@@ -402,184 +448,4 @@ pub fn file_error(path: &Path, error: &io::Error, default_fix: &str) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use expect_test::expect;
-    use hashbrown::HashMap;
-
-    use super::*;
-
-    /// A temporary directory and fake environment variables for one test.
-    struct World {
-        root: PathBuf,
-        variables: HashMap<&'static str, String>,
-    }
-
-    impl World {
-        fn new(name: &str) -> World {
-            let root = std::env::temp_dir().join(format!("gc-client-{name}-{}", std::process::id()));
-            std::fs::create_dir_all(&root).unwrap();
-            World { root, variables: HashMap::new() }
-        }
-
-        fn write(&self, name: &str, text: &str) -> PathBuf {
-            let path = self.root.join(name);
-            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-            std::fs::write(&path, text).unwrap();
-            path
-        }
-
-        fn set(&mut self, name: &'static str, value: &str) {
-            self.variables.insert(name, value.replace("ROOT", &self.root.display().to_string()));
-        }
-
-        fn load(&self, kubeconfig: Option<&Path>, context: Option<&str>) -> Result<Config, ConfigError> {
-            let get = |name: &str| self.variables.get(name).cloned();
-            let environment = Environment { get: &get, service_account: self.root.join("account") };
-            Config::load_from(&environment, kubeconfig, context)
-        }
-
-        /// Loads the configuration, and returns its server, namespace and credential, or the error.
-        fn found(&self, kubeconfig: Option<&Path>, context: Option<&str>) -> String {
-            let found = match self.load(kubeconfig, context) {
-                Ok(config) => {
-                    let credential = config.auth.read().unwrap().authorization.unwrap_or_default();
-                    format!("{} {:?} {}", config.server(), config.namespace(), credential.reveal_str())
-                }
-                Err(error) => error.to_string(),
-            };
-            found.replace(&self.root.display().to_string(), "ROOT")
-        }
-    }
-
-    impl Drop for World {
-        fn drop(&mut self) {
-            let _ = std::fs::remove_dir_all(&self.root);
-        }
-    }
-
-    /// A kubeconfig with one context, cluster and user, all called `name`.
-    fn kubeconfig(name: &str, host: &str, token: &str) -> String {
-        format!(
-            "current-context: {name}\ncontexts: [{{name: {name}, context: {{cluster: {name}, user: {name}, namespace: {name}}}}}]\n\
-             clusters: [{{name: {name}, cluster: {{server: 'http://{host}'}}}}]\nusers: [{{name: {name}, user: {token}}}]\n"
-        )
-    }
-
-    fn authority() -> String {
-        let mut params = rcgen::CertificateParams::default();
-        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
-        params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap().pem()
-    }
-
-    #[test]
-    fn r1_configuration_sources_have_an_order() {
-        let mut world = World::new("order");
-        expect!["found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and this is not a pod with a service account; set --kubeconfig FILE"]
-            .assert_eq(&world.found(None, None));
-
-        world.write("home/.kube/config", &kubeconfig("home", "home", "{token: t1}"));
-        world.set("USERPROFILE", "ROOT/home");
-        assert_eq!(world.found(None, None), r#"http://home "home" Bearer t1"#);
-        world.set("HOME", "ROOT/home");
-        assert_eq!(world.found(None, None), r#"http://home "home" Bearer t1"#);
-
-        world.write("account/token", "t2\n");
-        world.write("account/ca.crt", &authority());
-        world.write("account/namespace", "kube-system");
-        world.set("KUBERNETES_SERVICE_PORT", "443");
-        assert_eq!(world.found(None, None), r#"http://home "home" Bearer t1"#);
-        world.set("KUBERNETES_SERVICE_HOST", "fd00::1");
-        assert_eq!(world.found(None, None), r#"https://[fd00::1]:443 "kube-system" Bearer t2"#);
-        assert_eq!(world.found(None, Some("home")), r#"http://home "home" Bearer t1"#);
-        world.set("HOME", "ROOT/missing");
-        expect!["found no kubeconfig: $KUBECONFIG is not set, ~/.kube/config does not exist, and --context needs one; set --kubeconfig FILE"]
-            .assert_eq(&world.found(None, Some("home")));
-
-        world.write("named", &kubeconfig("named", "named", "{token: t3}"));
-        world.set("KUBECONFIG", "ROOT/named");
-        assert_eq!(world.found(None, None), r#"http://named "named" Bearer t3"#);
-
-        let explicit = world.write("explicit", &kubeconfig("explicit", "explicit", "{token: t4}"));
-        assert_eq!(world.found(Some(&explicit), None), r#"http://explicit "explicit" Bearer t4"#);
-    }
-
-    #[test]
-    fn r1_several_files_are_merged_and_the_first_wins() {
-        let mut world = World::new("merge");
-        world.write("one/config", &kubeconfig("a", "one", "{tokenFile: token}"));
-        world.write("one/token", "of one");
-        world.write("two", &kubeconfig("b", "two", "{token: t2}"));
-        world.write("three", &kubeconfig("a", "three", "{token: t3}"));
-        world.set("KUBECONFIG", "ROOT/missing:ROOT/one/config::ROOT/two:ROOT/three");
-        assert_eq!(world.found(None, None), r#"http://one "a" Bearer of one"#);
-        assert_eq!(world.found(None, Some("b")), r#"http://two "b" Bearer t2"#);
-        expect![[r#"ROOT/missing, ROOT/one/config, ROOT/two, ROOT/three: --context: there is no context "c"; the file defines the contexts a, b"#]]
-            .assert_eq(&world.found(None, Some("c")));
-    }
-
-    #[test]
-    fn r7_kubeconfig_variable_with_only_missing_files() {
-        let mut world = World::new("only-missing");
-        world.set("KUBECONFIG", "ROOT/a:ROOT/b");
-        expect!["ROOT/a, ROOT/b: none of these files exists; correct $KUBECONFIG, or set --kubeconfig FILE"]
-            .assert_eq(&world.found(None, None));
-        world.set("KUBECONFIG", "ROOT/a");
-        expect!["ROOT/a: no such file; check the path in --kubeconfig or $KUBECONFIG"]
-            .assert_eq(&world.found(None, None));
-    }
-
-    #[test]
-    fn r7_kubeconfig_given_as_path_is_not_shown() {
-        use base64::Engine;
-
-        let mut world = World::new("contents");
-        let yaml = format!("apiVersion: v1\n{}", kubeconfig("a", "a", "{token: s3cr3t}"));
-        let json = r#"{"users":[{"user":{"token":"s3cr3t"}}]}"#;
-        let encoded = |text: &str| base64::prelude::BASE64_STANDARD.encode(text);
-        for contents in [&yaml, &yaml.replace('\n', " "), json, &encoded(&yaml), &encoded(json)] {
-            world.set("KUBECONFIG", contents);
-            expect!["the environment: $KUBECONFIG: it has the contents of a file instead of its path; write the contents to a file, and use the path of this file"]
-                .assert_eq(&world.found(None, None));
-            expect!["the command line: --kubeconfig: it has the contents of a file instead of its path; write the contents to a file, and use the path of this file"]
-                .assert_eq(&world.found(Some(Path::new(contents)), None));
-        }
-    }
-
-    #[test]
-    fn r7_incomplete_service_account_is_explained() {
-        let mut world = World::new("pod");
-        world.set("KUBERNETES_SERVICE_HOST", "10.0.0.1");
-        world.write("account/token", "t");
-        expect!["in-cluster configuration: $KUBERNETES_SERVICE_PORT: it is not set; it is set in every pod; outside of a cluster, set --kubeconfig FILE"]
-            .assert_eq(&world.found(None, None));
-        world.set("KUBERNETES_SERVICE_PORT", "443");
-        expect!["the pod's service account: ca.crt: ROOT/account/ca.crt: no such file; check the path"]
-            .assert_eq(&world.found(None, None));
-        world.write("account/ca.crt", "nonsense");
-        expect!["the pod's service account: ca.crt: it contains no certificate; use certificates in PEM, which begin with -----BEGIN CERTIFICATE-----"].assert_eq(&world.found(None, None));
-        world.write("account/ca.crt", &authority());
-        world.write("account/token", "");
-        expect!["the pod's service account: token: ROOT/account/token is empty; write a token to this file"]
-            .assert_eq(&world.found(None, None));
-    }
-
-    #[test]
-    fn r1_proxy_variables_do_not_apply_in_cluster() {
-        let mut world = World::new("proxy");
-        world.set("HTTPS_PROXY", "http://proxy:3128");
-        world.set("HTTP_PROXY", "http://proxy:3128");
-        let file = world.write("config", &kubeconfig("a", "prod.example", "{}"));
-        let proxy = |config: Config| config.proxy().unwrap().map(|proxy| proxy.host().to_owned());
-        assert_eq!(proxy(world.load(Some(&file), None).unwrap()), Some("proxy".into()));
-        let location = world.load(Some(&file), None).unwrap().proxy_place();
-        assert_eq!(location.as_deref(), Some("proxy:3128 (the environment: $HTTP_PROXY)"));
-        world.set("NO_PROXY", "example");
-        assert_eq!(proxy(world.load(Some(&file), None).unwrap()), None);
-        world.write("account/token", "t");
-        world.write("account/ca.crt", &authority());
-        world.set("KUBERNETES_SERVICE_HOST", "10.0.0.1");
-        world.set("KUBERNETES_SERVICE_PORT", "443");
-        world.set("NO_PROXY", "");
-        assert_eq!(proxy(world.load(None, None).unwrap()), None);
-    }
-}
+mod tests;

@@ -12,6 +12,7 @@ use crate::api::ACCEPT_JSON;
 use crate::config::{Config, ConfigError};
 use crate::gate::{Gate, Permit};
 use crate::outages::Outages;
+use crate::retry::Retry;
 use crate::session::{self, Agents, Session, Snapshot};
 use crate::wire::Format;
 use crate::{Error, Status, parse_status};
@@ -27,12 +28,6 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(65);
 /// The timeout for reading a whole non-streamed body. Otherwise a server that sends a byte now and then could occupy a
 /// worker for days.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// How many times `send` retries a GET after a 429 or 503 with a `Retry-After`.
-const RETRIES_MAX: u32 = 5;
-
-/// The maximum total wait across the retries of one request, so that a worker is not blocked for minutes.
-const RETRY_TOTAL_MAX: Duration = Duration::from_secs(30);
 
 /// The stack size of a thread that opens a stream. A TLS handshake needs less than a twentieth of it.
 const OPENER_STACK_BYTES: usize = 1 << 20;
@@ -149,6 +144,8 @@ struct Inner {
     outages: Outages,
     /// The limit for [`Client::with_response_timeout`].
     response_timeout_max: Duration,
+    /// See [`Config::is_command`].
+    is_command: bool,
 }
 
 impl Client {
@@ -162,8 +159,11 @@ impl Client {
         let session = Session::new(config, options)?;
         session::warn_of_risks(config);
         let (base, outages) = (config.server().to_owned(), Outages::default());
-        let inner = Inner { base, gate, session, outages, response_timeout_max: options.response_timeout };
-        Ok(Client { inner: Arc::new(inner), response_timeout: options.response_timeout })
+        let response_timeout = options.response_timeout.max(config.request_timeout.unwrap_or_default());
+        let is_command = config.is_command;
+        let inner =
+            Inner { base, gate, session, outages, response_timeout_max: response_timeout, is_command };
+        Ok(Client { inner: Arc::new(inner), response_timeout })
     }
 
     /// Returns a handle to the same client with a different [`Options::response_timeout`]. `timeout` is capped at the
@@ -182,13 +182,16 @@ impl Client {
     /// - once after a 401 or an untrusted certificate, if reloading yields new credentials or certificates;
     /// - once if the server has just closed the connection.
     ///
+    /// With a configuration from [`Config::load_like_kubectl`], it is retried as by kubectl: up to ten times, after a
+    /// closed connection or after a 429 or 5xx with a `Retry-After`.
+    ///
     /// All other methods are refused with [`Error::Invalid`]: only a [`Writer`](crate::Writer) may change objects.
     ///
     /// # Errors
     ///
     /// [`Error::Transport`], [`Error::Decode`], [`Error::Credentials`], [`Error::Invalid`] and [`Error::ShutDown`].
     pub fn send(&self, request: &Request<'_>) -> Result<Response, Error> {
-        self.send_with(request, Retry::default(), &reads_only)
+        self.send_with(request, self.retry(), &reads_only)
     }
 
     /// Sends a write and never retries it, even if the server certainly did not execute it. A retry may have to wait
@@ -205,8 +208,7 @@ impl Client {
     /// Like [`send_ok`](Client::send_ok), but returns a 429 or 503 at once instead of waiting and retrying. Meant for
     /// callers that have other work to do.
     pub fn send_without_waiting(&self, request: &Request<'_>) -> Result<Response, Error> {
-        let retry = Retry { waits: RETRIES_MAX, ..Retry::default() };
-        require_success(self.send_with(request, retry, &reads_only)?)
+        require_success(self.send_with(request, Retry::without_waiting(), &reads_only)?)
     }
 
     /// Sends a request, with retries for GETs. For any other method, calls `permission` right before sending, and does
@@ -276,7 +278,7 @@ impl Client {
         within: Duration,
     ) -> Result<Stream, Error> {
         let request = Request::get(path, accept);
-        let mut retry = Retry::default();
+        let mut retry = self.retry();
         loop {
             let current = self.inner.session.current(&self.inner.gate)?;
             let sent_at = Instant::now();
@@ -347,6 +349,21 @@ impl Client {
         self.inner.session.shut_down();
     }
 
+    /// Returns the retry state for a new read.
+    pub(crate) fn retry(&self) -> Retry {
+        if self.inner.is_command { Retry::like_kubectl() } else { Retry::default() }
+    }
+
+    /// The timeout for the response headers of a command's list, or `None` for a controller.
+    pub(crate) fn command_timeout(&self) -> Option<Duration> {
+        self.inner.is_command.then_some(self.response_timeout)
+    }
+
+    /// Sleeps, unless the client shuts down.
+    pub(crate) fn pause(&self, duration: Duration) -> Result<(), Error> {
+        self.inner.gate.pause(duration)
+    }
+
     pub(crate) fn list_permit(&self) -> Result<Permit<'_>, Error> {
         self.inner.gate.acquire_list()
     }
@@ -378,15 +395,6 @@ fn reads_only() -> Result<(), String> {
 
 /// A response whose body has not been read yet.
 type Head = http::Response<ureq::Body>;
-
-/// The retry state of one call.
-#[derive(Default)]
-struct Retry {
-    refreshed: bool,
-    reconnected: bool,
-    waits: u32,
-    waited: Duration,
-}
 
 /// A request that failed without a complete response. `kind` determines whether it can be retried.
 struct Failure {
@@ -467,11 +475,13 @@ impl Inner {
         head
     }
 
-    /// Whether a GET can be retried after `failure`. A request is retried at most once after a closed connection, and
-    /// once after a certificate error if reloading yields new certificates or credentials.
+    /// Whether a GET can be retried after `failure`. After a closed connection, `retry` decides, and this may sleep.
+    /// After a certificate error, a request is retried once if reloading yields new certificates or credentials.
     fn can_retry(&self, retry: &mut Retry, current: &Snapshot, failure: &Failure) -> Result<bool, Error> {
         match failure.kind {
-            FailureKind::Closed => Ok(!std::mem::replace(&mut retry.reconnected, true)),
+            FailureKind::Closed => {
+                retry.after_closed().map_or(Ok(false), |wait| self.gate.pause(wait).map(|()| true))
+            }
             // If `renew` fails, drop its error, so that the caller reports the original certificate error.
             FailureKind::Untrusted => match self.renew(retry, current) {
                 Err(Error::ShutDown) => Err(Error::ShutDown),
@@ -505,6 +515,8 @@ impl Inner {
         let is_closed =
             |kind| matches!(kind, UnexpectedEof | ConnectionReset | BrokenPipe | ConnectionAborted);
         let kind = match error {
+            // The user's time limit covers the request as a whole, so no other connection is tried.
+            ureq::Error::Timeout(ureq::Timeout::Global) => FailureKind::Other,
             _ if crate::tls::is_untrusted(error) => FailureKind::Untrusted,
             ureq::Error::Timeout(_) => FailureKind::TimedOut,
             ureq::Error::Io(error) if is_timeout(error) => FailureKind::TimedOut,
@@ -547,14 +559,7 @@ impl Inner {
             let is_renewed = self.renew(retry, current)?;
             return Ok((is_renewed && is_read).then_some(Duration::ZERO));
         }
-        let is_asked_to_wait = is_read && matches!(response.code, 429 | 503);
-        let Some(wait) = response.retry_after.filter(|_| is_asked_to_wait) else { return Ok(None) };
-        if retry.waits >= RETRIES_MAX || retry.waited + wait > RETRY_TOTAL_MAX {
-            return Ok(None);
-        }
-        retry.waits += 1;
-        retry.waited += wait;
-        Ok(Some(wait))
+        Ok(retry.after_status(response.code, response.retry_after).filter(|_| is_read))
     }
 }
 
@@ -649,6 +654,10 @@ impl Read for Stream {
             return Err(io::Error::new(io::ErrorKind::ConnectionAborted, Error::ShutDown.to_string()));
         }
         match result {
+            // Not `TimedOut`, after which the caller would read again.
+            Err(error) if matches!(ureq_error(&error), Some(ureq::Error::Timeout(ureq::Timeout::Global))) => {
+                Err(io::Error::other(crate::tls::explain(&error.into())))
+            }
             Err(error) if is_timeout(&error) => Err(io::Error::new(io::ErrorKind::TimedOut, "timed out")),
             result => result,
         }
@@ -673,8 +682,11 @@ fn run<B: ureq::AsSendBody>(
 
 /// Whether `error` is a timeout. This includes ureq's own timeouts, which ureq wraps in an error of kind `Other`.
 fn is_timeout(error: &io::Error) -> bool {
-    let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<ureq::Error>());
-    error.kind() == io::ErrorKind::TimedOut || matches!(inner, Some(ureq::Error::Timeout(_)))
+    error.kind() == io::ErrorKind::TimedOut || matches!(ureq_error(error), Some(ureq::Error::Timeout(_)))
+}
+
+fn ureq_error(error: &io::Error) -> Option<&ureq::Error> {
+    error.get_ref()?.downcast_ref()
 }
 
 #[cfg(test)]

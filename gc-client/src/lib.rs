@@ -7,6 +7,7 @@ extern crate self as gc_client;
 
 mod api;
 mod auth;
+mod certificates;
 mod config;
 mod discovery;
 mod dry_run;
@@ -15,13 +16,17 @@ mod dry_run;
 #[path = "../../tests/src/encode.rs"]
 mod encode;
 mod error;
+mod exec;
 mod fields;
 mod gate;
 mod http;
 mod kubeconfig;
+mod kubectl;
+mod kuberc;
 mod list;
 mod outages;
 mod proxy;
+mod retry;
 mod review;
 mod secret;
 mod session;
@@ -41,6 +46,7 @@ pub use gc_core::api::{
     OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent,
 };
 pub use http::{Client, Method, Options, Request, Response, StatusCode, Stream};
+pub use kubectl::KubectlFlags;
 pub use review::Review;
 pub use similar::similar_resource;
 pub use watch::{Reflector, ReflectorOptions, list_watch};

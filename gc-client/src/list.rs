@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use crossbeam_channel::Receiver;
+use crossbeam_channel::{Receiver, never};
 use gc_core::api::escape_into;
 
 use crate::api::{ACCEPT_JSON, ACCEPT_METADATA_LIST};
 use crate::http::format_of;
+use crate::retry::Retry;
 use crate::watch::timeout_reader::TimeoutReader;
 use crate::wire::{ItemSink, ListEnd, WireError, read_list};
 use crate::{ApiResource, Client, Error, Fields, MetaRef};
@@ -30,6 +31,9 @@ pub(crate) const PAGES_MAX: u32 = 10_000;
 const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// The timeout for reading a whole page.
 const PAGE_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// The same timeout for a command, whose user may have a slow link, and can interrupt it or set `--request-timeout`.
+const COMMAND_PAGE_TIME_MAX: Duration = Duration::from_secs(3_600);
 
 /// The path of one page of a list. `continue_token` is empty for the first page.
 pub(crate) fn page_path(collection: &str, limit: u32, continue_token: &str) -> String {
@@ -102,7 +106,7 @@ impl Client {
         fields: Option<&Fields>,
         sink: ItemSink<'_>,
     ) -> Result<(), Error> {
-        self.list_within(resource, namespace, fields, SILENCE_MAX, sink)
+        self.list_within(resource, namespace, fields, self.command_timeout().unwrap_or(SILENCE_MAX), sink)
     }
 
     /// Like [`Client::list_fields`], but `silence_max` is the timeout for the response headers and for each read.
@@ -126,16 +130,13 @@ impl Client {
             ControlFlow::Break(())
         };
         let page_size = if fields.is_some() { FULL_PAGE_SIZE } else { PAGE_SIZE };
-        let (mut continue_token, never) = (String::new(), crossbeam_channel::never());
+        let mut continue_token = String::new();
         let mut is_paged = true;
         let invalid = |cause| Error::Decode { request: format!("GET {path}"), cause };
         for _ in 0..PAGES_MAX {
             is_paged = is_paged && can_continue(&continue_token);
             let page = if is_paged { page_path(&path, page_size, &continue_token) } else { path.clone() };
-            let mut read = |accept| {
-                let _permit = self.list_permit()?;
-                self.read_page(&page, accept, fields, (silence_max, PAGE_TIME_MAX), &never, &mut sink)
-            };
+            let mut read = |accept| self.list_page(&page, accept, fields, silence_max, &mut sink);
             let accept = if fields.is_some() { ACCEPT_JSON } else { ACCEPT_METADATA_LIST };
             let end = match read(accept) {
                 Err(Error::Status(status)) if status.code == 406 => read(ACCEPT_JSON)?,
@@ -156,6 +157,36 @@ impl Client {
             }
         }
         Err(invalid(format!("the list has more than {PAGES_MAX} pages")))
+    }
+
+    /// Reads one page with a permit. For a command, tries again if the server asks for that with `Retry-After`. A
+    /// controller has its own back-off.
+    fn list_page(
+        &self,
+        path: &str,
+        accept: &str,
+        fields: Option<&Fields>,
+        silence_max: Duration,
+        sink: ItemSink<'_>,
+    ) -> Result<Option<ListEnd>, Error> {
+        let (mut retry, time_max) = match self.command_timeout() {
+            Some(_) => (Retry::like_kubectl(), COMMAND_PAGE_TIME_MAX),
+            None => (Retry::without_waiting(), PAGE_TIME_MAX),
+        };
+        loop {
+            let permit = self.list_permit()?;
+            let end = self.read_page(path, accept, fields, (silence_max, time_max), &never(), sink);
+            drop(permit);
+            let wait = match &end {
+                // The caller has a faster way around a cache that is behind.
+                Err(error @ Error::Status(status)) if !is_cache_behind(error) => {
+                    retry.after_status(status.code, status.retry_after)
+                }
+                _ => None,
+            };
+            let Some(wait) = wait else { return end };
+            self.pause(wait)?;
+        }
     }
 
     /// Reads one page, and passes its objects to `sink`. `silence_max` is the timeout for the headers and for each

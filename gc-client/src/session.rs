@@ -3,15 +3,16 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
+use ureq::config::AutoHeaderValue;
 use ureq::http::{HeaderName, HeaderValue};
 
 use crate::Error;
 use crate::auth::{Auth, Credential};
+use crate::certificates::{self, Material};
 use crate::config::{Config, ConfigError, Location};
 use crate::gate::Gate;
 use crate::http::Options;
-use crate::proxy::is_loopback;
-use crate::tls::{self, CachingResolver, Material, PLAINTEXT_BYTES, TlsConnector};
+use crate::tls::{self, CachingResolver, PLAINTEXT_BYTES, TlsConnector};
 
 /// How often token and certificate files are read again. Kubernetes rotates a projected service account token at least
 /// two minutes before it expires, so the client picks up the new token in time.
@@ -32,8 +33,6 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// race with the server closing the connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The default sizes of a socket's input buffer and output buffer.
-const SOCKET_BYTES: (usize, usize) = (PLAINTEXT_BYTES, PLAINTEXT_BYTES);
 /// The socket buffer sizes (input, output) for watches that use TLS and no proxy. They are small, because a client has
 /// hundreds of watches.
 const WATCH_SOCKET_BYTES: (usize, usize) = (3 << 10, 512);
@@ -57,6 +56,8 @@ pub(crate) struct Agents {
     pub(crate) watch: ureq::Agent,
     /// For [`probe`](crate::Client::probe), which needs a connection that no other request uses.
     pub(crate) probe: ureq::Agent,
+    /// The size of each connection's buffer for requests.
+    output_bytes: usize,
 }
 
 impl Agents {
@@ -115,7 +116,7 @@ impl Session {
         let credential = config.auth.read()?;
         let headers = headers(config, &credential)?;
         let resolver = CachingResolver::default();
-        let agents = Arc::new(build_agents(config, options, &resolver, &material)?);
+        let agents = Arc::new(build_agents(config, options, &resolver, &material, &headers)?);
         let state = State {
             current: Snapshot { agents, headers, generation: 0 },
             material,
@@ -130,8 +131,8 @@ impl Session {
 
     /// Returns the connections and headers for the next request, after renewing them if necessary.
     ///
-    /// The exec plugin runs while the session is locked, since all requests need its result. The plugin is killed after
-    /// a timeout, or when the client shuts down.
+    /// The exec plugin runs while the session is locked, since all requests need its result. The plugin is killed when
+    /// the client shuts down.
     pub(crate) fn current(&self, gate: &Gate) -> Result<Snapshot, Error> {
         let mut state = self.lock();
         let now = Instant::now();
@@ -171,7 +172,7 @@ impl Session {
     /// open a new connection.
     pub(crate) fn unconnected(&self) -> Result<Snapshot, Error> {
         let state = self.lock();
-        let agents = build_agents(&self.config, &self.options, &self.resolver, &state.material)?;
+        let agents = self.build_agents(&state.material, &state.current.headers)?;
         Ok(Snapshot { agents: Arc::new(agents), ..state.current.clone() })
     }
 
@@ -213,8 +214,8 @@ impl Session {
         }
     }
 
-    /// Switches to `credential` and rereads the certificate files. If the certificates have changed, also replaces the
-    /// connection pools.
+    /// Switches to `credential` and rereads the certificate files. If the certificates have changed, or the token no
+    /// longer fits into the buffers, also replaces the connection pools.
     fn adopt(&self, state: &mut State, credential: Credential) -> Result<(), Error> {
         let mut material = self.config.tls.read()?;
         if credential.identity.is_some() {
@@ -222,8 +223,8 @@ impl Session {
         }
         let headers = headers(&self.config, &credential)?;
         let mut next = Snapshot { headers, ..state.current.clone() };
-        if material != state.material {
-            next.agents = Arc::new(build_agents(&self.config, &self.options, &self.resolver, &material)?);
+        if material != state.material || state.current.agents.output_bytes < output_bytes(&next.headers) {
+            next.agents = Arc::new(self.build_agents(&material, &next.headers)?);
             state.retired.retain(|agents| agents.strong_count() > 0);
             state.retired.push(Arc::downgrade(&state.current.agents));
         }
@@ -234,6 +235,10 @@ impl Session {
         state.material = material;
         state.credential = credential;
         Ok(())
+    }
+
+    fn build_agents(&self, material: &Material, headers: &Headers) -> Result<Agents, ConfigError> {
+        build_agents(&self.config, &self.options, &self.resolver, material, headers)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -268,28 +273,42 @@ fn headers(config: &Config, credential: &Credential) -> Result<Headers, ConfigEr
     Ok(headers.into())
 }
 
+/// The size of the buffer for requests. ureq writes each header in one piece, and a token with many groups can have
+/// tens of kilobytes.
+fn output_bytes(headers: &Headers) -> usize {
+    let lengths = headers.iter().map(|(name, value)| name.as_str().len() + value.len() + ": \r\n\r\n".len());
+    lengths.max().unwrap_or(1).next_multiple_of(PLAINTEXT_BYTES)
+}
+
 fn build_agents(
     config: &Config,
     options: &Options,
     resolver: &CachingResolver,
     material: &Material,
+    headers: &Headers,
 ) -> Result<Agents, ConfigError> {
+    let output_bytes = output_bytes(headers);
+    let socket_bytes = (PLAINTEXT_BYTES, output_bytes);
     let proxy = config.proxy()?;
     let connector = TlsConnector {
-        config: tls::client_config(&config.tls, material, proxy.as_ref())?,
+        config: certificates::client_config(&config.tls, material, proxy.as_ref())?,
         server_host: config.server_host.clone(),
         server_name: config.tls.server_name.clone(),
         is_watch: false,
+        output_bytes,
     };
     let watch_connector = TlsConnector { is_watch: true, ..connector.clone() };
     let agent = |connector: &TlsConnector, (input_bytes, output_bytes), idle_max| {
+        let asks_for_gzip = config.asks_for_gzip && !connector.is_watch;
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .max_redirects(0)
             .max_redirects_will_error(false)
             .proxy(proxy.clone())
             .user_agent(&options.user_agent)
+            .accept_encoding(if asks_for_gzip { AutoHeaderValue::Default } else { AutoHeaderValue::None })
             .no_delay(true)
+            .timeout_global(config.request_timeout.filter(|_| !connector.is_watch))
             .timeout_connect(Some(CONNECT_TIMEOUT.min(options.response_timeout)))
             .timeout_send_request(Some(SEND_TIMEOUT))
             .timeout_send_body(Some(SEND_TIMEOUT))
@@ -307,23 +326,22 @@ fn build_agents(
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // The next list or watch soon reuses an idle connection, so a small pool is enough.
     let streams = |connector, bytes| {
-        agent(connector, if is_direct_tls { bytes } else { SOCKET_BYTES }, IDLE_STREAMS_MAX)
+        agent(connector, if is_direct_tls { bytes } else { socket_bytes }, IDLE_STREAMS_MAX)
     };
     Ok(Agents {
-        api: agent(&connector, SOCKET_BYTES, options.max_in_flight.max(1)),
+        api: agent(&connector, socket_bytes, options.max_in_flight.max(1)),
         list: streams(&connector, LIST_SOCKET_BYTES),
         watch: streams(&watch_connector, WATCH_SOCKET_BYTES),
-        probe: agent(&connector, SOCKET_BYTES, 1),
+        probe: agent(&connector, socket_bytes, 1),
+        output_bytes,
     })
 }
 
 /// Warns about insecure settings. Called once per client.
 pub(crate) fn warn_of_risks(config: &Config) {
-    if config.tls.insecure {
+    // kubectl does not repeat this warning with each command either.
+    if config.tls.insecure && !config.is_command {
         log::warn!("{}: insecure-skip-tls-verify is set: the server is not authenticated", config.server());
-    }
-    if config.tls.is_plain && !is_loopback(&config.server_host) && !matches!(config.auth, Auth::None) {
-        log::warn!("{}: credentials go over the network unencrypted; use https", config.server());
     }
 }
 

@@ -7,12 +7,8 @@ use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::CryptoProvider;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::server::WebPkiClientVerifier;
-use rustls::{CertificateError, ClientConfig, ClientConnection, RootCertStore, SignatureScheme, StreamOwned};
+use rustls::pki_types::ServerName;
+use rustls::{CertificateError, ClientConfig, ClientConnection, StreamOwned};
 use ureq::http::Uri;
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{
@@ -20,163 +16,7 @@ use ureq::unversioned::transport::{
     SocksConnector, TcpConnector, Transport, TransportAdapter,
 };
 
-use crate::config::{ConfigError, Location, PemText, TlsSettings};
-
-/// The files with the system's trusted roots, in the order in which Go looks for them. The first readable file is used,
-/// but `SSL_CERT_FILE` takes precedence.
-const SYSTEM_BUNDLES: [&str; 6] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/pki/tls/cacert.pem",
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
-
-/// The contents of the certificate and key files. The TLS configuration needs rebuilding only if they change.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Material {
-    /// The CA certificates for verifying the server; `None` to use the system's trusted roots.
-    pub(crate) roots: Option<PemText>,
-    /// The client's certificate chain and its key.
-    pub(crate) identity: Option<(PemText, PemText)>,
-}
-
-/// Builds the TLS configuration. Invalid certificates and keys fail here instead of at the first connection.
-pub(crate) fn client_config(
-    settings: &TlsSettings,
-    material: &Material,
-    proxy: Option<&ureq::Proxy>,
-) -> Result<Arc<ClientConfig>, ConfigError> {
-    let location = &settings.cluster_location;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(provider.clone())
-        .with_safe_default_protocol_versions()
-        .map_err(|e| location.error(&e.to_string(), "report this: the TLS library offers no protocol"))?;
-    let builder = if settings.insecure {
-        builder.dangerous().with_custom_certificate_verifier(Arc::new(AcceptAnyCertificate(provider)))
-    } else if settings.is_plain && proxy.is_none_or(|it| it.protocol() != ureq::ProxyProtocol::Https) {
-        // No connection uses TLS, so the system does not need to have trusted roots.
-        builder.with_root_certificates(RootCertStore::empty())
-    } else if let Some(pem) = &material.roots {
-        builder.with_root_certificates(roots(pem)?)
-    } else {
-        builder.with_root_certificates(system_roots().ok_or_else(|| {
-            location.error(
-                "it is not set, and this system has no list of trusted authorities",
-                "set certificate-authority or certificate-authority-data",
-            )
-        })?)
-    };
-    let Some((chain, key)) = &material.identity else { return Ok(Arc::new(builder.with_no_client_auth())) };
-    let certificates = certificates(chain)?;
-    // Discard the parser's error, because it may quote the private key.
-    let private_key = PrivateKeyDer::from_pem_slice(key.text.reveal()).map_err(|_| {
-        key.location.error(
-            "it contains no private key",
-            "use an unencrypted key in PEM (PKCS#8, PKCS#1 or SEC1); `openssl pkey` converts other formats",
-        )
-    })?;
-    let config = builder.with_client_auth_cert(certificates, private_key);
-    config.map(Arc::new).map_err(|error| identity_error(&error, &chain.location, &key.location))
-}
-
-fn identity_error(error: &rustls::Error, certificate: &Location, key: &Location) -> ConfigError {
-    let cause = match error {
-        rustls::Error::InconsistentKeys(_) => {
-            return key.error(
-                "the key does not belong to the client certificate",
-                "give the key that the certificate was made for",
-            );
-        }
-        rustls::Error::InvalidCertificate(_) => {
-            return certificate.error(
-                &format!("the certificate cannot be used: {error}"),
-                "give the client's certificate first and those that signed it after it, as X.509 v3 in PEM",
-            );
-        }
-        rustls::Error::General(cause) => cause.clone(),
-        other => other.to_string(),
-    };
-    let fix = "use an RSA (2048 bits or more), ECDSA P-256, P-384 or Ed25519 key";
-    key.error(&format!("the key cannot be used: {cause}"), fix)
-}
-
-fn roots(pem: &PemText) -> Result<RootCertStore, ConfigError> {
-    let mut store = RootCertStore::empty();
-    for certificate in certificates(pem)? {
-        store.add(certificate).map_err(|error| {
-            pem.location.error(
-                &format!("a certificate cannot be used as an authority: {error}"),
-                "use the certificate of the authority that signed the server's certificate, as X.509 v3 in PEM",
-            )
-        })?;
-    }
-    Ok(store)
-}
-
-fn system_roots() -> Option<RootCertStore> {
-    let named = std::env::var("SSL_CERT_FILE").ok();
-    let mut paths = named.iter().map(String::as_str).chain(SYSTEM_BUNDLES);
-    let bundle = paths.find_map(|path| std::fs::read(path).ok())?;
-    let mut store = RootCertStore::empty();
-    // A single invalid certificate in the system's bundle must not exclude the others.
-    store.add_parsable_certificates(CertificateDer::pem_slice_iter(&bundle).filter_map(Result::ok));
-    (!store.is_empty()).then_some(store)
-}
-
-fn certificates(pem: &PemText) -> Result<Vec<CertificateDer<'static>>, ConfigError> {
-    let parsed: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.text.reveal()).collect();
-    let cause = match parsed {
-        Ok(chain) if !chain.is_empty() => return Ok(chain),
-        Ok(_) => "it contains no certificate",
-        Err(_) => "it is not valid PEM",
-    };
-    let fix = "use certificates in PEM, which begin with -----BEGIN CERTIFICATE-----";
-    Err(pem.location.error(cause, fix))
-}
-
-/// Fails if the client certificate has expired or is not valid yet. Without this check, the user would only see a 401
-/// from the API server, with no reason.
-pub(crate) fn check_validity(pem: &PemText) -> Result<(), ConfigError> {
-    let chain = certificates(pem)?;
-    let Some(why) = chain.first().and_then(validity_error) else { return Ok(()) };
-    Err(pem.location.error(
-        &format!("the client certificate {why}"),
-        "get a new kubeconfig from the administrator of the cluster (with kubeadm: kubeadm certs renew admin.conf)",
-    ))
-}
-
-/// Describes the error if a certificate has expired or is not valid yet. The issuer's certificate is not needed,
-/// because rustls checks the validity period before the issuer. So the certificate itself serves as the trusted root.
-fn validity_error(certificate: &CertificateDer<'static>) -> Option<String> {
-    let mut roots = RootCertStore::empty();
-    roots.add(certificate.clone()).ok()?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build().ok()?;
-    match verifier.verify_client_cert(certificate, &[], UnixTime::now()) {
-        Err(rustls::Error::InvalidCertificate(error)) => explain_validity(&error),
-        _ => None,
-    }
-}
-
-/// Says when the certificate expired or becomes valid; `None` for other errors. The message leaves out the current
-/// time, so that the log can deduplicate it.
-fn explain_validity(error: &CertificateError) -> Option<String> {
-    let date = |time: UnixTime| {
-        let time = i64::try_from(time.as_secs()).ok().and_then(|s| jiff::Timestamp::from_second(s).ok());
-        time.map_or_else(|| "an unknown date".to_owned(), |time| time.to_string())
-    };
-    match error {
-        CertificateError::ExpiredContext { not_after, .. } => {
-            Some(format!("expired at {}", date(*not_after)))
-        }
-        CertificateError::NotValidYetContext { not_before, .. } => {
-            Some(format!("is not valid before {} (check the clock of this machine)", date(*not_before)))
-        }
-        _ => None,
-    }
-}
+use crate::certificates::{SUPPORTED_KEYS, UnsupportedKey, explain_validity};
 
 /// Builds a connection pool with support for proxies and TLS.
 pub(crate) fn agent(
@@ -270,6 +110,8 @@ pub(crate) struct TlsConnector {
     pub(crate) server_name: Option<ServerName<'static>>,
     /// Whether the connections carry watches, which are numerous and idle most of the time.
     pub(crate) is_watch: bool,
+    /// The size of the buffer for requests, which must hold the longest header.
+    pub(crate) output_bytes: usize,
 }
 
 impl TlsConnector {
@@ -306,8 +148,9 @@ impl<In: Transport> Connector<In> for TlsConnector {
         conn.complete_io(&mut sock)?;
         log::trace!("opened a TLS connection with handshake {:?}", conn.handshake_kind());
         let stream = StreamOwned { conn, sock };
-        let (is_watch, buffers) = (self.is_watch, plaintext_buffers(self.is_watch));
-        Ok(Some(Either::B(TlsTransport { buffers, is_watch, unsent: Vec::new(), stream })))
+        let (is_watch, output_bytes) = (self.is_watch, self.output_bytes);
+        let buffers = plaintext_buffers(is_watch, output_bytes);
+        Ok(Some(Either::B(TlsTransport { buffers, is_watch, output_bytes, unsent: Vec::new(), stream })))
     }
 }
 
@@ -316,15 +159,16 @@ impl<In: Transport> Connector<In> for TlsConnector {
 pub(crate) const PLAINTEXT_BYTES: usize = 8 << 10;
 
 /// Buffers for the decrypted content of a connection. They take no memory before they are used.
-fn plaintext_buffers(is_watch: bool) -> LazyBuffers {
+fn plaintext_buffers(is_watch: bool, output_bytes: usize) -> LazyBuffers {
     // A watch allocates new buffers for each event, so its input buffer has the minimum size. Other connections get
     // room for a whole TLS record.
-    LazyBuffers::new(if is_watch { PLAINTEXT_BYTES } else { RECORD_BYTES }, PLAINTEXT_BYTES)
+    LazyBuffers::new(if is_watch { PLAINTEXT_BYTES } else { RECORD_BYTES }, output_bytes)
 }
 
 pub(crate) struct TlsTransport {
     buffers: LazyBuffers,
     is_watch: bool,
+    output_bytes: usize,
     /// ureq writes the headers and the body of a request separately. This buffer collects them until ureq waits for the
     /// response, so that a small request is sent as one TLS record.
     unsent: Vec<u8>,
@@ -349,7 +193,7 @@ impl Transport for TlsTransport {
         let has_input =
             !self.buffers.input().is_empty() || self.stream.sock.get_mut().buffers().can_use_input();
         if self.is_watch && !has_input {
-            self.buffers = plaintext_buffers(self.is_watch);
+            self.buffers = plaintext_buffers(self.is_watch, self.output_bytes);
         }
         self.decrypt()?;
         let amount = self.stream.read(self.buffers.input_append_buf())?;
@@ -414,46 +258,6 @@ impl std::fmt::Debug for TlsTransport {
 /// The maximum length of a TLS record without the overhead of its encryption.
 const RECORD_BYTES: usize = 16 << 10;
 
-/// Accepts every certificate, for `insecure-skip-tls-verify`. Checking the handshake signatures would add no security,
-/// because an attacker could present their own certificate and sign with its key.
-#[derive(Debug)]
-struct AcceptAnyCertificate(Arc<CryptoProvider>);
-
-impl ServerCertVerifier for AcceptAnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _end_entity: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
-        _server_name: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        _now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _message: &[u8],
-        _cert: &CertificateDer<'_>,
-        _dss: &rustls::DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        _message: &[u8],
-        _cert: &CertificateDer<'_>,
-        _dss: &rustls::DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
-    }
-}
-
 /// Returns the underlying rustls error, if any.
 fn tls_error(error: &ureq::Error) -> Option<&rustls::Error> {
     match error {
@@ -495,7 +299,12 @@ pub(crate) fn explain(error: &ureq::Error) -> String {
             }
             _ => error.to_string(),
         },
+        ureq::Error::Timeout(ureq::Timeout::Global) => "it took longer than --request-timeout".to_owned(),
         ureq::Error::Timeout(phase) => format!("timed out ({phase})"),
+        // Match the message, because ureq's parser has no public error type.
+        ureq::Error::Protocol(error) if error.to_string().contains("output too small") => {
+            "the URL is longer than 8 KiB; use a shorter name or selector".to_owned()
+        }
         ureq::Error::Protocol(error) => {
             format!("the server does not speak HTTP/1.1 ({error}); check the scheme and the port of its URL")
         }
@@ -515,6 +324,17 @@ fn explain_tls(error: &rustls::Error) -> String {
         );
     }
     let fix = match error {
+        rustls::Error::InvalidCertificate(CertificateError::Other(other))
+            if other.0.is::<UnsupportedKey>() =>
+        {
+            return format!("TLS: {}; use {SUPPORTED_KEYS}", other.0);
+        }
+        // A server whose key is not supported ends the handshake before it shows its certificate.
+        rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) => {
+            return format!(
+                "TLS: the server has refused the handshake, probably because its key is ECDSA P-521; use {SUPPORTED_KEYS}"
+            );
+        }
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
             "; set certificate-authority to the authority that signed the server's certificate"
         }
@@ -525,7 +345,8 @@ fn explain_tls(error: &rustls::Error) -> String {
         }
         // Match the message, because webpki has no public type for this error.
         rustls::Error::InvalidCertificate(other) if other.to_string().contains("CaUsedAsEndEntity") => {
-            return "TLS: the server uses the certificate of an authority; sign one for the server with it"
+            return "TLS: the server uses the certificate of an authority, and it is not the configured one; if you trust it, \
+                    set certificate-authority to this certificate"
                 .to_owned();
         }
         rustls::Error::InvalidMessage(_) => {

@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use crate::support::pki::{Authority, data};
 use crate::support::{Scratch, Server, json, print_credential, server_version};
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use expect_test::expect;
 use gc_client::{Client, Error, Options, Request};
 
@@ -90,15 +92,64 @@ fn r1_plugin_runs_again_after_a_401() {
 
 #[test]
 fn r1_plugin_runs_again_after_expiry() {
-    for (expires, runs_expected) in [("2000-01-01T00:00:00Z", 3), ("2999-01-01T00:00:00Z", 1)] {
-        let (server, scratch) = (server("Bearer t"), Scratch::new());
-        let user = plugin(&scratch, &format!(r#"{{"token":"t","expirationTimestamp":"{expires}"}}"#));
-        let client = client(&scratch, &server, &user);
-        for _ in 0..3 {
-            assert_eq!(code(&client), 200);
-        }
-        assert_eq!(runs(&scratch), runs_expected, "{expires}");
+    let (server, scratch) = (server("Bearer t"), Scratch::new());
+    let user = plugin(&scratch, r#"{"token":"t","expirationTimestamp":"$(cat expires)"}"#);
+    let expires = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(12);
+    scratch.write("expires", expires.to_string());
+    let client = client(&scratch, &server, &user);
+    assert_eq!(code(&client), 200);
+    scratch.write("expires", "2999-01-01T00:00:00Z");
+    while runs(&scratch) == 1 {
+        assert!(jiff::Timestamp::now() < expires + jiff::SignedDuration::from_secs(90));
+        std::thread::sleep(Duration::from_millis(100));
+        assert_eq!(code(&client), 200);
     }
+    assert_eq!((code(&client), runs(&scratch)), (200, 2));
+}
+
+#[test]
+fn r1_expired_token_does_not_rerun_the_plugin() {
+    let (server, scratch) = (server("Bearer t"), Scratch::new());
+    let user = plugin(&scratch, r#"{"token":"t","expirationTimestamp":"2000-01-01T00:00:00Z"}"#);
+    let client = client(&scratch, &server, &user);
+    assert_eq!(([(); 3].map(|()| code(&client)), runs(&scratch)), ([200; 3], 1));
+}
+
+/// Login helpers leave an agent or a browser behind, which inherits the plugin's output.
+#[test]
+fn r1_child_of_a_plugin_may_keep_running() {
+    let (server, scratch) = (server("Bearer t"), Scratch::new());
+    let child = "while [ -e \"$0\" ]; do sleep 0.1; done 2>/dev/null &";
+    let user = scratch.plugin(&format!("{child}\n{}", print_credential(r#"{"token":"t"}"#)));
+    assert_eq!(code(&client(&scratch, &server, &user)), 200);
+}
+
+#[test]
+fn r1_users_that_kubectl_accepts() {
+    let token =
+        |exp: i64| format!("e30.{}.c2ln", BASE64_URL_SAFE_NO_PAD.encode(format!(r#"{{"exp":{exp}}}"#)));
+    let oidc =
+        |exp| format!("auth-provider: {{name: oidc, config: {{client-id: a, id-token: {}}}}}", token(exp));
+    let leaf = Authority::new("a").client();
+    let cases = [
+        ("token: t\nas-groups: []\nas-user-extra: {}\nas-uid: ''".to_owned(), "Bearer t".to_owned()),
+        ("token: old\ntoken: t".to_owned(), "Bearer t".to_owned()),
+        ("token: t\ntokenFile: missing".to_owned(), "Bearer t".to_owned()),
+        (format!("token: t\nclient-key-data: {}", data(&leaf.key)), "Bearer t".to_owned()),
+        (format!("{}\nexec: {{command: missing, interactiveMode: Always}}", leaf.user()), String::new()),
+        (oidc(32_000_000_000), format!("Bearer {}", token(32_000_000_000))),
+    ];
+    for (user, authorization) in cases {
+        let (server, scratch) = (server(""), Scratch::new());
+        code(&client(&scratch, &server, &user));
+        assert_eq!(server.authorizations(), [authorization], "{user}");
+    }
+    let error =
+        Scratch::new().load("server: http://localhost", &oidc(1_000_000_000)).unwrap_err().to_string();
+    assert!(
+        error.contains("its id-token expired at 2001-09-09T01:46:40Z; run `kubectl auth whoami`"),
+        "{error}"
+    );
 }
 
 #[test]

@@ -74,8 +74,8 @@ fn r7_unrequested_compressed_body() {
     // `{}` in gzip.
     let gzip = b"\x1f\x8b\x08\x00\x00\x00\x00\x00\x02\x03\xab\xae\x05\x00\x43\xbf\xa6\xa3\x02\x00\x00\x00";
     expect![[r#"
-        list: cannot read the answer: JSON: expected a list, found '\u{1f}' (after 0 bytes)
-        watch: cannot read the answer: JSON: expected a watch event, found '\u{1f}' (after 0 bytes)
+        list: cannot read the answer: a list without items (after 2 bytes)
+        watch: cannot read the answer: a watch event without an object (after 2 bytes)
     "#]]
     .assert_eq(&read(|| raw(&format!("{JSON}\nContent-Encoding: gzip"), gzip)));
 }

@@ -127,7 +127,7 @@ fn r7_ureq_1077_user_errors_name_field_and_fix() {
         config: users[dev].user.client-key-data: the key cannot be used: failed to parse private key as RSA, ECDSA, or EdDSA; use an RSA (2048 bits or more), ECDSA P-256, P-384 or Ed25519 key
         config: users[dev].user.client-key-data: the key cannot be used: failed to parse private key as RSA, ECDSA, or EdDSA; use an RSA (2048 bits or more), ECDSA P-256, P-384 or Ed25519 key
         config: users[dev].user.client-key-data: it contains no private key; use an unencrypted key in PEM (PKCS#8, PKCS#1 or SEC1); `openssl pkey` converts other formats
-        config: users[dev].user.client-certificate-data: the certificate cannot be used: invalid peer certificate: BadEncoding; give the client's certificate first and those that signed it after it, as X.509 v3 in PEM
+        config: users[dev].user.client-certificate-data: the certificate cannot be used: invalid peer certificate: BadEncoding; give the client's certificate first and those that signed it after it, in PEM
         config: users[dev].user.client-key-data: it is not valid base64; encode the PEM file with `base64 -w0`
         config: users[dev].user.client-key: missing.key: no such file; check the path
         config: users[dev].user.tokenFile: missing: no such file; write a token to this file
@@ -135,8 +135,8 @@ fn r7_ureq_1077_user_errors_name_field_and_fix() {
         config: users[dev].user.auth-provider: the auth provider "gcp" is not supported; use the provider's exec plugin instead
         config: users[dev].user.exec.command: it is not set; set it to the command that prints the credentials
         config: users[dev].user.exec.apiVersion: "client.authentication.k8s.io/v1alpha1" is not supported; use client.authentication.k8s.io/v1, and update the plugin if it does not support that
-        config: users[dev].user.exec.interactiveMode: the plugin needs a terminal, which this program does not have; use a plugin that needs no terminal
-        config: users[dev].user.as: it is not set, but other fields of impersonation are; set it to the name of a user
+        config: users[dev].user.exec.interactiveMode: the plugin needs a terminal, which this program does not have; run kubectl gc with a terminal as its standard input, or use a plugin that needs none
+        config: users[dev].user.as: it is not set, but other fields of impersonation are; set it, or --as, to the name of a user
         config: users[dev].user.as: an HTTP header cannot contain it; remove control characters
     "#]].assert_eq(&cases.map(|user| error(SERVER, &user)).concat());
 }
@@ -153,8 +153,6 @@ fn r7_yaml_errors_quote_no_values() {
         "token: *s3cr3t",
         "token: a: s3cr3t",
         "token: !!int s3cr3t",
-        "token: a\ntoken: s3cr3t",
-        "s3cr3t: a\ns3cr3t: b",
     ];
     expect![[r#"
         config: line 15, column 12 (token): expected string scalar; fix the YAML there
@@ -166,8 +164,6 @@ fn r7_yaml_errors_quote_no_values() {
         config: line 15, column 12 (token): alias references unknown anchor; fix the YAML there
         config: line 15, column 13 (token): mapping values are not allowed in this context; fix the YAML there
         config: line 15, column 18 (token): cannot deserialize tagged scalar into string; fix the YAML there
-        config: line 16, column 5 (token): duplicate mapping key; fix the YAML there
-        config: line 16, column 5: duplicate mapping key; fix the YAML there
     "#]]
     .assert_eq(&cases.map(|user| error(SERVER, user)).concat());
 }
@@ -184,7 +180,7 @@ fn r7_files_that_are_no_kubeconfig() {
     let errors = cases.map(file_error).concat() + &path_error("missing");
     expect![[r#"
         empty: it has no contexts, clusters or users; check that this is the right file
-        binary: it is UTF-16, which PowerShell's > writes; save it as UTF-8
+        binary: it is not a text file; use a kubeconfig in YAML
         list: line 1, column 1: expected a mapping; fix the YAML there
         text: line 1, column 1: expected a mapping; fix the YAML there
         other: it is a Pod, not a kubeconfig; a kubeconfig has kind: Config
@@ -241,13 +237,9 @@ fn r7_credentials_given_as_path_are_not_shown() {
 #[test]
 fn r7_files_mistaken_for_a_kubeconfig() {
     let good = "clusters: []\ncontexts: []\nusers: []\n";
-    let utf_16: Vec<u8> =
-        [0xfeff].into_iter().chain(good.encode_utf16()).flat_map(u16::to_le_bytes).collect();
     let large = "#".repeat(5 << 20);
     let encoded = data(&format!("apiVersion: v1\n{good}"));
-    let cases: [(&str, &[u8]); 14] = [
-        ("documents", b"kind: Config\n---\nkind: Config\n"),
-        ("utf-16", &utf_16),
+    let cases: [(&str, &[u8]); 12] = [
         ("large", large.as_bytes()),
         ("base64", encoded.as_bytes()),
         ("certificate", b"-----BEGIN CERTIFICATE-----\nAAAA\n"),
@@ -263,8 +255,6 @@ fn r7_files_mistaken_for_a_kubeconfig() {
     ];
     let errors = cases.map(file_error).concat() + &[".", "~/config", "missing"].map(path_error).concat();
     expect![[r#"
-        documents: it has several YAML documents; keep the one that is the kubeconfig
-        utf-16: it is UTF-16, which PowerShell's > writes; save it as UTF-8
         large: it is larger than 4 MiB; check that this is the right file
         base64: it is encoded in base64, as in a Secret; decode it with `base64 -d`
         certificate: it is a certificate or a key; use the kubeconfig that refers to it
@@ -308,4 +298,26 @@ fn r1_json_is_yaml_too() {
         Config::load(Some(&Scratch::new().write("config", kubeconfig)), None).unwrap().server(),
         "http://127.0.0.1:1"
     );
+}
+
+#[test]
+fn r1_files_as_people_save_them() {
+    let of = |port: u16| {
+        format!(
+            "current-context: c\ncontexts: [{{name: c, context: {{cluster: p}}}}]\n\
+             clusters: [{{name: p, cluster: {{server: 'http://127.0.0.1:{port}'}}}}]\n"
+        )
+    };
+    let marked = format!("\u{feff}{}", of(1).replace('\n', "\r\n"));
+    let cases: [(&str, Vec<u8>); 5] = [
+        ("UTF-8 with a mark", marked.clone().into()),
+        ("UTF-16LE", marked.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+        ("UTF-16BE", marked.encode_utf16().flat_map(u16::to_be_bytes).collect()),
+        ("the last key wins", (of(2) + &of(1)).into()),
+        ("the first document wins", format!("---\n{}---\n{}", of(1), of(2)).into()),
+    ];
+    for (case, bytes) in cases {
+        let config = Config::load(Some(&Scratch::new().write("config", bytes)), None);
+        assert_eq!(config.map(|it| it.server().to_owned()), Ok("http://127.0.0.1:1".into()), "{case}");
+    }
 }

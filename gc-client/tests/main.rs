@@ -8,6 +8,7 @@ mod encode;
 mod hostile;
 mod http;
 mod kubeconfig;
+mod kubectl;
 mod support;
 mod tls;
 mod watch;

@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::support::pki::{Authority, Leaf, der};
+use crate::support::pki::{Authority, Leaf, data, der, user};
 use crate::support::{Reply, Scratch, Seen, Server, anonymous_client, hide_address, json, server_version};
 use crate::support::{print_credential, stalled_stream};
 use expect_test::expect;
@@ -376,4 +376,65 @@ fn r7_plain_http_to_a_tls_port_is_explained() {
     let (server, _) = start("127.0.0.1", None);
     let client = anonymous_client(&server.url().replace("https:", "http:"));
     expect!["GET /version at SERVER: the server does not speak HTTP/1.1 (http parse fail: invalid HTTP version); check the scheme and the port of its URL"].assert_eq(&error(&client));
+}
+
+#[test]
+fn r1_server_certificate_may_be_the_authority_itself() {
+    let outcome = |presented: &Leaf, trusted: &Leaf| {
+        let server = Server::tls(presented.server_config(), version);
+        let cluster =
+            format!("server: {}\ncertificate-authority-data: {}", server.url(), data(&trusted.certificate));
+        let outcome = server_version(&client(&cluster));
+        assert_eq!(server.seen().len(), usize::from(outcome.is_ok()));
+        outcome.unwrap_or_else(|error| hide_address(&error.to_string())) + "\n"
+    };
+    let valid = || Leaf::own_authority("127.0.0.1", (2020, 2990), &[]);
+    let own = [
+        valid(),
+        Leaf::own_authority("other.example", (2020, 2990), &[]),
+        Leaf::own_authority("127.0.0.1", (2020, 2021), &[]),
+        Leaf::own_authority("127.0.0.1", (2980, 2990), &[]),
+        Leaf::own_authority("127.0.0.1", (2020, 2990), &[rcgen::ExtendedKeyUsagePurpose::ClientAuth]),
+    ];
+    expect![[r#"
+        v1.36.3
+        GET /version at SERVER: TLS: invalid peer certificate: certificate not valid for name "127.0.0.1"; certificate is only valid for DnsName("other.example"); the server's URL has another name than its certificate: set tls-server-name to a name in the certificate
+        GET /version at SERVER: TLS: the server's certificate expired at 2021-01-01T00:00:00Z; renew it (with kubeadm: kubeadm certs renew apiserver)
+        GET /version at SERVER: TLS: the server's certificate is not valid before 2980-01-01T00:00:00Z (check the clock of this machine); renew it (with kubeadm: kubeadm certs renew apiserver)
+        GET /version at SERVER: TLS: invalid peer certificate: InvalidPurpose
+        GET /version at SERVER: TLS: the server uses the certificate of an authority, and it is not the configured one; if you trust it, set certificate-authority to this certificate
+    "#]].assert_eq(&(own.map(|it| outcome(&it, &it)).concat() + &outcome(&valid(), &valid())));
+}
+
+#[test]
+fn r1_client_certificate_may_be_version_1() {
+    let error = |user: &str| {
+        let config = Scratch::new().load("server: https://a\ninsecure-skip-tls-verify: true", user);
+        config.err().map(|error| error.to_string()).unwrap_or_default()
+    };
+    let leaf = Leaf::version_1(2040);
+    assert_eq!(error(&leaf.user()), "");
+    assert!(error(&user(&leaf.certificate, &Leaf::version_1(2040).key)).contains("does not belong to"));
+    assert!(error(&Leaf::version_1(2021).user()).contains("expired at 2021-01-01"));
+}
+
+/// Entra ID issues such tokens to users with many groups. A plugin's token arrives after the client was created.
+#[test]
+fn r1_long_tokens_are_sent_on_all_connections() {
+    let (secure, cluster) = start("127.0.0.1", None);
+    let plain = Server::plain(version);
+    for (server, cluster) in [(&secure, cluster), (&plain, format!("server: {}", plain.url()))] {
+        for length in [8_166, 8_167, 8_170, 8_192, 60_000] {
+            let (token, scratch) = ("t".repeat(length), Scratch::new());
+            let plugin = scratch.plugin(&print_credential(&format!(r#"{{"token":"{token}"}}"#)));
+            for user in [format!("token: {token}"), plugin] {
+                let (client, before) = (scratch.client(&cluster, &user), server.seen().len());
+                server_version(&client).unwrap();
+                for open in [Client::open, Client::open_watch] {
+                    open(&client, "/version", "", Duration::from_secs(60)).unwrap();
+                }
+                assert!(server.authorizations()[before..] == vec![format!("Bearer {token}"); 3]);
+            }
+        }
+    }
 }

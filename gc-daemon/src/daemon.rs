@@ -51,14 +51,26 @@ const _: () = assert!(
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
+    run_daemon(flags, None, stop)
+}
+
+/// Like [`daemon`], but connects with `config` and ignores `--kubeconfig` and `--context`.
+///
+/// # Errors
+/// As [`daemon`].
+pub fn daemon_with_config(flags: &Flags, config: &Config, stop: &Receiver<()>) -> Result<(), String> {
+    run_daemon(flags, Some(config.clone()), stop)
+}
+
+fn run_daemon(flags: &Flags, config: Option<Config>, stop: &Receiver<()>) -> Result<(), String> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
     let profiles = ttl::enabled_profiles(flags)?;
     let options = client_options(flags, &profiles);
     let secure_connections = if flags.secure_port == 0 { 0 } else { serve::SECURE_CONNECTIONS_MAX };
     let watches_max =
         open_files::watches_max(open_files::limit(), options.max_in_flight + secure_connections)?;
-    let config =
-        Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref()).map_err(|e| e.to_string())?;
+    let load = || Config::load(flags.kubeconfig.as_deref(), flags.context.as_deref());
+    let config = config.map_or_else(load, Ok).map_err(|e| e.to_string())?;
     let client = Client::new(&config, &options).map_err(|e| e.to_string())?;
     let sources = Sources::new(State::new(flags.options()), flags.concurrent_gc_syncs);
     if let Some(path) = &flags.journal_file {

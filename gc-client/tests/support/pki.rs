@@ -88,6 +88,41 @@ impl Authority {
 }
 
 impl Leaf {
+    /// A self-signed certificate of an authority, which is valid from `from` to `until`. Teleport's proxy uses such a
+    /// certificate as a server.
+    pub fn own_authority(name: &str, (from, until): (i32, i32), usages: &[ExtendedKeyUsagePurpose]) -> Leaf {
+        let mut params = CertificateParams::new([name.to_owned()]).unwrap();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        (params.not_before, params.not_after) = (date_time_ymd(from, 1, 1), date_time_ymd(until, 1, 1));
+        params.extended_key_usages = usages.to_vec();
+        let key = KeyPair::generate().unwrap();
+        Leaf { certificate: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem() }
+    }
+
+    /// A certificate in X.509 v1, made by cutting the version out of one without extensions. That breaks its signature,
+    /// so only the client accepts it. The end-to-end tests use a real one.
+    pub fn version_1(until: i32) -> Leaf {
+        let mut params = CertificateParams::default();
+        params.not_after = date_time_ymd(until, 1, 1);
+        let key = KeyPair::generate().unwrap();
+        let mut der = params.self_signed(&key).unwrap().der().to_vec();
+        assert_eq!(
+            (&der[..2], &der[4..6], &der[7..12]),
+            (&[0x30, 0x82][..], &[0x30, 0x81][..], &[0xa0, 3, 2, 1, 2][..])
+        );
+        der.drain(7..12);
+        der[6] -= 5;
+        let length = u16::try_from(der.len() - 4).unwrap();
+        der[2..4].copy_from_slice(&length.to_be_bytes());
+        let base64 = BASE64_STANDARD.encode(der);
+        let certificate = format!("-----BEGIN CERTIFICATE-----\n{base64}\n-----END CERTIFICATE-----\n");
+        Leaf { certificate, key: key.serialize_pem() }
+    }
+
+    pub fn server_config(&self) -> ServerConfig {
+        Authority::config(self, None)
+    }
+
     /// The kubeconfig user with this client certificate.
     pub fn user(&self) -> String {
         user(&self.certificate, &self.key)

@@ -1,0 +1,142 @@
+//! Finds the server and the credentials as kubectl does, for kubectl plugins.
+
+use std::io::{self, IsTerminal};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::auth::Auth;
+use crate::config::{Config, ConfigError, Environment, named_files, read_kubeconfig};
+use crate::exec::Terminal;
+use crate::kubeconfig::Merged;
+use crate::kuberc;
+
+/// The values of kubectl's global flags. As with kubectl, an empty value means that the flag is not set.
+///
+/// The type has no `Debug`, because some values are secrets.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct KubectlFlags {
+    /// `--kubeconfig`
+    pub kubeconfig: PathBuf,
+    /// `--kuberc`
+    pub kuberc: PathBuf,
+    /// `--context`
+    pub context: String,
+    /// `--cluster`
+    pub cluster: String,
+    /// `--user`
+    pub user: String,
+    /// `--server`
+    pub server: String,
+    /// `--tls-server-name`
+    pub tls_server_name: String,
+    /// `--certificate-authority`
+    pub certificate_authority: String,
+    /// `--insecure-skip-tls-verify`
+    pub insecure_skip_tls_verify: bool,
+    /// `--client-certificate`
+    pub client_certificate: String,
+    /// `--client-key`
+    pub client_key: String,
+    /// `--token`
+    pub token: String,
+    /// `--username`
+    pub username: String,
+    /// `--password`
+    pub password: String,
+    /// `--as`
+    pub as_user: String,
+    /// `--as-uid`
+    pub as_uid: String,
+    /// `--as-group`
+    pub as_groups: Vec<String>,
+    /// `--as-user-extra`, as pairs of key and value
+    pub as_user_extra: Vec<(String, String)>,
+    /// `--request-timeout`; zero for none
+    pub request_timeout: Duration,
+    /// `--disable-compression`
+    pub disable_compression: bool,
+    /// Keeps exec plugins away from the terminal, for example during shell completion.
+    pub never_prompt: bool,
+}
+
+impl Config {
+    /// Finds the configuration that kubectl would use with these flags. Unlike [`Config::load`]:
+    ///
+    /// - `~/.kube/config` takes precedence over the pod's service account;
+    /// - an exec plugin can use the terminal, and must be allowed by the user's kuberc;
+    /// - no credentials are sent to an `http://` server, not even on loopback;
+    /// - a [`Client`](crate::Client) asks for gzip, and retries reads and lists as kubectl does.
+    ///
+    /// Unlike kubectl, this never falls back to `localhost:8080`.
+    ///
+    /// # Errors
+    ///
+    /// As [`Config::load`].
+    pub fn load_like_kubectl(flags: &KubectlFlags) -> Result<Config, ConfigError> {
+        let terminal = match (io::stdin().is_terminal(), io::stderr().is_terminal()) {
+            _ if flags.never_prompt => Terminal::None,
+            (true, _) => Terminal::Input,
+            (false, true) => Terminal::Output,
+            (false, false) => Terminal::None,
+        };
+        load(&Environment::of_this_process(), flags, terminal)
+    }
+}
+
+pub(crate) fn load(
+    environment: &Environment<'_>,
+    flags: &KubectlFlags,
+    terminal: Terminal,
+) -> Result<Config, ConfigError> {
+    let explicit = Some(flags.kubeconfig.as_path()).filter(|path| !path.as_os_str().is_empty());
+    let directory = kube_directory(environment);
+    let mut wanted = named_files(environment, explicit)?;
+    if wanted.is_empty() {
+        wanted.extend(directory.iter().map(|directory| directory.join("config")));
+    }
+    // Only a file that is known to be missing is skipped. An unreadable one may name another cluster.
+    let is_used = |file: &&PathBuf| explicit.is_some() || !matches!(file.try_exists(), Ok(false));
+    let files: Vec<PathBuf> = wanted.iter().filter(is_used).cloned().collect();
+    let merged = Merged::read(&files, read_kubeconfig)?;
+    let mut config = if environment.is_pod() && !merged.selects_anything(flags) {
+        Config::in_cluster_from(environment)?.with_flags(flags)?
+    } else if files.is_empty() && flags.server.is_empty() {
+        return Err(no_kubeconfig(&wanted));
+    } else {
+        merged.resolve_with_flags(environment, flags, terminal)?
+    };
+    // kubectl uses the pod's namespace even if the kubeconfig names another cluster.
+    if environment.is_pod() && (config.context.is_empty() || config.namespace.is_empty()) {
+        config.namespace =
+            environment.get("POD_NAMESPACE").unwrap_or_else(|| environment.account_namespace());
+    }
+    if let Auth::Exec(plugin) = &config.auth {
+        kuberc::check_plugin(environment, &flags.kuberc, directory.as_deref(), &plugin.command)?;
+    }
+    config.is_command = true;
+    config.request_timeout = Some(flags.request_timeout).filter(|timeout| !timeout.is_zero());
+    config.checked()
+}
+
+fn no_kubeconfig(wanted: &[PathBuf]) -> ConfigError {
+    let names: Vec<String> = wanted.iter().map(|file| file.display().to_string()).collect();
+    let cause = match names.as_slice() {
+        [] => "neither $KUBECONFIG nor $HOME is set".to_owned(),
+        names => format!("there is no file {}", names.join(" or ")),
+    };
+    ConfigError(format!("found no kubeconfig: {cause}; set $KUBECONFIG, or --kubeconfig FILE"))
+}
+
+/// Returns `~/.kube`. Windows has several home directories, and kubectl prefers the first one with a kubeconfig.
+fn kube_directory(environment: &Environment<'_>) -> Option<PathBuf> {
+    let get = |name| environment.get(name);
+    let in_home = |home: &String| Path::new(home).join(".kube");
+    if !cfg!(windows) {
+        return get("HOME").as_ref().map(in_home);
+    }
+    let on_drive = get("HOMEDRIVE").zip(get("HOMEPATH")).map(|(drive, path)| drive + &path);
+    let homes = [get("HOME"), on_drive, get("USERPROFILE")];
+    let with_kubeconfig = homes.iter().flatten().map(in_home).find(|it| it.join("config").exists());
+    with_kubeconfig.or_else(|| get("HOME").or_else(|| get("USERPROFILE")).as_ref().map(in_home))
+}
