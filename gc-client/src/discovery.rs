@@ -46,10 +46,33 @@ const GROUP_VERSIONS_MAX: usize = 2_000;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn discover(client: &Client) -> Result<Discovery, Error> {
-    discover_with(&|path, accept| {
-        let request = Request::get(path, accept);
-        if path == "/api" { client.probe(&request, PROBE_TIMEOUT) } else { client.send(&request) }
-    })
+    Ok(client.discover_with_names()?.0)
+}
+
+/// The names besides its plural and its kind by which users can refer to a resource.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ResourceNames {
+    /// For example `deployment`. Servers before Kubernetes 1.27 leave it empty for built-in resources.
+    pub singular: String,
+    /// For example `deploy`.
+    pub short_names: Vec<String>,
+    /// The sets of resources that the resource belongs to, for example `all`.
+    pub categories: Vec<String>,
+}
+
+impl Client {
+    /// Like [`discover`], but also returns the names of each resource, in the order of [`Discovery::resources`].
+    ///
+    /// # Errors
+    ///
+    /// As [`discover`].
+    pub fn discover_with_names(&self) -> Result<(Discovery, Vec<ResourceNames>), Error> {
+        discover_all(&|path, accept| {
+            let request = Request::get(path, accept);
+            if path == "/api" { self.probe(&request, PROBE_TIMEOUT) } else { self.send(&request) }
+        })
+    }
 }
 
 /// A function that sends a GET. Its arguments are the path and the value of the `Accept` header.
@@ -61,7 +84,11 @@ pub type Get<'g> = &'g dyn Fn(&str, &str) -> Result<Response, Error>;
 ///
 /// As [`discover`].
 pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
-    let mut discovery = Discovery::default();
+    Ok(discover_all(get)?.0)
+}
+
+fn discover_all(get: Get<'_>) -> Result<(Discovery, Vec<ResourceNames>), Error> {
+    let (mut discovery, mut names) = (Discovery::default(), Vec::new());
     let mut groups = Vec::new();
     for path in ["/api", "/apis"] {
         let response = negotiate(get, path)?;
@@ -73,9 +100,9 @@ pub fn discover_with(get: Get<'_>) -> Result<Discovery, Error> {
     }
     let mut requests = 0;
     for group in groups {
-        add_group(&mut discovery, get, group, &mut requests);
+        add_group(&mut discovery, &mut names, get, group, &mut requests);
     }
-    Ok(discovery)
+    Ok((discovery, names))
 }
 
 /// Parses the core group at `/api`, or the other groups at `/apis`.
@@ -128,7 +155,13 @@ fn read(path: &str, response: &Response, expected: &str) -> Result<Document, Err
 
 /// Adds the resources of a group, and marks the preferred version of each. `requests` counts the requests for plain
 /// discovery.
-fn add_group(discovery: &mut Discovery, get: Get<'_>, mut group: Group, requests: &mut usize) {
+fn add_group(
+    discovery: &mut Discovery,
+    all_names: &mut Vec<ResourceNames>,
+    get: Get<'_>,
+    mut group: Group,
+    requests: &mut usize,
+) {
     // Maps each resource name to the index of its preferred version in `discovery.resources`.
     let mut preferred_versions: HashMap<String, usize> = HashMap::new();
     for mut version in group.versions.take().into_iter().flatten() {
@@ -147,8 +180,14 @@ fn add_group(discovery: &mut Discovery, get: Get<'_>, mut group: Group, requests
         for entry in entries {
             let index = discovery.resources.len();
             discovery.resources.push(entry.to_resource(&group.name, &version.name));
-            let names = entry.short_names.into_iter().flatten().chain([entry.singular_resource]);
-            discovery.names.extend(names.filter(|name| !name.is_empty()).map(|name| (name, index)));
+            let (singular, short_names) = (entry.singular_resource, entry.short_names.unwrap_or_default());
+            let names = short_names.iter().chain([&singular]).filter(|name| !name.is_empty());
+            discovery.names.extend(names.map(|name| (name.clone(), index)));
+            all_names.push(ResourceNames {
+                singular,
+                short_names,
+                categories: entry.categories.unwrap_or_default(),
+            });
             if is_preferred || !preferred_versions.contains_key(&entry.resource) {
                 preferred_versions.insert(entry.resource, index);
             }
@@ -287,6 +326,7 @@ struct ResourceEntry {
     #[serde(default, alias = "singularName")]
     singular_resource: String,
     short_names: Option<Vec<String>>,
+    categories: Option<Vec<String>>,
     verbs: Option<Vec<String>>,
     /// `response_kind` and `scope` are set only by aggregated discovery.
     response_kind: Option<ResponseKind>,
