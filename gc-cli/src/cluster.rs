@@ -1,16 +1,14 @@
 //! Reads the cluster with the user's permissions, and records which resources could not be read.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use gc_client::wire::{self, Format};
-use gc_client::{
-    ApiResource, Client, Config, Discovery, Error, ObjectMeta, Options, Request, discover, similar_resource,
-};
+use gc_client::{ApiResource, Client, Config, Discovery, Error, ObjectMeta, Options, Request};
 use gc_core::explain::{Inventory, Remaining, Scope};
-use gc_core::journal::Record;
 use gc_core::{Kinds, Target};
 use gc_graph::{Coordinate, OwnerState, Uid};
 use serde_json::Value;
@@ -20,10 +18,11 @@ use crate::daemon::Daemon;
 use crate::failure::Failure;
 use crate::progress::{Progress, Scan};
 use crate::text;
+use crate::types::Types;
 
 /// The message in `Cluster::broken` for a resource whose list returned 404. Such a resource does not block the deletion
 /// of a namespace, because the namespace controller of kube-controller-manager skips it.
-pub(crate) const NOT_FOUND: &str = "their list was not found (404)";
+pub(crate) const NOT_FOUND: &str = "not found: 404";
 /// The maximum number of concurrent requests.
 const THREADS: usize = 8;
 /// The maximum number of GET requests per namespace for owners that no list returned. Without a limit, a hostile tenant
@@ -35,10 +34,17 @@ pub(crate) struct Cluster {
     pub(crate) client: Client,
     pub(crate) discovery: Discovery,
     pub(crate) kinds: Kinds,
+    pub(crate) types: Types,
+    /// The context and the server, for the question before a change.
+    server: String,
     /// The value of `--namespace`, or else the namespace of the kubeconfig context.
     pub(crate) namespace: String,
     /// Whether `--namespace` was given. If so, searches cover only that namespace instead of the whole cluster.
-    is_namespace_given: bool,
+    pub(crate) is_namespace_given: bool,
+    /// Whether `--all-namespaces` was given.
+    pub(crate) is_all_namespaces: bool,
+    /// Whether the command line can select any number of objects, instead of naming exactly one.
+    pub(crate) selects_many: bool,
     /// Whether `-o wide` was given. If so, the output names all objects instead of only the first few.
     pub(crate) is_wide: bool,
     pub(crate) has_color: bool,
@@ -51,11 +57,14 @@ pub(crate) struct Cluster {
     started: Instant,
     pub(crate) inventory: Inventory,
     pub(crate) listed: BTreeSet<Scope>,
-    /// Resources for which a list or a read failed with 401 or 403.
+    /// Resources for which a list or a read failed with 403.
     pub(crate) forbidden: BTreeSet<String>,
     /// The error message for each unavailable API version, and for each resource whose list or read failed for a reason
     /// other than permissions.
     pub(crate) broken: BTreeMap<String, String>,
+    /// The error message for each other request that failed for a reason other than permissions, by what was read.
+    /// Unlike `broken`, these failures are no evidence of what blocks a deletion.
+    failed_reads: Mutex<BTreeMap<String, String>>,
     /// The namespaces in which `OWNER_READS_MAX` was reached, so that some owners were not read. The entry "the
     /// cluster" stands for cluster-scoped dependents.
     pub(crate) unread: BTreeSet<String>,
@@ -72,15 +81,20 @@ impl Cluster {
         let user_agent = concat!("kubectl-gc/", env!("CARGO_PKG_VERSION")).into();
         let client = Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(other)?;
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
-        let discovery = discover(&client)?;
+        let (discovery, types) = Types::discover(&client)?;
+        let context = connection.context.as_ref().map(|name| format!("context {name}, ")).unwrap_or_default();
         // Measure the clock skew with the `Date` header of a cheap request.
         let response = client.send(&Request::get("/version", "application/json"));
         let server_time_ms = response.ok().and_then(|response| response.server_time_ms());
         Ok(Cluster {
             kinds: Kinds::new(discovery.resources.iter().cloned()),
             discovery,
+            types,
+            server: format!("{context}server {}", config.server()),
             client,
             is_namespace_given: connection.namespace.is_some(),
+            is_all_namespaces: connection.all_namespaces,
+            selects_many: false,
             is_wide: false,
             has_color: false,
             daemon: None,
@@ -92,108 +106,38 @@ impl Cluster {
             listed: BTreeSet::new(),
             forbidden: BTreeSet::new(),
             broken: BTreeMap::new(),
+            failed_reads: Mutex::default(),
             unread: BTreeSet::new(),
             clock_skew_s: server_time_ms.map_or(0, |time_ms| time_ms / 1_000 - local_time_s()),
         })
     }
 
-    /// Resolves `TYPE/NAME`, `TYPE NAME` or a UID to exactly one target.
-    pub(crate) fn target(&mut self, words: &[String]) -> Result<Target, Failure> {
-        if let Some(uid) = uid_in(words) {
-            return self.target_with_uid(uid);
-        }
-        let mut targets = self.targets(words)?;
-        match (targets.pop(), targets.is_empty()) {
-            (Some(target), true) => Ok(target),
-            _ => Err(Failure::Other("name one object, as TYPE/NAME or TYPE NAME".into())),
-        }
+    /// Names the cluster that a change would go to, for example `context prod, server https://10.0.0.1`.
+    pub(crate) fn describe_server(&self) -> String {
+        self.server.clone()
     }
 
-    /// Finds the object with `uid`. The API server has no lookup by UID, so this asks gc-daemon if `--daemon` was
-    /// given, and falls back to listing all objects.
-    fn target_with_uid(&mut self, uid: &str) -> Result<Target, Failure> {
-        if let Some(daemon) = &self.daemon {
-            let records: Vec<Record> = daemon.get(&format!("/debug/journal?uid={uid}"))?;
-            if records.iter().any(|record| !record.gone.is_empty()) {
-                return Err(Failure::UnknownUid(uid.to_owned()));
-            }
-            if let Some(found) = daemon.search(uid)?.pop()
-                && let Some(resource) = self.kinds.resource_at(&found)
-                && self.client.read(resource, &found.namespace, &found.name).is_ok_and(|it| it.uid == uid)
-            {
-                return Ok(Target {
-                    resource: Arc::clone(resource),
-                    namespace: found.namespace,
-                    name: found.name,
-                });
-            }
-        }
-        self.list_all()?;
-        let node = self.inventory.graph().get(&Uid::new(uid));
-        let found = node.and_then(|node| {
-            let (namespace, name) = (node.namespace().to_owned(), node.name().to_owned());
-            Some(Target { resource: Arc::new(self.inventory.resource(node)?.clone()), namespace, name })
-        });
-        found.ok_or_else(|| Failure::UnknownUid(uid.to_owned()))
-    }
-
-    /// Resolves `TYPE/NAME...` or `TYPE NAME...` to targets.
-    pub(crate) fn targets(&self, words: &[String]) -> Result<Vec<Target>, Failure> {
-        let pairs: Option<Vec<(&str, &str)>> = match words {
-            [kind, names @ ..] if !kind.contains('/') => {
-                Some(names.iter().map(|it| (kind.as_str(), it.as_str())).collect())
-            }
-            _ => words.iter().map(|word| word.split_once('/')).collect(),
-        };
-        let is_name = |(_, name): &(&str, &str)| !name.is_empty() && !name.contains('/');
-        let Some(pairs) = pairs.filter(|pairs| !pairs.is_empty() && pairs.iter().all(is_name)) else {
-            let given = words.join(" ");
-            return Err(Failure::Other(format!("{given:?} names no object; write TYPE/NAME or TYPE NAME")));
-        };
-        pairs.into_iter().map(|(kind, name)| self.target_of(kind, name)).collect()
-    }
-
-    fn target_of(&self, kind: &str, name: &str) -> Result<Target, Failure> {
-        let unknown = || {
-            let failed: Vec<&str> =
-                self.discovery.failed.iter().map(|(version, _)| version.as_str()).collect();
-            let failed = if failed.is_empty() {
-                String::new()
-            } else {
-                format!("; these APIs are not available: {}", failed.join(", "))
-            };
-            let similar = similar_resource(kind, &self.discovery);
-            let similar = similar.map(|it| format!("; did you mean {it}?")).unwrap_or_default();
-            Failure::Other(format!("the server doesn't have a resource type {kind:?}{similar}{failed}"))
-        };
-        let resource = self.resource(kind).ok_or_else(unknown)?;
-        // OpenShift also serves each Namespace as a Project, so resolve a Project to its Namespace.
-        let is_project = resource.to_string() == "projects.project.openshift.io";
-        let resource = self.built_in("", "namespaces").filter(|_| is_project).unwrap_or(resource).clone();
-        let namespace = if resource.namespaced { self.namespace.clone() } else { String::new() };
-        Ok(Target { resource: Arc::new(resource), namespace, name: name.to_owned() })
-    }
-
-    /// Finds a resource by any name that kubectl accepts: `deployments`, `deployment`, `deploy`, `Deployment.apps` or
-    /// `deployments.v1.apps`.
+    /// Finds the resource that kubectl means by `word`, such as `deploy`, `Deployment.apps` or `deployments.v1.apps`.
     pub(crate) fn resource(&self, word: &str) -> Option<&ApiResource> {
-        let word = word.to_lowercase();
-        let is_named = |index: usize, resource: &ApiResource, name: &str| {
-            resource.resource == name
-                || resource.kind.eq_ignore_ascii_case(name)
-                || self.discovery.names.iter().any(|(other, of)| *of == index && other == name)
-        };
-        let is_meant = |(index, resource): &(usize, &ApiResource)| {
-            let ApiResource { group, version, preferred, .. } = resource;
-            match word.split_once('.') {
-                None => *preferred && is_named(*index, resource, &word),
-                Some((name, rest)) => {
-                    let is_place = (*preferred && rest == group) || rest == format!("{version}.{group}");
-                    is_place && is_named(*index, resource, name)
-                }
-            }
-        };
-        self.discovery.resources.iter().enumerate().find(is_meant).map(|(_, resource)| resource)
+        self.types.resolve(word).map(|found| found.resource)
+    }
+
+    /// Finds a resource by its exact name, such as `deployments.apps`, and returns its preferred version.
+    pub(crate) fn resource_named(&self, name: &str) -> Option<&ApiResource> {
+        let (resource, group) = name.split_once('.').unwrap_or((name, ""));
+        self.built_in(group, resource)
+    }
+
+    /// The namespace that the names of the selected objects omit. With `--all-namespaces`, there is none.
+    pub(crate) fn shown_namespace(&self) -> &str {
+        if self.is_all_namespaces { "" } else { &self.namespace }
+    }
+
+    /// The name of a selected object. Among many objects, it has `-n` if its namespace is not obvious.
+    pub(crate) fn target_name(&self, target: &Target) -> String {
+        let Target { resource, namespace, name } = target;
+        let shown_namespace = if self.selects_many { self.shown_namespace() } else { namespace };
+        text::name(&resource.kind, &resource.api_version(), namespace, name, shown_namespace)
     }
 
     /// Finds a resource by its API group and plural name, and returns its preferred version.
@@ -207,7 +151,20 @@ impl Cluster {
     /// Reads a full object. Returns `null` on any error.
     pub(crate) fn read_built_in(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Value {
         let resource = self.built_in(group, resource);
-        resource.and_then(|it| self.client.read_object(it, namespace, name).ok()).unwrap_or_default()
+        resource.and_then(|it| self.read_if_possible(it, namespace, name)).unwrap_or_default()
+    }
+
+    /// Reads a full object. Returns `None` if it does not exist or cannot be read, and records a failed request.
+    pub(crate) fn read_if_possible(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Option<Value> {
+        match self.client.read_object(resource, namespace, name) {
+            Err(Error::Status(status)) if status.proves_absent(resource, name) => None,
+            read => self.noting(resource, read),
+        }
     }
 
     /// Lists the full objects at `path` in one request, without pagination. Use this only for short lists.
@@ -245,11 +202,38 @@ impl Cluster {
         namespace: &str,
         name: &str,
     ) -> Result<(ObjectMeta, Value), Error> {
+        let (meta, object) = self.fetch(resource, namespace, name)?;
+        self.observe(resource, &meta);
+        Ok((meta, object))
+    }
+
+    /// Reads objects in parallel and adds them to the inventory. The results have the order of `targets`.
+    pub(crate) fn read_each(&mut self, targets: &[Target]) -> Vec<Result<(ObjectMeta, Value), Error>> {
+        let replies = Mutex::new(BTreeMap::new());
+        in_parallel(targets.iter().enumerate().collect(), |(index, target)| {
+            let reply = self.fetch(&target.resource, &target.namespace, &target.name);
+            lock(&replies).insert(index, reply);
+        });
+        let replies: Vec<_> =
+            replies.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect();
+        for (target, reply) in targets.iter().zip(&replies) {
+            if let Ok((meta, _)) = reply {
+                self.observe(&target.resource, meta);
+            }
+        }
+        replies
+    }
+
+    fn fetch(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Result<(ObjectMeta, Value), Error> {
         let object = self.client.read_object(resource, namespace, name)?;
         let request = format!("GET {}", resource.path(namespace, name));
         let meta = wire::read_object(Format::Json, object.to_string().as_bytes())
             .map_err(|error| Error::Decode { request, cause: error.to_string() })?;
-        self.observe(resource, &meta);
         Ok((meta, object))
     }
 
@@ -280,12 +264,15 @@ impl Cluster {
 
     /// Fails if the namespace of `--namespace` does not exist. Called after an empty search result, to catch typos.
     pub(crate) fn check_namespace(&self) -> Result<(), Failure> {
-        if self.is_namespace_given
-            && let Some(namespaces) = self.built_in("", "namespaces")
-            && let Err(Error::Status(status)) = self.client.read(namespaces, "", &self.namespace)
-            && status.proves_absent(namespaces, &self.namespace)
-        {
-            return Err(Error::Status(status).into());
+        let Some(namespaces) = self.built_in("", "namespaces").filter(|_| self.is_namespace_given) else {
+            return Ok(());
+        };
+        match self.client.read(namespaces, "", &self.namespace) {
+            Err(Error::Status(status)) if status.proves_absent(namespaces, &self.namespace) => {
+                return Err(Error::Status(status).into());
+            }
+            Err(error) => self.note_read_failure(namespaces, &error),
+            Ok(_) => {}
         }
         Ok(())
     }
@@ -298,13 +285,13 @@ impl Cluster {
         if !resources.clone().all(|it| self.forbidden.contains(&it) || self.broken.contains_key(&it)) {
             return Ok(());
         }
-        Err(Failure::Other(
-            match (resources.find_map(|it| self.broken.get(&it)), self.searched_namespace()) {
-                (Some(reason), _) => format!("the API server cannot list these objects: {reason}"),
-                (None, "") => "you may not list these objects in all namespaces; add -n NAMESPACE".into(),
-                (None, namespace) => format!("you may not list these objects in the namespace {namespace:?}"),
-            },
-        ))
+        if let Some(reason) = resources.find_map(|it| self.broken.get(&it)) {
+            return Err(Failure::Incomplete(format!("the API server cannot list these objects: {reason}")));
+        }
+        Err(Failure::Other(match self.searched_namespace() {
+            "" => "you may not list these objects in all namespaces; add -n NAMESPACE".into(),
+            namespace => format!("you may not list these objects in the namespace {namespace:?}"),
+        }))
     }
 
     /// Returns `namespace/NAME` if the namespace is terminating, and `None` if it is not or cannot be read.
@@ -326,13 +313,26 @@ impl Cluster {
         self.listed.clear();
         self.forbidden.clear();
         self.broken.clear();
+        lock(&self.failed_reads).clear();
     }
 
-    /// Lists the namespace of the object with `uid`, or the whole cluster if the object is cluster-scoped. The lists
-    /// contain all its descendants, but not the cluster-scoped owners of a namespaced object.
-    pub(crate) fn list_family(&mut self, uid: &Uid) {
-        let scopes = self.inventory.graph().get(uid).map(|node| self.inventory.family_scopes(node));
-        self.list(scopes.into_iter().flatten().filter(|it| !self.listed.contains(it)).collect());
+    /// Lists the namespace of each object, or the whole cluster for a cluster-scoped object. The lists contain all
+    /// descendants, but not the cluster-scoped owners of a namespaced object.
+    pub(crate) fn list_families(&mut self, objects: &[Uid]) {
+        let nodes = objects.iter().filter_map(|uid| self.inventory.graph().get(uid));
+        let mut scopes: BTreeSet<Scope> = nodes.flat_map(|node| self.inventory.family_scopes(node)).collect();
+        scopes.retain(|it| !self.listed.contains(it));
+        // One cluster-wide list is faster than many lists by namespace, but the user may not be allowed to make it.
+        if 10 <= scopes.len() && (self.is_all_namespaces || scopes.contains(&Scope::Cluster)) {
+            scopes.remove(&Scope::Cluster);
+            self.list(vec![Scope::Cluster]);
+            if self.forbidden.is_empty() {
+                return;
+            }
+        }
+        if !objects.is_empty() {
+            self.list(scopes.into_iter().collect());
+        }
     }
 
     /// Lists the objects in `scopes` in parallel, and adds them to the inventory.
@@ -377,7 +377,6 @@ impl Cluster {
 
     /// Reads each owner that no list returned, up to `OWNER_READS_MAX` per namespace, and records whether it exists.
     pub(crate) fn read_missing_owners(&mut self) {
-        self.broken.extend(self.discovery.failed.iter().cloned());
         let mut owners: BTreeMap<&str, BTreeSet<Coordinate>> = BTreeMap::new();
         for node in self.inventory.graph().nodes() {
             let owners = owners.entry(node.namespace()).or_default();
@@ -391,8 +390,10 @@ impl Cluster {
                 }
             }
         }
-        let owners = owners.into_values().flatten();
-        let located = owners.filter_map(|owner| Some((self.kinds.resource_at(&owner)?, owner)));
+        let owners: Vec<Coordinate> = owners.into_values().flatten().collect();
+        let is_needed = |(version, _): &&(String, String)| owners.iter().any(|it| it.api_version == *version);
+        self.broken.extend(self.discovery.failed.iter().filter(is_needed).cloned());
+        let located = owners.into_iter().filter_map(|owner| Some((self.kinds.resource_at(&owner)?, owner)));
         let replies = Mutex::new(Vec::new());
         in_parallel(located.collect(), |(resource, owner)| {
             let reply = self.client.read(resource, &owner.namespace, &owner.name);
@@ -416,7 +417,7 @@ impl Cluster {
         in_parallel(objects, |uid| {
             let Some(node) = self.inventory.graph().get(&uid) else { return };
             let Some(resource) = self.inventory.resource(node) else { return };
-            if let Ok(object) = self.client.read_object(resource, node.namespace(), node.name()) {
+            if let Some(object) = self.read_if_possible(resource, node.namespace(), node.name()) {
                 lock(&found).insert(uid, object);
             }
         });
@@ -430,23 +431,40 @@ impl Cluster {
         }
     }
 
+    /// Records that objects of `resource` are missing from the answer.
     pub(crate) fn note_failure(&mut self, resource: String, error: &Error) {
-        match error {
-            Error::Status(status) if matches!(status.code, 401 | 403) => {
-                self.forbidden.insert(resource);
-            }
-            // Ignore 405, which means that the resource does not support the verb.
-            Error::Status(status) if status.code == 405 => {}
-            Error::Status(status) if status.code == 404 => {
-                self.broken.insert(resource, NOT_FOUND.into());
-            }
-            Error::Status(status) => {
-                self.broken.insert(resource, status.message.clone());
-            }
-            error => {
-                self.broken.insert(resource, error.to_string());
-            }
+        if matches!(error, Error::Status(status) if status.code == 403) {
+            self.forbidden.insert(resource);
+        } else if let Some(reason) = failure_reason(error) {
+            self.broken.insert(resource, reason);
         }
+    }
+
+    /// Records that a request failed whose result would only have added details to the answer. Missing permission is
+    /// normal for such a request.
+    pub(crate) fn note_read_failure(&self, what: &dyn Display, error: &Error) {
+        lock(&self.failed_reads).extend(failure_reason(error).map(|reason| (what.to_string(), reason)));
+    }
+
+    /// Like `Result::ok`, but calls [`Cluster::note_read_failure`] for an error.
+    pub(crate) fn noting<T>(&self, what: &dyn Display, result: Result<T, Error>) -> Option<T> {
+        result.map_err(|error| self.note_read_failure(what, &error)).ok()
+    }
+
+    /// Records the failed discovery of each API version for which `is_needed` is true. Returns whether there is one.
+    pub(crate) fn note_unavailable(&self, is_needed: impl Fn(&str) -> bool) -> bool {
+        let mut failed = self.discovery.failed.iter().filter(|(version, _)| is_needed(version)).peekable();
+        let is_any = failed.peek().is_some();
+        lock(&self.failed_reads).extend(failed.cloned());
+        is_any
+    }
+
+    /// What could not be read because a request failed, each with the reason. If there is anything, the answer is
+    /// incomplete.
+    pub(crate) fn failures(&self) -> BTreeMap<String, String> {
+        let mut failures = lock(&self.failed_reads).clone();
+        failures.extend(self.broken.clone());
+        failures
     }
 
     /// Returns warnings that name the resources and owners that were not read, and so are missing from the result.
@@ -466,14 +484,15 @@ impl Cluster {
     }
 }
 
-/// Returns the UID if the arguments are a single UID, instead of a type and a name.
-pub(crate) fn uid_in(words: &[String]) -> Option<&str> {
-    let [word] = words else { return None };
-    let is_valid = |(index, it): (usize, char)| match index {
-        8 | 13 | 18 | 23 => it == '-',
-        _ => it.is_ascii_hexdigit(),
-    };
-    (word.len() == 36 && word.chars().enumerate().all(is_valid)).then_some(word)
+/// Why a request failed. Returns `None` for an answer that is no failure: the user lacks the permission (403), or the
+/// resource does not support the verb (405).
+fn failure_reason(error: &Error) -> Option<String> {
+    match error {
+        Error::Status(status) if matches!(status.code, 403 | 405) => None,
+        Error::Status(status) if status.code == 404 => Some(NOT_FOUND.into()),
+        Error::Status(status) if !status.message.is_empty() => Some(status.message.clone()),
+        error => Some(error.to_string()),
+    }
 }
 
 /// Whether a search has to list `resource`: it is the preferred version, and supports list and delete. Events are
@@ -484,6 +503,7 @@ fn is_relevant(resource: &ApiResource) -> bool {
 
 /// Calls `handle` for each item, on up to `THREADS` threads.
 fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
+    let threads = items.len().min(THREADS);
     let queue = Mutex::new(items.into_iter());
     let work = || {
         loop {
@@ -493,7 +513,7 @@ fn in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
     };
     thread::scope(|scope| {
         // Ignore spawn errors: the calling thread works too, so it can handle all items alone.
-        for number in 1..THREADS {
+        for number in 1..threads {
             let builder = thread::Builder::new().name(format!("request-{number}"));
             if builder.spawn_scoped(scope, work).is_err() {
                 break;

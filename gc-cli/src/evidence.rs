@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use gc_client::{Error, Fields, Request};
+use gc_client::{Error, Fields};
 use gc_core::explain::{ControllerEvidence, FOUND_MAX, FoundBy, Health, KnownFinalizer, LeaseStatus, age};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -49,7 +49,7 @@ fn list_leases(cluster: &Cluster) -> Option<Vec<LeaseStatus>> {
         leases.push(to_lease(format!("{}/{}", lease.namespace, lease.name), text(0), text(1)));
         ControlFlow::Continue(())
     });
-    listed.ok().map(|()| leases)
+    cluster.noting(resource, listed).map(|()| leases)
 }
 
 fn read_lease(cluster: &mut Cluster, name: &str) -> Option<LeaseStatus> {
@@ -115,7 +115,10 @@ pub(crate) fn kubelet(cluster: &Cluster, pod: &Value) -> Health {
         Err(Error::Status(status)) if status.proves_absent(nodes, name) => {
             return Health::Stopped(format!("there is no node {name}"));
         }
-        Err(error) => return Health::Unknown(format!("node {name} cannot be read: {error}")),
+        Err(error) => {
+            cluster.note_read_failure(nodes, &error);
+            return Health::Unknown(format!("node {name} cannot be read: {error}"));
+        }
     };
     let conditions = node.pointer("/status/conditions").and_then(Value::as_array);
     let ready = conditions.into_iter().flatten().find(|it| it["type"] == "Ready");
@@ -137,17 +140,17 @@ pub(crate) fn last_warning(cluster: &Cluster, object: &Value) -> Option<String> 
     }
     // Events about cluster-scoped objects are stored in the `default` namespace.
     let namespace = text(object, "/metadata/namespace").unwrap_or_else(|| "default".into());
-    let path = cluster.built_in("", "events")?.path(&namespace, "");
+    let resource = cluster.built_in("", "events")?;
+    let path = resource.path(&namespace, "");
     let path = format!("{path}?fieldSelector=involvedObject.uid%3D{uid},type%3DWarning&limit=100");
-    let response = cluster.client.send(&Request::get(&path, "application/json")).ok()?;
-    let events: Value = serde_json::from_slice(&response.body).ok()?;
+    let events = cluster.noting(resource, cluster.list_objects(&path))?;
     let seconds = |event: &Value| {
         let times =
             ["/series/lastObservedTime", "/lastTimestamp", "/eventTime", "/metadata/creationTimestamp"];
         let time = times.iter().find_map(|key| text(event, key))?;
         time.parse::<Timestamp>().ok().map(Timestamp::as_second)
     };
-    let newest = events["items"].as_array()?.iter().max_by_key(|event| seconds(event))?;
+    let newest = events.iter().max_by_key(|event| seconds(event))?;
     let ago = age(cluster.now_s() - seconds(newest)?);
     Some(format!("{}: {} ({ago} ago)", text(newest, "/reason")?, text(newest, "/message")?.trim()))
 }

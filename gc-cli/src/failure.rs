@@ -15,6 +15,8 @@ pub(crate) enum Failure {
     /// The command refused to continue: a change is unsafe or was not confirmed, or the plan is no longer the one that
     /// the user saw. The exit status is 3.
     Refused(String),
+    /// Requests failed, and the message says so. No separate warning about an incomplete answer precedes it.
+    Incomplete(String),
     Output(io::Error),
 }
 
@@ -33,7 +35,9 @@ impl From<Error> for Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Failure::Other(message) | Failure::Refused(message) => write!(f, "error: {message}"),
+            Failure::Other(message) | Failure::Refused(message) | Failure::Incomplete(message) => {
+                write!(f, "error: {message}")
+            }
             Failure::UnknownUid(uid) => write!(f, "error: no object has the UID {uid}"),
             Failure::Request(Error::Status(status)) if !status.reason.is_empty() => {
                 write!(f, "Error from server ({}): {}", status.reason, status.message)

@@ -1,6 +1,6 @@
 //! `-o dot` and `-o mermaid`: a tree as a graph, for Graphviz and for Markdown.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use crate::args::Format;
@@ -13,6 +13,8 @@ pub(crate) fn write(rows: &[Row], format: Format, out: &mut dyn Write) -> io::Re
     writeln!(out, "{}", if is_dot { "digraph {\n  node [shape=box]" } else { "flowchart TD" })?;
     // Use sequence numbers as node IDs. A UID in an owner reference can be any text, so it may not be a valid ID.
     let mut numbers = BTreeMap::new();
+    // The trees of several objects can share ancestors.
+    let mut arrows = BTreeSet::new();
     for row in rows {
         let new = numbers.len();
         let number = *numbers.entry(&row.uid).or_insert(new);
@@ -21,7 +23,9 @@ pub(crate) fn write(rows: &[Row], format: Format, out: &mut dyn Write) -> io::Re
             let (open, close) = if is_dot { (" [label=", "]") } else { ("[", "]") };
             writeln!(out, "  n{number}{open}\"{label}\"{close}")?;
         }
-        if let Some(owner) = row.owner.as_ref().and_then(|owner| numbers.get(owner)) {
+        if let Some(owner) = row.owner.as_ref().and_then(|owner| numbers.get(owner))
+            && arrows.insert((*owner, number))
+        {
             writeln!(out, "  n{owner} {} n{number}", if is_dot { "->" } else { "-->" })?;
         }
     }

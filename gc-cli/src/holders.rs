@@ -18,6 +18,10 @@ const SAMPLE_MAX: usize = 10;
 /// Adds the objects that block the deletion of `target` to the inventory. For blockers that are not terminating yet,
 /// gc-daemon reports only a count and a few examples. With `needs_all`, this function lists them from the API server.
 pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Result<(), Failure> {
+    // A report covers one object. The lists for an earlier object have skipped the resources that its report covered.
+    if !std::mem::take(&mut cluster.remaining).watched.is_empty() {
+        cluster.listed.clear();
+    }
     let mut from_daemon = BTreeSet::from([target.clone()]);
     if let Some(daemon) = &cluster.daemon
         && let Some(mut remaining) =
@@ -27,7 +31,7 @@ pub(crate) fn find(cluster: &mut Cluster, target: &Uid, needs_all: bool) -> Resu
             remaining = Remaining { last_gone_seconds: remaining.last_gone_seconds, ..Remaining::default() };
         }
         for (name, objects) in std::mem::take(&mut remaining.objects) {
-            let Some(resource) = cluster.resource(&name).cloned() else { continue };
+            let Some(resource) = cluster.resource_named(&name).cloned() else { continue };
             objects.iter().for_each(|meta| cluster.observe(&resource, meta));
             from_daemon.extend(objects.iter().map(|meta| Uid::new(&meta.uid)));
         }
@@ -76,8 +80,14 @@ pub(crate) fn count(cluster: &Cluster, found: &FoundCause) -> usize {
 pub(crate) fn last_gone_seconds(cluster: &Cluster, causes: &[FoundCause]) -> Option<u64> {
     let is_gone = |node: Node<'_>| {
         cluster.inventory.resource(node).is_some_and(|resource| {
-            let read = cluster.client.read(resource, node.namespace(), node.name());
-            matches!(read, Err(Error::Status(status)) if status.proves_absent(resource, node.name()))
+            match cluster.client.read(resource, node.namespace(), node.name()) {
+                Err(Error::Status(status)) if status.proves_absent(resource, node.name()) => true,
+                Err(error) => {
+                    cluster.note_read_failure(resource, &error);
+                    false
+                }
+                Ok(_) => false,
+            }
         })
     };
     if cluster.listed.is_empty() {

@@ -7,12 +7,14 @@ use gc_client::{Fields, MetaRef};
 use gc_core::ApiResource;
 use gc_core::explain::age;
 use gc_core::ttl::{Profile, Verdict};
+use gc_graph::group_of;
 use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::json;
+use crate::report::Report;
 use crate::text::{name, write_table};
 
 /// A job is overdue if it still exists this long after its TTL expired.
@@ -29,11 +31,14 @@ struct FinishedJob {
 }
 
 /// Prints finished Kubernetes and Volcano jobs, sorted by TTL expiry. Returns whether any job is overdue.
-pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
+pub(crate) fn jobs(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
     let mut jobs = Vec::new();
     for profile in [Profile::batch_job(), Profile::volcano_job()] {
         let ApiResource { group, resource, .. } = profile.resource();
-        let Some(resource) = cluster.built_in(group, resource).cloned() else { continue };
+        let Some(resource) = cluster.built_in(group, resource).cloned() else {
+            cluster.note_unavailable(|version| group_of(version) == group);
+            continue;
+        };
         let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
         let namespace = cluster.searched_namespace();
         let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {
@@ -51,9 +56,9 @@ pub(crate) fn jobs(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -
     jobs.sort_by_cached_key(|job| (job.due_s.clone().unwrap_or(i64::MAX), job.name.clone()));
     let now_s = cluster.now_s();
     let is_overdue = jobs.iter().any(|job| job.due_s.as_ref().is_ok_and(|due_s| due_s + OVERDUE_S < now_s));
-    if format != Format::Text {
+    if out.format != Format::Text {
         let jobs: Value = jobs.into_iter().map(FinishedJob::into_json).collect();
-        json::write(cluster, format, json!({"jobs": jobs}), out)?;
+        out.add(json!({"jobs": jobs}));
         return Ok(is_overdue);
     }
     if jobs.is_empty() {

@@ -2,44 +2,39 @@
 
 use std::io::Write;
 
-use gc_client::Error;
 use gc_core::Target;
 use gc_core::api::escape_into;
 use gc_core::journal::{ActionName, DeletionRecord, ReasonName, Record};
 use serde_json::json;
 
 use crate::args::{Connection, Format};
-use crate::cluster::{Cluster, uid_in};
+use crate::cluster::Cluster;
 use crate::daemon::{Daemon, PortForward};
 use crate::failure::Failure;
-use crate::json;
+use crate::report::Report;
 use crate::text::{self, printable, write_table};
 
-/// If `failure` means that the object does not exist, prints why it was deleted. Otherwise returns `failure` as the
-/// error.
+/// An object that does not exist.
+pub(crate) enum Deleted<'a> {
+    Uid(&'a str),
+    Named(&'a Target),
+}
+
+/// Prints why an object was deleted. Fails if the journal cannot be read or does not know the deletion.
 pub(crate) fn why_it_was_deleted(
-    cluster: &mut Cluster,
-    words: &[String],
+    cluster: &Cluster,
+    object: &Deleted<'_>,
     connection: &Connection,
-    failure: Failure,
-    format: Format,
-    out: &mut dyn Write,
-) -> Result<bool, Failure> {
-    let (query, absent) = match (&failure, uid_in(words)) {
-        (Failure::UnknownUid(uid), _) => (format!("uid={uid}"), format!("no object has the UID {uid}")),
-        (_, Some(_)) => return Err(failure),
-        (_, None) => {
-            let target = cluster.target(words)?;
-            let is_absent = matches!(&failure, Failure::Request(Error::Status(status))
-                if status.proves_absent(&target.resource, &target.name));
-            if !is_absent {
-                return Err(failure);
-            }
+    out: &mut Report<'_>,
+) -> Result<(), Failure> {
+    let (query, absent) = match object {
+        Deleted::Uid(uid) => (format!("uid={uid}"), format!("no object has the UID {uid}")),
+        Deleted::Named(target) => {
             let place = match target.namespace.as_str() {
                 "" => String::new(),
                 namespace => format!(" in the namespace {namespace:?}"),
             };
-            (query(&target), format!("{} {:?} does not exist{place}", target.resource, target.name))
+            (query(target), format!("{} {:?} does not exist{place}", target.resource, target.name))
         }
     };
     let path = format!("/debug/journal?{query}");
@@ -66,11 +61,12 @@ pub(crate) fn why_it_was_deleted(
         record.uid == newest.uid && record.action == ActionName::Delete && record.answer == "accepted"
     };
     let record = records.iter().find(is_own).unwrap_or(newest);
-    match format {
+    out.separate();
+    match out.format {
         Format::Text => write(cluster, record, out)?,
-        _ => json::write(cluster, format, json!({ "deletion": record }), out)?,
+        _ => out.add(json!({ "deletion": record })),
     }
-    Ok(false)
+    Ok(())
 }
 
 fn query(target: &Target) -> String {
@@ -97,7 +93,7 @@ fn is_deletion(record: &Record) -> bool {
 fn write(cluster: &Cluster, record: &Record, out: &mut dyn Write) -> Result<(), Failure> {
     let name = |api_version: &str, kind: &str, name: &str| text::name(kind, api_version, "", name, "");
     let name_of = |cause: &DeletionRecord| name(&cause.api_version, &cause.kind, &cause.name);
-    let object = match cluster.resource(&record.resource) {
+    let object = match cluster.resource_named(&record.resource) {
         Some(resource) => name(&resource.api_version(), &resource.kind, &record.name),
         None => format!("{}/{}", record.resource, record.name),
     };

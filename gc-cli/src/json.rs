@@ -4,25 +4,39 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use gc_core::Target;
 use gc_core::explain::{Health, Inventory, Outlook};
 use gc_graph::{Node, Uid};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::args::Format;
 use crate::cluster::Cluster;
-use crate::failure::Failure;
 use crate::text;
 
 /// Converts `node` to a Kubernetes ObjectReference in JSON. Empty fields are omitted.
 pub(crate) fn object(node: Node<'_>) -> Value {
     let uid = node.uid().to_string();
-    let fields = [
+    reference([
         ("apiVersion", node.api_version()),
         ("kind", node.kind()),
         ("namespace", node.namespace()),
         ("name", node.name()),
         ("uid", &uid),
-    ];
+    ])
+}
+
+/// Like [`object`], for an object that may not exist.
+pub(crate) fn target(Target { resource, namespace, name }: &Target) -> Value {
+    reference([
+        ("apiVersion", &resource.api_version()),
+        ("kind", &resource.kind),
+        ("namespace", namespace),
+        ("name", name),
+    ])
+}
+
+fn reference<const N: usize>(fields: [(&str, &str); N]) -> Value {
     let fields = fields.into_iter().filter(|(_, text)| !text.is_empty());
     Value::Object(fields.map(|(key, text)| (key.to_owned(), text.into())).collect())
 }
@@ -37,26 +51,50 @@ pub(crate) fn objects(inventory: &Inventory, uids: &[Uid]) -> Value {
     nodes.into_iter().map(object).collect()
 }
 
+/// A result for scripts. If it is incomplete, its first field says so.
+#[derive(Serialize)]
+pub(crate) struct Document {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    incomplete: Vec<Value>,
+    #[serde(flatten)]
+    fields: Value,
+}
+
+impl Document {
+    pub(crate) fn new(cluster: &Cluster, fields: Value) -> Document {
+        let failures = cluster.failures().into_iter();
+        let incomplete = failures.map(|(resource, reason)| json!({"resource": resource, "reason": reason}));
+        Document { incomplete: incomplete.collect(), fields }
+    }
+
+    /// The document as JSON on one line.
+    pub(crate) fn to_line(&self) -> io::Result<String> {
+        Ok(serde_json::to_string(self)?)
+    }
+
+    pub(crate) fn to_yaml(&self) -> io::Result<String> {
+        serde_saphyr::to_string(self).map_err(io::Error::other)
+    }
+}
+
 /// Writes a command's result, and adds the field `notIncluded`, which names what could not be listed or read.
 pub(crate) fn write(
     cluster: &Cluster,
     format: Format,
     mut fields: Value,
     out: &mut dyn Write,
-) -> Result<(), Failure> {
-    let not_included = cluster.forbidden.iter().chain(cluster.broken.keys());
-    let unread = cluster.unread.iter().map(|place| format!("missing owners in {place}"));
-    fields["notIncluded"] = not_included.cloned().chain(unread).collect();
-    match format {
-        Format::Yaml => write!(out, "{}", yaml(&fields)?)?,
-        Format::Name => write_names(cluster, &fields, out)?,
-        _ => writeln!(out, "{fields:#}")?,
+) -> io::Result<()> {
+    if format == Format::Name {
+        return write_names(cluster, &fields, out);
     }
-    Ok(())
-}
-
-pub(crate) fn yaml(value: &Value) -> Result<String, Failure> {
-    serde_saphyr::to_string(value).map_err(|error| Failure::Output(io::Error::other(error)))
+    let not_included = cluster.forbidden.iter().cloned().chain(cluster.failures().into_keys());
+    let unread = cluster.unread.iter().map(|place| format!("missing owners in {place}"));
+    fields["notIncluded"] = not_included.chain(unread).collect();
+    let document = Document::new(cluster, fields);
+    match format {
+        Format::Yaml => write!(out, "{}", document.to_yaml()?),
+        _ => writeln!(out, "{}", serde_json::to_string_pretty(&document)?),
+    }
 }
 
 /// Writes the names of the objects that a command is about, as `kubectl get -o name` does.
@@ -68,7 +106,8 @@ fn write_names(cluster: &Cluster, fields: &Value, out: &mut dyn Write) -> io::Re
     // up the name in the context's namespace, which can have another object with the same name.
     let is_given = !cluster.searched_namespace().is_empty();
     let shown_namespace = if is_given { "" } else { cluster.namespace.as_str() };
-    if let Some(found) = FOUND.iter().find_map(|field| fields.get(field)) {
+    let results = fields["items"].as_array().map_or(std::slice::from_ref(fields), Vec::as_slice);
+    for found in results.iter().filter_map(|result| FOUND.iter().find_map(|field| result.get(field))) {
         collect_names(found, shown_namespace, &mut names);
     }
     names.iter().try_for_each(|name| writeln!(out, "{name}"))

@@ -14,32 +14,40 @@ mod holders;
 mod jobs;
 mod journal;
 mod json;
+mod labels;
 mod lint;
+mod manifests;
 mod orphans;
 mod owners;
+mod plan;
 mod preview;
 mod progress;
+mod report;
 mod section;
+mod selector;
 mod services;
 mod text;
 mod tree;
+mod types;
 mod ui;
 mod users;
+mod values;
 mod wait;
 mod why;
 
 use std::ffi::OsString;
-use std::io::{BufRead, ErrorKind, Write};
+use std::io::{BufRead, Write};
 use std::path::Path;
 
 use clap::{CommandFactory, FromArgMatches};
 
 use args::{Args, Command, Format, Preview};
-use change::Edit;
 use cluster::Cluster;
 use daemon::Daemon;
 use failure::Failure;
+use plan::Edit;
 use preview::Deletion;
+use report::Report;
 
 pub use progress::Progress;
 
@@ -54,8 +62,9 @@ pub struct Terminal<'a> {
     pub has_color: bool,
 }
 
-/// Runs one command and returns the exit status: 0 if there is nothing to do, 1 after an error, 2 if something needs
-/// attention, 3 if a change was refused or a plan has changed. The first item of `args` is the program's name.
+/// Runs one command and returns the exit status: 0 if there is nothing to do, 1 after an error or if the answer is
+/// incomplete, 2 if something needs attention, 3 if a change was refused or a plan has changed. The first item of `args`
+/// is the program's name.
 pub fn run(
     args: impl IntoIterator<Item = OsString>,
     terminal: Terminal<'_>,
@@ -75,15 +84,8 @@ pub fn run(
             return u8::from(error.use_stderr());
         }
     };
-    match execute(&program, &args, terminal, out, err) {
-        Ok(needs_attention) => 2 * u8::from(needs_attention),
-        // Not a failure: the reader of the pipe has exited, as in `kubectl gc stuck | head`.
-        Err(Failure::Output(error)) if error.kind() == ErrorKind::BrokenPipe => 0,
-        Err(failure) => {
-            let _ = writeln!(err, "{}", text::printable(&failure.to_string()));
-            if matches!(failure, Failure::Refused(_)) { 3 } else { 1 }
-        }
-    }
+    execute(&program, &args, terminal, out, err)
+        .unwrap_or_else(|failure| report::print_failure(&failure, err))
 }
 
 /// Derives the kubectl command from the executable's name, for example `kubectl cascade` from `kubectl-cascade.exe`
@@ -93,14 +95,14 @@ fn plugin_name(path: &Path) -> Option<String> {
     Some(format!("kubectl {}", name.replace('-', " ").replace('_', "-")))
 }
 
-/// Returns whether the command found something that needs attention.
+/// Returns the exit status.
 fn execute(
     program: &str,
     args: &Args,
     terminal: Terminal<'_>,
     out: &mut dyn Write,
     err: &mut dyn Write,
-) -> Result<bool, Failure> {
+) -> Result<u8, Failure> {
     let command = &args.command;
     let format = if args.output == Format::Wide { Format::Text } else { args.output };
     if matches!(format, Format::Dot | Format::Mermaid) && !matches!(command, Command::Tree { .. }) {
@@ -109,51 +111,57 @@ fn execute(
         )));
     }
     if let Command::Complete { words } = command {
-        return complete::complete(&args.connection, words, out).map(|()| false);
+        return complete::complete(&args.connection, words, out).map(|()| 0);
     }
     let mut cluster = Cluster::connect(&args.connection)?;
     cluster.is_wide = args.output == Format::Wide;
     cluster.progress = terminal.progress;
     cluster.has_color = terminal.has_color;
-    let needs_attention = match command {
-        Command::Why { object, daemon } => {
-            cluster.daemon = daemon.as_deref().map(Daemon::new).transpose()?;
-            why::why(&mut cluster, object, format, out).or_else(|failure| {
-                journal::why_it_was_deleted(&mut cluster, object, &args.connection, failure, format, out)
-            })
+    if let Command::Ui(flags) = command {
+        return ui::ui(&cluster, &args.connection, flags, out).map(|()| 0);
+    }
+    let mut report = Report::new(format, out, err);
+    let result = answer(program, args, &mut cluster, terminal.input, &mut report);
+    Ok(report.finish(&cluster, result))
+}
+
+/// Returns whether the command found something that needs attention.
+fn answer(
+    program: &str,
+    args: &Args,
+    cluster: &mut Cluster,
+    input: Option<&mut dyn BufRead>,
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    match &args.command {
+        Command::Why { objects, daemon } => {
+            cluster.daemon = daemon.as_deref().filter(|url| !url.is_empty()).map(Daemon::new).transpose()?;
+            why::why(cluster, objects, &args.connection, out)
         }
-        Command::Tree { object } => tree::tree(&mut cluster, object, format, out).map(|()| false),
-        Command::Preview { command: Preview::Delete { objects, cascade, expect } } => {
+        Command::Tree { objects } => tree::tree(cluster, objects, out).map(|()| false),
+        Command::Preview { command: Preview::Delete { objects, cascade, expect, .. } } => {
             let deletion = Deletion { objects, cascade: *cascade, expected: expect.as_deref() };
-            preview::preview(&mut cluster, &deletion, format, out)
+            preview::preview(cluster, &deletion, out)
         }
-        Command::Stuck => why::stuck(&mut cluster, format, out),
-        Command::Orphans => orphans::orphans(&mut cluster, format, out),
-        Command::Lint { files, filename } => {
-            lint::lint(&mut cluster, &[files.as_slice(), filename].concat(), format, out)
+        Command::Stuck => why::stuck(cluster, out),
+        Command::Orphans => orphans::orphans(cluster, out),
+        Command::Lint { words, flags } => lint::lint(cluster, words, flags, out),
+        Command::Wait { objects, timeout, .. } => {
+            wait::wait(cluster, program, objects, *timeout, out).map(|()| false)
         }
-        Command::Wait { object, timeout } => {
-            wait::wait(&mut cluster, program, object, *timeout, format, out).map(|()| false)
-        }
-        Command::Jobs => jobs::jobs(&mut cluster, format, out),
-        Command::Release { object, owner, finalizer, confirmation } => {
+        Command::Jobs => jobs::jobs(cluster, out),
+        Command::Release { objects, owner, finalizer, confirmation } => {
             let edit = match (owner, finalizer) {
                 (Some(owner), _) => Edit::RemoveOwner(owner),
                 (None, finalizer) => Edit::RemoveFinalizer(finalizer.as_deref().unwrap_or_default()),
             };
-            change::change(&mut cluster, (object, &edit, confirmation), terminal.input, format, out)
-                .map(|()| false)
+            change::change(cluster, (objects, &edit, confirmation), input, out).map(|()| false)
         }
-        Command::Adopt { object, owner, controller, confirmation } => {
-            let edit = Edit::AddOwner { owner, is_controller: *controller };
-            change::change(&mut cluster, (object, &edit, confirmation), terminal.input, format, out)
-                .map(|()| false)
+        Command::Adopt { objects, owner, controller, confirmation } => {
+            let owner = selector::one_target(cluster, owner, out)?;
+            let edit = Edit::AddOwner { owner: &owner, is_controller: *controller };
+            change::change(cluster, (objects, &edit, confirmation), input, out).map(|()| false)
         }
-        Command::Ui(flags) => ui::ui(&cluster, &args.connection, flags, out).map(|()| false),
-        Command::Complete { .. } => Ok(false),
-    }?;
-    if !matches!(format, Format::Json | Format::Yaml) {
-        cluster.footer().iter().try_for_each(|line| writeln!(err, "\n{}", text::printable(line)))?;
+        Command::Ui(_) | Command::Complete { .. } => Ok(false),
     }
-    Ok(needs_attention)
 }

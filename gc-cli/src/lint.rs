@@ -1,18 +1,21 @@
 //! `kubectl gc lint`: mistakes in owner references, in a cluster or in manifests that are not applied yet.
 
-use std::io::{Read, Write};
-use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::ffi::OsString;
+use std::io::Write;
+use std::path::Path;
 
-use gc_client::{ApiResource, ObjectMeta, OwnerReference, file_error};
+use gc_client::{ApiResource, ObjectMeta, OwnerReference};
 use gc_core::owner::{self, validate};
 use gc_graph::{Node, OwnerState, Uid, group_of};
 use serde_json::{Value, json};
 
-use crate::args::Format;
+use crate::args::{Format, Objects, SelectorFlags};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::json;
+use crate::manifests::{self, Manifest};
+use crate::report::Report;
+use crate::selector::{self, select};
 use crate::text::{name, node_name, write_table};
 
 /// A mistake in an owner reference. docs/kubectl-gc.md explains each `code`. The meaning of a code never changes.
@@ -22,26 +25,36 @@ pub(crate) struct Problem {
     pub(crate) text: String,
 }
 
-/// Prints all mistakes in the files, or in the cluster if there are no files. Returns whether there are any.
+/// Prints all mistakes in the manifests, in the selected objects, or in the whole cluster. Returns whether there are
+/// any.
 pub(crate) fn lint(
     cluster: &mut Cluster,
-    files: &[PathBuf],
-    format: Format,
-    out: &mut dyn Write,
+    words: &[OsString],
+    flags: &SelectorFlags,
+    out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    if files.is_empty() {
-        cluster.list_all()?;
-    }
-    let mut linted = Vec::new();
-    for file in files {
-        for object in objects_in(file)? {
-            let uid = observe(cluster, &object, linted.len());
-            linted.extend(uid.map(|uid| (uid, file.display().to_string())));
+    let mut flags = flags.clone();
+    let words = object_words(cluster, words, &flags).unwrap_or_else(|| {
+        flags.filename.splice(0..0, words.iter().cloned());
+        Vec::new()
+    });
+    let has_files = flags.has_manifests() && words.is_empty();
+    let mut linted: Vec<(Uid, String)> = Vec::new();
+    if has_files {
+        for manifest in read_manifests(&flags, out)? {
+            let uid = observe(cluster, &manifest, linted.len())?;
+            linted.extend(uid.map(|uid| (uid, manifest.source)));
         }
-    }
-    if files.is_empty() {
+    } else if words.is_empty() && !flags.has_filter() {
+        cluster.list_all()?;
         let nodes = cluster.inventory.graph().nodes().filter(|node| !node.is_virtual());
         linted.extend(nodes.map(|node| (node.uid(), String::new())));
+    } else {
+        let found = select(cluster, &Objects { words, flags }, out)?.existing(out);
+        if found.is_empty() && (out.has_failed() || out.format == Format::Text) {
+            return Ok(false);
+        }
+        linted.extend(found.iter().map(|it| (Uid::new(&it.meta.uid), String::new())));
     }
     cluster.read_missing_owners();
     let mut found: Vec<(String, Problem, String, Value)> = Vec::new();
@@ -54,11 +67,11 @@ pub(crate) fn lint(
         }
     }
     found.sort_by(|a, b| (&a.0, &a.1, &a.2).cmp(&(&b.0, &b.1, &b.2)));
-    if format != Format::Text {
+    if out.format != Format::Text {
         let problems = found.iter().map(|(file, problem, _, object)| {
             json!({"code": problem.code, "message": problem.text, "object": object, "file": file})
         });
-        json::write(cluster, format, json!({"problems": problems.collect::<Value>()}), out)?;
+        out.add(json!({"problems": problems.collect::<Value>()}));
         return Ok(!found.is_empty());
     }
     if found.is_empty() {
@@ -68,7 +81,7 @@ pub(crate) fn lint(
         rows.extend(found.iter().map(|(file, problem, object, _)| {
             vec![problem.code.to_owned(), object.clone(), problem.text.clone(), file.clone()]
         }));
-        if files.is_empty() {
+        if !has_files {
             rows.iter_mut().for_each(|row| row.truncate(3));
         }
         write_table(out, "", &rows)?;
@@ -76,49 +89,55 @@ pub(crate) fn lint(
     Ok(!found.is_empty())
 }
 
-/// Reads the manifests in a YAML or JSON file, or in standard input for `-`.
-fn objects_in(file: &Path) -> Result<Vec<Value>, Failure> {
-    let mut text = String::new();
-    let read = if file == Path::new("-") {
-        io::stdin().read_to_string(&mut text).map(|_| ())
-    } else {
-        fs::read_to_string(file).map(|read| text = read)
-    };
-    read.map_err(|error| {
-        let cause = file_error(file, &error, "check the path");
-        Failure::Other(format!("{}: {cause}", file.display()))
-    })?;
-    let documents: Vec<Value> = serde_saphyr::from_multiple(&text)
-        .map_err(|error| Failure::Other(format!("{} is not valid YAML: {error}", file.display())))?;
-    let items = documents.into_iter().flat_map(|document| match document.get("items") {
-        Some(Value::Array(items)) => items.clone(),
-        _ => vec![document],
-    });
-    Ok(items.collect())
+/// Returns the arguments if they name objects in the cluster, and `None` if they name files.
+fn object_words(cluster: &Cluster, words: &[OsString], flags: &SelectorFlags) -> Option<Vec<String>> {
+    let words: Vec<String> =
+        words.iter().map(|word| Some(word.to_str()?.to_owned())).collect::<Option<_>>()?;
+    let paths = || words.iter().map(Path::new);
+    // Many repositories have a directory such as `deploy`, so a directory does not hide a type that has a selector.
+    let are_paths = paths().any(|path| path.is_file() || manifests::has_extension(path))
+        || (!flags.has_filter() && paths().all(Path::exists));
+    let first = words.first()?.split(['/', ',']).next()?;
+    let is_type = cluster.resource(first).is_some() || cluster.types.category(first).is_some();
+    (!are_paths && is_type).then_some(words)
+}
+
+/// Reads the manifests that `flags` select. Input without any object is an error: it usually comes from a program that
+/// has failed, and "no mistakes" would hide that.
+fn read_manifests(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Manifest>, Failure> {
+    let labels = selector::manifest_filter(flags, out)?;
+    let mut manifests = manifests::read(flags)?;
+    if manifests.is_empty() {
+        return Err(Failure::Other("the input has no objects, so nothing was checked".into()));
+    }
+    manifests.retain(|manifest| labels.matches(&manifest.object));
+    if manifests.is_empty() {
+        out.warn("no object in the input has these labels".into());
+    }
+    Ok(manifests)
 }
 
 /// Adds a manifest to the inventory as if it had been applied, and returns a placeholder UID for it. Returns `None` if
 /// the manifest has no owner references. `number` makes the UID unique, because names can be missing or duplicated.
-fn observe(cluster: &mut Cluster, object: &Value, number: usize) -> Option<Uid> {
+fn observe(cluster: &mut Cluster, manifest: &Manifest, number: usize) -> Result<Option<Uid>, Failure> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let metadata = &object["metadata"];
-    let owners = metadata["ownerReferences"].as_array().filter(|owners| !owners.is_empty())?;
-    let (api_version, kind) = (text(&object["apiVersion"]), text(&object["kind"]));
+    let metadata = &manifest.object["metadata"];
+    let (api_version, kind) = (manifest.api_version(), manifest.kind().to_owned());
     // If the cluster does not serve the manifest's kind yet, use a placeholder resource.
-    let resource = cluster.kinds.resolve(&api_version, &kind).map(|it| ApiResource::clone(it));
+    let resource = cluster.kinds.resolve(api_version, &kind).map(|it| ApiResource::clone(it));
     let resource = resource.unwrap_or_else(|| ApiResource {
-        group: group_of(&api_version).into(),
+        group: group_of(api_version).into(),
         version: api_version.rsplit('/').next().unwrap_or_default().into(),
         resource: kind.to_lowercase(),
         kind,
-        namespaced: metadata["namespace"].is_string(),
+        namespaced: !manifest.namespace().is_empty(),
         ..ApiResource::default()
     });
-    let namespace = match (&metadata["namespace"], resource.namespaced) {
-        (Value::String(namespace), true) => namespace.clone(),
-        (_, true) => cluster.namespace.clone(),
-        (_, false) => String::new(),
+    let namespace = selector::namespace_of(cluster, manifest, &resource)?;
+    let Some(owners) = metadata["ownerReferences"].as_array().filter(|owners| !owners.is_empty()) else {
+        return Ok(None);
     };
+    cluster.note_unavailable(|version| version == api_version);
     let references = owners.iter().map(|owner| OwnerReference {
         api_version: text(&owner["apiVersion"]),
         kind: text(&owner["kind"]),
@@ -133,7 +152,7 @@ fn observe(cluster: &mut Cluster, object: &Value, number: usize) -> Option<Uid> 
     let meta =
         ObjectMeta { name, namespace, uid, owner_references: references.collect(), ..ObjectMeta::default() };
     cluster.observe(&resource, &meta);
-    Some(Uid::new(&meta.uid))
+    Ok(Some(Uid::new(&meta.uid)))
 }
 
 fn problems(cluster: &Cluster, node: Node<'_>) -> Vec<(OwnerReference, Problem)> {

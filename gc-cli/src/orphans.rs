@@ -11,11 +11,12 @@ use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::json;
 use crate::lint::{Problem, reference_problem};
+use crate::report::Report;
 use crate::text::{name, write_table};
 
 /// Prints each owner that is missing, invalid or in foreground deletion, with its dependents. Returns whether there are
 /// any.
-pub(crate) fn orphans(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
+pub(crate) fn orphans(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
     cluster.list_all()?;
     cluster.read_missing_owners();
     let mut found: BTreeMap<(String, String), Vec<Uid>> = BTreeMap::new();
@@ -32,11 +33,11 @@ pub(crate) fn orphans(cluster: &mut Cluster, format: Format, out: &mut dyn Write
             found.entry((owner, text)).or_default().push(node.uid());
         }
     }
-    if format != Format::Text {
+    if out.format != Format::Text {
         let owners = found.iter().map(|((owner, problem), uids)| {
             json!({"owner": owner, "problem": problem, "dependents": json::objects(&cluster.inventory, uids)})
         });
-        json::write(cluster, format, json!({"owners": owners.collect::<Value>()}), out)?;
+        out.add(json!({"owners": owners.collect::<Value>()}));
         return Ok(!found.is_empty());
     }
     if found.is_empty() {

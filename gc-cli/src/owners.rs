@@ -16,7 +16,8 @@ use crate::evidence::read_evidence;
 use crate::failure::Failure;
 use crate::jobs::stays_until;
 use crate::json;
-use crate::text::{name, printable, target_name, write_table};
+use crate::report::Report;
+use crate::text::{name, printable, write_table};
 use crate::why::words_for_health;
 
 /// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
@@ -28,14 +29,13 @@ pub(crate) fn why_it_stays(
     cluster: &mut Cluster,
     target: &Target,
     (meta, object): (&ObjectMeta, &Value),
-    format: Format,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
     let terminating = cluster.terminating_namespace(&meta.namespace);
     let (owners, verdict) = judge(cluster, meta);
     let is_overdue = matches!(verdict, Some(Verdict::Delete { .. }));
     let should_be_deleted = is_overdue || terminating.is_some();
-    if format != Format::Text {
+    if out.format != Format::Text {
         let owners = owners.iter().map(|(owner, (class, state))| {
             let exists = class.map(|class| class != Class::Dangling);
             json!({
@@ -49,7 +49,7 @@ pub(crate) fn why_it_stays(
             "shouldBeDeleted": should_be_deleted,
             "owners": owners.collect::<Value>(),
         });
-        json::write(cluster, format, fields, out)?;
+        out.add(fields);
         return Ok(should_be_deleted);
     }
     let state = match (&terminating, &verdict) {
@@ -73,7 +73,7 @@ pub(crate) fn why_it_stays(
         }
         _ => "is not being deleted. It stays only if an owner exists whose state is unknown.".into(),
     };
-    writeln!(out, "{}", printable(&format!("{} {state}", target_name(target))))?;
+    writeln!(out, "{}", printable(&format!("{} {state}", cluster.target_name(target))))?;
     if owners.is_empty() {
         return Ok(should_be_deleted);
     }
@@ -120,12 +120,15 @@ pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'
 
 /// Reads an owner, and returns its class and a description of its state. The class is `None` if the owner cannot be
 /// looked up.
-pub(crate) fn state_of(
+fn state_of(
     cluster: &Cluster,
     reference: &OwnerReference,
     dependent: &ObjectMeta,
 ) -> (Option<Class>, String) {
     let Some(resource) = cluster.kinds.resolve(&reference.api_version, &reference.kind) else {
+        if cluster.note_unavailable(|version| version == reference.api_version) {
+            return (None, "unknown: its API is not available".into());
+        }
         return (None, "unknown: its kind is not served".into());
     };
     if resource.namespaced && dependent.namespace.is_empty() {
@@ -147,7 +150,26 @@ pub(crate) fn state_of(
         Err(Error::Status(status)) if status.proves_absent(resource, &reference.name) => {
             (Some(Class::Dangling), describe_missing_owner(cluster, resource, reference))
         }
-        Err(error) => (None, format!("unknown: {error}")),
+        Err(error) => {
+            cluster.note_read_failure(resource, &error);
+            (None, format!("unknown: {error}"))
+        }
+    }
+}
+
+/// Whether an owner is known to be gone or in foreground deletion, so that it does not keep `dependent`.
+pub(crate) fn is_known_gone(cluster: &Cluster, reference: &OwnerReference, dependent: &ObjectMeta) -> bool {
+    let Some(resource) = cluster.kinds.resolve(&reference.api_version, &reference.kind) else { return false };
+    let namespace = if resource.namespaced { dependent.namespace.as_str() } else { "" };
+    match cluster.client.read(resource, namespace, &reference.name) {
+        Ok(owner) => {
+            let is_waiting =
+                owner.has_finalizer(FOREGROUND_FINALIZER) && !owner.has_finalizer(ORPHAN_FINALIZER);
+            owner.uid != reference.uid || (owner.being_deleted && is_waiting)
+        }
+        Err(error) => {
+            matches!(error, Error::Status(status) if status.proves_absent(resource, &reference.name))
+        }
     }
 }
 
@@ -155,12 +177,12 @@ pub(crate) fn state_of(
 /// treats both cases as a deleted owner.
 fn describe_missing_owner(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
     let mut state = "gone".to_owned();
-    // Ignore errors, such as a forbidden cluster-wide list. The owner is then reported as gone, which is how the
-    // garbage collector treats it.
-    let _ = cluster.client.list(resource, "", &mut |owner| {
+    // If the list fails or is forbidden, the owner is reported as gone, which is how the garbage collector treats it.
+    let listed = cluster.client.list(resource, "", &mut |owner| {
         if owner.uid == reference.uid {
             state = format!("invalid: it is in the namespace {}", owner.namespace);
         }
     });
+    cluster.noting(resource, listed);
     state
 }

@@ -13,11 +13,13 @@ use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation};
 use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
-use crate::args::Format;
+use crate::args::{Format, Objects};
 use crate::cluster::Cluster;
 use crate::evidence::read_evidence;
 use crate::failure::Failure;
 use crate::json;
+use crate::report::Report;
+use crate::selector::select;
 use crate::text::{printable, write_table};
 use crate::why::words_for_health;
 
@@ -30,8 +32,7 @@ const USUAL: [&str; 5] =
 
 /// The deletion to preview.
 pub(crate) struct Deletion<'a> {
-    /// The objects, as `TYPE/NAME...` or `TYPE NAME...`.
-    pub(crate) objects: &'a [String],
+    pub(crate) objects: &'a Objects,
     pub(crate) cascade: Propagation,
     /// The digest from `--expect`, which the preview must match.
     pub(crate) expected: Option<&'a str>,
@@ -42,16 +43,14 @@ pub(crate) struct Deletion<'a> {
 pub(crate) fn preview(
     cluster: &mut Cluster,
     deletion: &Deletion<'_>,
-    format: Format,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let mut targets = Vec::new();
-    for target in cluster.targets(deletion.objects)? {
-        let (meta, _) = cluster.read(&target.resource, &target.namespace, &target.name)?;
-        let uid = Uid::new(&meta.uid);
-        cluster.list_family(&uid);
-        targets.push(uid);
+    let found = select(cluster, deletion.objects, out)?.existing(out);
+    let targets: Vec<Uid> = found.iter().map(|it| Uid::new(&it.meta.uid)).collect();
+    if targets.is_empty() && out.has_failed() {
+        return Ok(false);
     }
+    cluster.list_families(&targets);
     cluster.read_missing_owners();
     let preview = cluster.inventory.preview(&cluster.kinds, &targets, deletion.cascade);
     let digest = digest(&preview);
@@ -63,7 +62,7 @@ pub(crate) fn preview(
     let volumes = volumes(cluster, &preview);
     let held = held(cluster, &preview);
     let is_stuck = held.iter().any(|held| held.is_stuck) || !preview.blocked.is_empty();
-    if format != Format::Text {
+    if out.format != Format::Text {
         let fields = json!({
             "digest": digest,
             "deleted": json::objects(&cluster.inventory, &preview.deleted),
@@ -73,8 +72,11 @@ pub(crate) fn preview(
             "volumes": volumes.as_ref().map(Volumes::to_json),
             "finalizers": held.iter().map(|held| held.to_json(cluster)).collect::<Value>(),
         });
-        json::write(cluster, format, fields, out)?;
+        out.add(fields);
         return Ok(is_stuck);
+    }
+    if targets.is_empty() {
+        return Ok(false);
     }
     write_deleted(cluster, &preview, out)?;
     if let Some(volumes) = volumes {
@@ -157,7 +159,10 @@ fn volumes(cluster: &Cluster, preview: &Preview) -> Option<Volumes> {
     });
     Some(match listed {
         Ok(()) => Volumes::Listed { destroyed, kept },
-        Err(error) => Volumes::Unknown(error.to_string()),
+        Err(error) => {
+            cluster.note_read_failure(resource, &error);
+            Volumes::Unknown(error.to_string())
+        }
     })
 }
 

@@ -12,10 +12,11 @@ use crate::cluster::Cluster;
 pub(crate) fn health(cluster: &Cluster, finalizer: &str, object: &Value) -> Option<Health> {
     let (source, service) = find(cluster, finalizer.split('/').next()?, object)?;
     let (namespace, name) = (service["namespace"].as_str()?, service["name"].as_str()?);
-    let mut path = cluster.built_in("discovery.k8s.io", "endpointslices")?.path(namespace, "");
+    let resource = cluster.built_in("discovery.k8s.io", "endpointslices")?;
+    let mut path = resource.path(namespace, "");
     path.push_str("?labelSelector=kubernetes.io%2Fservice-name%3D");
     gc_core::api::escape_into(&mut path, name);
-    let slices = cluster.list_objects(&path).ok()?;
+    let slices = cluster.noting(resource, cluster.list_objects(&path))?;
     let mut endpoints = slices.iter().filter_map(|slice| slice["endpoints"].as_array()).flatten();
     let service = format!("{source} uses service/{name} -n {namespace}");
     Some(if endpoints.any(|endpoint| endpoint["conditions"]["ready"] != false) {
@@ -53,8 +54,8 @@ fn find(cluster: &Cluster, domain: &str, object: &Value) -> Option<(String, Valu
         }
     }
     ["validatingwebhookconfigurations", "mutatingwebhookconfigurations"].into_iter().find_map(|resource| {
-        let path = cluster.built_in("admissionregistration.k8s.io", resource)?.path("", "");
-        let configurations = cluster.list_objects(&path).ok()?;
+        let resource = cluster.built_in("admissionregistration.k8s.io", resource)?;
+        let configurations = cluster.noting(resource, cluster.list_objects(&resource.path("", "")))?;
         configurations.iter().filter_map(|it| it["webhooks"].as_array()).flatten().find_map(|webhook| {
             let name = webhook["name"].as_str().filter(|name| is_in(name, domain))?;
             Some((format!("the webhook {name}"), webhook.pointer("/clientConfig/service")?.clone()))

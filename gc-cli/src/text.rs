@@ -30,11 +30,6 @@ pub(crate) fn node_name(node: Node<'_>, shown_namespace: &str) -> String {
     name(node.kind(), node.api_version(), node.namespace(), node.name(), shown_namespace)
 }
 
-/// Formats a target as kubectl does, for example `deployment.apps/web`. The `Display` of `Target` has another format.
-pub(crate) fn target_name(target: &Target) -> String {
-    name(&target.resource.kind, &target.resource.api_version(), "", &target.name, "")
-}
-
 /// The namespace in which the target's blockers usually are: the target itself if it is a Namespace, otherwise the
 /// target's namespace. The output omits this namespace from object names.
 pub(crate) fn contents_namespace(target: &Target) -> &str {

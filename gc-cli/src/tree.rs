@@ -7,9 +7,11 @@ use gc_core::explain::{Inventory, ObjectHistory, age};
 use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
-use crate::args::Format;
+use crate::args::{Format, Objects};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
+use crate::report::Report;
+use crate::selector::select;
 use crate::text::{node_name, write_table};
 use crate::{graph, json};
 
@@ -20,36 +22,57 @@ const SIBLINGS_MAX: usize = 5;
 /// requests for all missing owners, so the limit bounds the number of requests.
 const UNLISTED_LEVELS_MAX: usize = 10;
 
-/// Prints the object with its ancestors and descendants. Other dependents of the ancestors are omitted.
-pub(crate) fn tree(
-    cluster: &mut Cluster,
-    words: &[String],
-    format: Format,
-    out: &mut dyn Write,
-) -> Result<(), Failure> {
-    let target = cluster.target(words)?;
-    let (meta, _) = cluster.read(&target.resource, &target.namespace, &target.name)?;
-    let uid = Uid::new(&meta.uid);
-    cluster.list_family(&uid);
-    read_ancestors(cluster, &uid);
+/// Prints each selected object with its ancestors and descendants. Other dependents of the ancestors are omitted.
+pub(crate) fn tree(cluster: &mut Cluster, objects: &Objects, out: &mut Report<'_>) -> Result<(), Failure> {
+    let found = select(cluster, objects, out)?.existing(out);
+    let targets: Vec<Uid> = found.iter().map(|it| Uid::new(&it.meta.uid)).collect();
+    cluster.list_families(&targets);
+    read_ancestors(cluster, &targets);
     let inventory = &cluster.inventory;
-    let Some(node) = inventory.graph().get(&uid) else { return Ok(()) };
-    let above = ancestors(node);
-    if matches!(format, Format::Json | Format::Yaml | Format::Name) {
-        let objects = above.iter().filter_map(|uid| inventory.graph().get(uid)).chain(descendants(node));
-        let objects: Value = objects.map(|node| with_owners(inventory, node)).collect();
-        return json::write(cluster, format, json!({"object": json::object(node), "objects": objects}), out);
+    let nodes = targets.iter().filter_map(|uid| inventory.graph().get(uid));
+    if matches!(out.format, Format::Json | Format::Yaml | Format::Name) {
+        out.has_items = cluster.selects_many;
+        for node in nodes {
+            let above = ancestors(node);
+            let objects = above.iter().filter_map(|uid| inventory.graph().get(uid)).chain(descendants(node));
+            let objects: Value = objects.map(|node| with_owners(inventory, node)).collect();
+            out.add(json!({"object": json::object(node), "objects": objects}));
+        }
+        return Ok(());
     }
+    // An object below another selected object is already in that object's tree, unless it has further owners.
+    let mut nodes: Vec<Node<'_>> = nodes.collect();
+    nodes.sort_by_cached_key(|node| ancestors(*node).len());
+    let (mut rows, mut covered) = (Vec::new(), BTreeSet::new());
+    for node in nodes {
+        if !covered.contains(&node.uid()) || node.owners().any(|owner| !covered.contains(&owner.uid())) {
+            rows.extend(rows_of(cluster, node));
+        }
+        covered.extend(descendants(node).into_iter().chain([node]).map(Node::uid));
+    }
+    match out.format {
+        Format::Dot | Format::Mermaid => graph::write(&rows, out.format, out)?,
+        _ if rows.is_empty() => {}
+        _ => write_rows(cluster, rows, out)?,
+    }
+    Ok(())
+}
+
+/// The lines of the tree around one object.
+fn rows_of(cluster: &Cluster, node: Node<'_>) -> Vec<Row> {
+    let inventory = &cluster.inventory;
+    let namespace = if cluster.selects_many { cluster.shown_namespace() } else { node.namespace() };
+    let above = ancestors(node);
     let is_top = |it: &Node<'_>| it.owners().all(|owner| owner == *it);
     let mut tops: Vec<Node<'_>> =
         above.iter().filter_map(|uid| inventory.graph().get(uid)).filter(is_top).collect();
-    tops.sort_by_key(|it| node_name(*it, &meta.namespace));
+    tops.sort_by_key(|it| node_name(*it, namespace));
     let mut printer = Printer {
         target: node,
         inventory,
         above: &above,
         printed: BTreeSet::new(),
-        namespace: &meta.namespace,
+        namespace,
         is_wide: cluster.is_wide,
         rows: Vec::new(),
     };
@@ -61,17 +84,15 @@ pub(crate) fn tree(
             printer.print(cycle_above(rest));
         }
     }
-    match format {
-        Format::Dot | Format::Mermaid => graph::write(&printer.rows, format, out)?,
-        _ => write_rows(cluster, printer.rows, out)?,
-    }
-    Ok(())
+    printer.rows
 }
 
 /// Reads the ancestors that no list returned, one level at a time. The lists of a namespace contain neither a
 /// cluster-scoped owner nor the owners above it.
-fn read_ancestors(cluster: &mut Cluster, uid: &Uid) {
-    let count = |inventory: &Inventory| inventory.graph().get(uid).map(|node| ancestors(node).len());
+fn read_ancestors(cluster: &mut Cluster, objects: &[Uid]) {
+    let count = |inventory: &Inventory| -> usize {
+        objects.iter().filter_map(|uid| inventory.graph().get(uid)).map(|node| ancestors(node).len()).sum()
+    };
     for _ in 0..UNLISTED_LEVELS_MAX {
         let before = count(&cluster.inventory);
         cluster.read_missing_owners();

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use gc_client::{Fields, ObjectMeta};
+use gc_client::{Error, Fields, ObjectMeta};
 use gc_core::explain::{CLAIM_FINALIZER, Cause, FoundCause, VOLUME_FINALIZER};
 use gc_graph::Uid;
 use serde_json::Value;
@@ -68,10 +68,13 @@ fn is_claim_of(volume: &Value, pod: &str, claim: &str) -> bool {
 fn find_claim(cluster: &mut Cluster, volume: &Uid, name: &str) -> Option<()> {
     let volumes = cluster.built_in("", "persistentvolumes")?.clone();
     let claims = cluster.built_in("", "persistentvolumeclaims")?.clone();
-    let object = cluster.client.read_object(&volumes, "", name).ok()?;
+    let object = cluster.read_if_possible(&volumes, "", name)?;
     let text = |key: &str| object.pointer(key).and_then(Value::as_str);
     let (namespace, name) = (text("/spec/claimRef/namespace")?, text("/spec/claimRef/name")?);
-    let (claim, _) = cluster.read(&claims, namespace, name).ok()?;
+    let (claim, _) = match cluster.read(&claims, namespace, name) {
+        Err(Error::Status(status)) if status.proves_absent(&claims, name) => return None,
+        read => cluster.noting(&claims, read)?,
+    };
     (text("/spec/claimRef/uid") == Some(&claim.uid)).then(|| {
         cluster.inventory.add_user(volume.clone(), Uid::new(&claim.uid));
     })

@@ -1,6 +1,6 @@
-//! `kubectl gc wait`: waits until an object is deleted, and prints a line whenever its blockers change.
+//! `kubectl gc wait`: waits until objects are deleted, and prints a line whenever their blockers change.
 
-use std::io::Write;
+use std::io::{self, Write};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -10,11 +10,13 @@ use gc_core::explain::age;
 use gc_graph::Uid;
 use serde_json::json;
 
-use crate::args::Format;
+use crate::args::{Format, Objects};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
-use crate::json;
-use crate::text::{contents_namespace, printable, target_name};
+use crate::json::{self, Document};
+use crate::report::{Report, describe_failures};
+use crate::selector::select;
+use crate::text::{contents_namespace, printable, with_others};
 use crate::why::title;
 
 /// The initial polling interval. It doubles after each poll, up to `PAUSE_MAX`, because polls can be expensive: waiting
@@ -24,85 +26,142 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// If the object's state does not change for this long, `wait` prints a hint to run `kubectl gc why`.
 const HINT_AFTER: Duration = Duration::from_secs(120);
 
-/// Polls until the object is gone, and prints what blocks its deletion whenever that changes.
+/// An object that the command waits for.
+struct Awaited {
+    target: Target,
+    /// The UID that the object had at first. An object with the same name and another UID is a new one.
+    uid: Uid,
+    /// The last state that was printed, and when.
+    last: String,
+    written: Instant,
+}
+
+/// Polls until all selected objects are gone, and prints what blocks each deletion whenever that changes.
 pub(crate) fn wait(
     cluster: &mut Cluster,
     program: &str,
-    words: &[String],
+    objects: &Objects,
     timeout: Option<Duration>,
-    format: Format,
-    out: &mut dyn Write,
+    out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    let target = cluster.target(words)?;
-    let shown = target_name(&target);
-    let uid = match cluster.read(&target.resource, &target.namespace, &target.name) {
-        Ok((meta, _)) => Uid::new(&meta.uid),
-        // Not an error: the deletion may have finished before this command started.
-        Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => Uid::default(),
-        Err(error) => return Err(error.into()),
-    };
-    let (start, start_s) = (Instant::now(), cluster.now_s());
-    let mut write = |text: &str, is_gone: bool| -> Result<(), Failure> {
-        let elapsed = i64::try_from(start.elapsed().as_secs()).unwrap_or(i64::MAX);
-        match format {
-            Format::Text => writeln!(out, "{:<8}{}", age(elapsed), printable(text))?,
-            Format::Name if is_gone => writeln!(out, "{shown}")?,
-            Format::Json | Format::Yaml => {
-                let change = json!({"time": json::time(start_s + elapsed), "isGone": is_gone, "state": text});
-                let is_yaml = format == Format::Yaml;
-                let document =
-                    if is_yaml { format!("---\n{}", json::yaml(&change)?) } else { format!("{change}\n") };
-                write!(out, "{document}")?;
-            }
-            _ => {}
-        }
-        Ok(())
-    };
-    let (mut last, mut written, mut pause) = (String::new(), start, PAUSE_MIN);
+    let selection = select(cluster, objects, out)?;
+    if out.has_failed() {
+        return Ok(());
+    }
+    // A category has fewer types while an API is not available, so the selection can lack objects.
+    if let Some(failures) = describe_failures(cluster) {
+        return Err(Failure::Incomplete(format!("the selection is incomplete, because {failures}")));
+    }
+    let start = Instant::now();
+    // A missing object is not an error: the deletion may have finished before this command started.
+    for (target, _) in &selection.missing {
+        write(
+            cluster,
+            target,
+            (start, &format!("{} does not exist", cluster.target_name(target)), true),
+            out,
+        )?;
+    }
+    let awaited = selection.found.into_iter().map(|it| Awaited {
+        target: it.target,
+        uid: Uid::new(&it.meta.uid),
+        last: String::new(),
+        written: start,
+    });
+    let (mut awaited, mut pause): (Vec<Awaited>, _) = (awaited.collect(), PAUSE_MIN);
     loop {
-        let state = state(cluster, &target, &uid)?;
-        let text = match &state {
-            Some(state) => format!("{shown} {state}"),
-            None if last.is_empty() => format!("{shown} does not exist"),
-            None => format!("{shown} is gone"),
-        };
-        if text != last {
-            write(&text, state.is_none())?;
-            (last, written) = (text, Instant::now());
-        } else if HINT_AFTER <= written.elapsed() {
-            write(&format!("nothing has changed; see {program} why {shown}"), false)?;
-            written = Instant::now();
-        }
-        if state.is_none() {
+        awaited = poll(cluster, program, awaited, start, out)?;
+        let Some(first) = awaited.first() else {
+            // The objects are gone, so it no longer matters what could not be listed.
+            cluster.forget();
             return Ok(());
+        };
+        out.print(cluster)?;
+        let left = timeout.map_or(pause, |timeout| timeout.saturating_sub(start.elapsed()));
+        if left.is_zero() {
+            let exist = if awaited.len() == 1 { "exists" } else { "exist" };
+            let names = with_others(cluster.target_name(&first.target), awaited.len() - 1);
+            return Err(Failure::Other(format!("timed out; {names} still {exist}")));
         }
-        if timeout.is_some_and(|timeout| timeout <= start.elapsed()) {
-            return Err(Failure::Other(format!("timed out; {shown} still exists")));
-        }
-        thread::sleep(pause);
+        thread::sleep(pause.min(left));
         pause = (2 * pause).min(PAUSE_MAX);
     }
 }
 
-/// Describes what blocks the object's deletion. Returns `None` if the object is gone.
-fn state(cluster: &mut Cluster, target: &Target, uid: &Uid) -> Result<Option<String>, Failure> {
+/// Reads the objects and writes what has changed. Returns the objects that still exist.
+fn poll(
+    cluster: &mut Cluster,
+    program: &str,
+    awaited: Vec<Awaited>,
+    start: Instant,
+    out: &mut Report<'_>,
+) -> Result<Vec<Awaited>, Failure> {
     cluster.forget();
-    let meta = match cluster.read(&target.resource, &target.namespace, &target.name) {
-        Ok((meta, _)) if Uid::new(&meta.uid) == *uid => meta,
-        Ok(_) => return Ok(None),
-        Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => {
-            return Ok(None);
+    let targets: Vec<Target> = awaited.iter().map(|it| it.target.clone()).collect();
+    let mut remaining = Vec::new();
+    for (mut object, reply) in awaited.into_iter().zip(cluster.read_each(&targets)) {
+        let Awaited { target, uid, last, written } = &mut object;
+        let shown = cluster.target_name(target);
+        let meta = match reply {
+            Ok((meta, _)) => Some(meta).filter(|meta| Uid::new(&meta.uid) == *uid),
+            Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => None,
+            Err(error) => return Err(error.into()),
+        };
+        let Some(meta) = meta else {
+            write(cluster, target, (start, &format!("{shown} is gone"), true), out)?;
+            continue;
+        };
+        let state = if meta.being_deleted {
+            blockers(cluster, target, uid)
+        } else {
+            "is not being deleted yet".into()
+        };
+        let text = format!("{shown} {state}");
+        if text != *last {
+            write(cluster, target, (start, &text, false), out)?;
+            (*last, *written) = (text, Instant::now());
+        } else if HINT_AFTER <= written.elapsed() {
+            write(
+                cluster,
+                target,
+                (start, &format!("nothing has changed; see {program} why {shown}"), false),
+                out,
+            )?;
+            *written = Instant::now();
         }
-        Err(error) => return Err(error.into()),
-    };
-    if !meta.being_deleted {
-        return Ok(Some("is not being deleted yet".into()));
+        remaining.push(object);
     }
+    Ok(remaining)
+}
+
+/// Writes one line about `target`. `start` is when the wait began.
+fn write(
+    cluster: &Cluster,
+    target: &Target,
+    (start, text, is_gone): (Instant, &str, bool),
+    out: &mut Report<'_>,
+) -> io::Result<()> {
+    let mut change = json!({"time": json::time(cluster.now_s()), "isGone": is_gone, "state": text});
+    if cluster.selects_many {
+        change["object"] = json::target(target);
+    }
+    let elapsed = i64::try_from(start.elapsed().as_secs()).unwrap_or(i64::MAX);
+    match out.format {
+        Format::Text => writeln!(out, "{:<8}{}", age(elapsed), printable(text)),
+        Format::Name if is_gone => writeln!(out, "{}", printable(&cluster.target_name(target))),
+        Format::Json => writeln!(out, "{}", Document::new(cluster, change).to_line()?),
+        Format::Yaml => write!(out, "---\n{}", Document::new(cluster, change).to_yaml()?),
+        _ => Ok(()),
+    }
+}
+
+/// Describes what blocks the deletion of a terminating object.
+fn blockers(cluster: &mut Cluster, target: &Target, uid: &Uid) -> String {
     cluster.list_holders(uid);
     let causes = cluster.inventory.causes(std::slice::from_ref(uid));
     let titles: Vec<String> = causes
         .iter()
         .map(|found| title(&found.cause, &cluster.names(&found.objects, contents_namespace(target))))
         .collect();
-    Ok(Some(format!("is being deleted. {}", titles.join(". "))))
+    format!("is being deleted. {}", titles.join(". "))
 }

@@ -10,36 +10,81 @@ use gc_core::explain::{
 use gc_graph::{Node, Uid};
 use serde_json::{Value, json};
 
-use crate::args::Format;
+use crate::args::{Connection, Format, Objects};
 use crate::cluster::{Cluster, NOT_FOUND};
 use crate::evidence::{kubelet, last_warning, read_evidence};
 use crate::failure::Failure;
+use crate::journal::Deleted;
+use crate::report::Report;
 use crate::section::{Label, Section};
-use crate::text::{contents_namespace, highlight, node_name, target_name};
+use crate::selector::{Selected, select, skip};
+use crate::text::{contents_namespace, highlight, node_name};
 use crate::users::find_users;
-use crate::{holders, json, owners, services};
+use crate::{holders, journal, json, owners, services};
 
 /// What to do if a controller has to create an object in a namespace that is being deleted.
 const NEEDS_NEW_OBJECT: &str = "clean up by hand, then remove the finalizer: the controller has to create an object, \
                                 which is not possible in a namespace that is being deleted";
 
-/// Prints why the object still exists. Returns true if the object or its namespace is terminating, or if the garbage
-/// collector should delete the object.
+/// Prints for each selected object why it still exists, or why it was deleted. Returns whether any needs attention.
 pub(crate) fn why(
     cluster: &mut Cluster,
-    words: &[String],
-    format: Format,
-    out: &mut dyn Write,
+    objects: &Objects,
+    connection: &Connection,
+    out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let target = cluster.target(words)?;
-    let Target { resource, namespace, name } = &target;
-    let (meta, object) = cluster.read(resource, namespace, name)?;
-    if !meta.being_deleted {
-        return owners::why_it_stays(cluster, &target, (&meta, &object), format, out);
+    let selection = match select(cluster, objects, out) {
+        Err(Failure::UnknownUid(uid)) => {
+            return journal::why_it_was_deleted(cluster, &Deleted::Uid(&uid), connection, out)
+                .map(|()| false);
+        }
+        selection => selection?,
+    };
+    out.has_items = cluster.selects_many;
+    let mut needs_attention = false;
+    for Selected { target, meta, object } in selection.found {
+        let read = match object {
+            Some(object) => Ok((meta, object)),
+            None => cluster.read(&target.resource, &target.namespace, &target.name),
+        };
+        match read {
+            Ok((meta, object)) => {
+                out.separate();
+                needs_attention |= why_it_exists(cluster, &target, (meta, object), out)?;
+            }
+            // The object was deleted after the list that selected it.
+            Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => {}
+            Err(error) => skip(cluster, &target.resource, error, out),
+        }
     }
-    let (shown, shown_namespace) = (target_name(&target), contents_namespace(&target));
+    for (target, error) in selection.missing {
+        // Without `--daemon`, each look at the journal starts `kubectl port-forward`, which is too slow for many.
+        if cluster.selects_many && cluster.daemon.is_none() {
+            out.fail(error.into());
+        } else if let Err(failure) =
+            journal::why_it_was_deleted(cluster, &Deleted::Named(&target), connection, out)
+        {
+            out.fail(failure);
+        }
+    }
+    Ok(needs_attention)
+}
+
+/// Prints why the object still exists. Returns true if the object or its namespace is terminating, or if the garbage
+/// collector should delete the object.
+fn why_it_exists(
+    cluster: &mut Cluster,
+    target: &Target,
+    (meta, object): (ObjectMeta, Value),
+    out: &mut Report<'_>,
+) -> Result<bool, Failure> {
+    let resource = &target.resource;
+    if !meta.being_deleted {
+        return owners::why_it_stays(cluster, target, (&meta, &object), out);
+    }
+    let (shown, shown_namespace) = (cluster.target_name(target), contents_namespace(target));
     let target = Uid::new(&meta.uid);
-    holders::find(cluster, &target, cluster.is_wide || format != Format::Text)?;
+    holders::find(cluster, &target, cluster.is_wide || out.format != Format::Text)?;
     let mut sections = missing_apis(cluster, resource, &meta);
     let found = cluster.inventory.causes(std::slice::from_ref(&target));
     // If an unavailable API already explains why the target is stuck, drop the causes that concern only the target. If
@@ -53,7 +98,7 @@ pub(crate) fn why(
     let outlooks = sections.iter().map(|section| section.outlook);
     let outlook = Outlook::of_deletion(outlooks, holders::last_gone_seconds(cluster, &found));
     let deleted_s = ObjectHistory::new(&object).deleted_s;
-    if format != Format::Text {
+    if out.format != Format::Text {
         let fields = json!({
             "object": cluster.inventory.graph().get(&target).map(json::object),
             "isTerminating": true,
@@ -61,7 +106,7 @@ pub(crate) fn why(
             "outlook": json::outlook(outlook),
             "causes": causes_as_json(cluster, &sections),
         });
-        json::write(cluster, format, fields, out)?;
+        out.add(fields);
         return Ok(true);
     }
     let since = deleted_s.map(|deleted_s| age(cluster.now_s() - deleted_s)).unwrap_or_default();
@@ -72,7 +117,7 @@ pub(crate) fn why(
 }
 
 /// Prints what blocks each terminating object, grouped by cause, oldest first. Returns whether any is terminating.
-pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) -> Result<bool, Failure> {
+pub(crate) fn stuck(cluster: &mut Cluster, out: &mut Report<'_>) -> Result<bool, Failure> {
     cluster.list_all()?;
     let nodes = cluster.inventory.graph().nodes();
     let targets: Vec<Uid> = nodes.filter(|node| node.is_being_deleted()).map(Node::uid).collect();
@@ -85,14 +130,14 @@ pub(crate) fn stuck(cluster: &mut Cluster, format: Format, out: &mut dyn Write) 
     let dates = dates.chain(std::iter::repeat(None));
     let mut dated: Vec<(Option<i64>, Section)> = dates.zip(sections).collect();
     dated.sort_by_key(|(deleted_s, _)| deleted_s.unwrap_or(i64::MAX));
-    if format != Format::Text {
+    if out.format != Format::Text {
         let causes = dated.iter().map(|(deleted_s, section)| {
             let mut cause = section.to_json(&cluster.inventory);
             cause["since"] = deleted_s.map(json::time).into();
             cause
         });
         let fields = json!({"count": targets.len(), "causes": causes.collect::<Value>()});
-        json::write(cluster, format, fields, out)?;
+        out.add(fields);
         return Ok(!targets.is_empty());
     }
     writeln!(out, "Objects that are being deleted: {}", targets.len())?;
@@ -281,7 +326,7 @@ pub(crate) fn words_for_health(health: &Health) -> String {
 fn read(cluster: &Cluster, uid: &Uid) -> Option<Value> {
     let node = cluster.inventory.graph().get(uid)?;
     let resource = cluster.inventory.resource(node)?;
-    cluster.client.read_object(resource, node.namespace(), node.name()).ok()
+    cluster.read_if_possible(resource, node.namespace(), node.name())
 }
 
 /// The finalizer that identifies the controller responsible for `cause`, if any.
@@ -310,8 +355,11 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
             continue;
         }
         checked.push(resource);
-        let Err(Error::Status(status)) = cluster.client.check_update(resource, node.namespace(), node.name())
-        else {
+        let Err(error) = cluster.client.check_update(resource, node.namespace(), node.name()) else {
+            continue;
+        };
+        let Error::Status(status) = &error else {
+            cluster.note_read_failure(resource, &error);
             continue;
         };
         // Report only webhook and validation errors; other errors are specific to this request or user. The space in
@@ -334,6 +382,8 @@ fn refused_updates(cluster: &Cluster, causes: &[FoundCause], namespace: &str) ->
                 objects: vec![node.uid()],
                 outlook: Outlook::Stuck,
             });
+        } else if matches!(status.code, 401 | 408 | 429 | 500..) {
+            cluster.note_read_failure(resource, &error);
         }
     }
     sections

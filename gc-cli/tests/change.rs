@@ -37,7 +37,7 @@ fn x6_release_removes_an_owner() {
         > Remove the owner configmap/owner from configmap/child
         >   Effect   it is deleted when its other owners are gone: configmap/other (exists)
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["other"], finalizers ["example.com/hold"]
     "#]]);
@@ -53,7 +53,7 @@ fn x6_o1_release_while_another_owner_orphans() {
         > Remove the owner configmap/owner from configmap/child
         >   Effect   it stays until somebody deletes it, because another owner is orphaning it: configmap/other (being deleted; its dependents stay)
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["other"], finalizers null
     "#]]);
@@ -105,7 +105,7 @@ fn x6_release_from_a_gone_owner_promises_nothing() {
         > Remove the owner configmap/owner from configmap/child
         >   Effect   the garbage collector may still delete it, because of its other owners: configmap/other (being deleted; its dependents stay), configmap/gone (gone)
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["other", "gone"], finalizers null
     "#]]);
@@ -120,7 +120,7 @@ fn x6_release_from_a_controller_warns_of_adoption() {
         > Remove the owner replicaset.apps/web from configmap/child
         >   Effect   it has no other owner, so it stays until somebody deletes it; its controller may adopt it again, so change its labels first
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners [], finalizers null
     "#]]);
@@ -139,7 +139,7 @@ fn x6_release_of_the_last_living_owner_is_refused() {
         > Remove the owner configmap/gone from configmap/child
         >   Effect   it is deleted when its other owners are gone: configmap/owner (exists)
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["owner"], finalizers null
     "#]]);
@@ -157,7 +157,7 @@ fn x6_release_of_owners_with_the_same_name() {
         > Remove the owner configmap/owner from configmap/child
         >   Effect   the garbage collector still deletes it, because its other owners are gone, too
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["owner"], finalizers null
     "#]]);
@@ -173,7 +173,7 @@ fn x6_release_of_a_finalizer_shows_what_is_lost() {
         >   Fix          to keep the data, first set persistentVolumeReclaimPolicy: Retain on the volume; then delete the pods that use the claim, including completed ones
         >   If removed   the volume can be deleted while a pod uses it, and its data is lost
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners [], finalizers ["example.com/hold"]
     "#]]);
@@ -203,14 +203,14 @@ fn x6_adopt_adds_an_owner() {
         > Make configmap/owner an owner of configmap/child
         >   Effect   it is deleted when all of its owners are gone
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["owner"], finalizers null
         $ adopt cm/child --owner cm/owner --controller
         > Make configmap/owner the controller of configmap/child
         >   Effect   it is deleted when all of its owners are gone
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["owner*"], finalizers null
     "#]]);
@@ -315,7 +315,7 @@ fn x6_release_needs_to_know_the_other_owners() {
         > Remove the owner widget.example.com/gone from configmap/child
         >   Effect   it is deleted when its other owners are gone: configmap/owner (exists)
         >
-        > Do you want to change it? [y/N] configmap/child was changed.
+        > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["owner"], finalizers null
     "#]]);

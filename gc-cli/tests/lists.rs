@@ -126,12 +126,14 @@ fn x3_lists_that_fail_are_named() {
         broken configmaps
         forbidden secrets
         $ stuck -A
+        > This answer is incomplete, because requests failed for configmaps (conversion webhook for ConfigMap failed)
+        >
         > Objects that are being deleted: 0
         >
         > Not included, because you may not list them: secrets
         >
         > Not included, because the API server cannot list them: configmaps
-        > exit status 0
+        > exit status 1
     "#]]);
 }
 
@@ -177,22 +179,30 @@ fn x2_owners_in_an_unavailable_api_are_unknown() {
         cm/a @shop owners=[widget/w]
         down example.com/v1
         $ orphans
+        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        >
         > No missing owners were found.
         >
         > Not included, because the API server cannot list them: example.com/v1
-        > exit status 0
+        > exit status 1
         $ lint -o json
         > {
+        >   "incomplete": [
+        >     {"reason":"the server knows only a stale state of it","resource":"example.com/v1"}
+        >   ],
         >   "notIncluded": ["example.com/v1"],
         >   "problems": []
         > }
-        > exit status 0
+        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        > exit status 1
         $ preview delete cm/a
+        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        >
         > DELETED      COUNT   OBJECTS
         > configmaps   1       configmap/a
         >
         > Not included, because the API server cannot list them: example.com/v1
-        > exit status 0
+        > exit status 1
     "#]]);
 }
 
@@ -205,6 +215,8 @@ fn x3_a_list_that_is_not_found_is_named() {
     let (front, _) = start(world);
     front.with(|server| server.faults.push(FaultRule::new("*/widgets", Effect::PlainNotFound)));
     expect![[r#"
+        This answer is incomplete, because requests failed for widgets.example.com (not found: 404)
+
         Objects that are being deleted: 1
 
         3d: Not deleted yet: configmap/a -n shop
@@ -214,6 +226,8 @@ fn x3_a_list_that_is_not_found_is_named() {
 
         Not included, because the API server cannot list them: widgets.example.com
         exit status 2
+        This answer is incomplete, because requests failed for widgets.example.com (not found: 404)
+
         namespace/shop has been terminating for 3d. It may still be in progress; nothing proves that it is stuck.
 
         Not deleted yet: configmap/a

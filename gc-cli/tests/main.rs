@@ -6,18 +6,21 @@ mod change;
 mod daemon;
 mod formats;
 mod health;
+mod incomplete;
 mod jobs;
 mod journal;
 mod krew;
 mod lists;
+mod manifests;
 mod preview;
 mod proof;
-#[expect(dead_code, reason = "these tests have no tables")]
 #[path = "../../gc-core/tests/script.rs"]
 mod script;
 mod scripts;
+mod selection;
 mod speed;
 mod tree;
+mod types;
 mod usage;
 mod why;
 mod world;

@@ -138,13 +138,15 @@ fn x2_preview_reports_possible_deletions_for_unserved_owners() {
         cm/kept @shop owners=[cm/owner, widget/w, cm/other]
         down example.com/v1
         $ preview delete cm/owner
+        > This answer is incomplete, because requests failed for example.com/v1 (the server knows only a stale state of it)
+        >
         > DELETED      COUNT   OBJECTS
         > configmaps   1       configmap/owner
         >
         > These objects may be deleted with their dependents, because an owner cannot be looked up: configmap/child
         >
         > Not included, because the API server cannot list them: example.com/v1
-        > exit status 0
+        > exit status 1
     "#]]);
 }
 

@@ -51,21 +51,18 @@ fn r7_unknown_commands_get_advice() {
 fn r7_unknown_flags_and_values_get_advice() {
     check(&expect![[r#"
         pod/web-1 @shop
-        $ why -l app=web
+        $ stuck -l app=web
         > error: unexpected argument '-l' found
         >
         >   tip: name the object; this command has no selectors
         >
-        > Usage: kubectl gc why [OPTIONS] <TYPE/NAME>...
+        > Usage: kubectl gc stuck [OPTIONS]
         >
         > For more information, try '--help'.
         > exit status 1
-        $ wait pod/web-1 --for=delete
-        > error: unexpected argument '--for' found
-        >
-        >   tip: leave it out; this command waits until the object is gone
-        >
-        > Usage: kubectl gc wait <TYPE/NAME>...
+        $ wait pod/web-1 --for=condition=Ready
+        > error: invalid value 'condition=Ready' for '--for <CONDITION>'
+        >   [possible values: delete]
         >
         > For more information, try '--help'.
         > exit status 1
@@ -102,14 +99,8 @@ fn r7_wrong_objects_get_advice() {
         $ why web
         > error: "web" names no object; write TYPE/NAME or TYPE NAME
         > exit status 1
-        $ why pods web-1 web-2
-        > error: unexpected value 'web-2' for '<TYPE/NAME>...' found; no more were expected
-        >
-        >   tip: name one object, as TYPE/NAME
-        >
-        > Usage: kubectl gc why [OPTIONS] <TYPE/NAME>...
-        >
-        > For more information, try '--help'.
+        $ why pods
+        > error: "pods" names no object; add a name, -l or --all
         > exit status 1
         $ release pod/web-1
         > error: the following required arguments were not provided:

@@ -14,6 +14,8 @@ fn x1_namespace_with_a_broken_conversion_webhook() {
         delete ns/shop
         broken challenges.acme.cert-manager.io
         $ why ns/shop
+        > This answer is incomplete, because requests failed for challenges.acme.cert-manager.io (conversion webhook for Challenge.acme.cert-manager.io failed)
+        >
         > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > challenges.acme.cert-manager.io cannot be listed, so nobody knows whether any are left
@@ -233,7 +235,7 @@ fn x1_errors_match_those_of_kubectl() {
         > error: the server doesn't have a resource type "thing"
         > exit status 1
         $ why cm
-        > error: "cm" names no object; write TYPE/NAME or TYPE NAME
+        > error: "cm" names no object; add a name, -l or --all
         > exit status 1
     "#]]);
 }

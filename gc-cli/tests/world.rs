@@ -4,6 +4,8 @@
 //!
 //! ```text
 //! define Challenge challenges.acme.cert-manager.io   a custom resource; append `cluster` to make it cluster-scoped
+//! define App apps.a.io short=ap category=all         a custom resource with a short name and a category
+//! label cm/a @shop app=web                           a label of an object
 //! lease kube-system/kube-controller-manager 10s      a Lease renewed this long ago; append a name to set its holder
 //! delete ns/shop                                     somebody deletes an object
 //! uses pod/db-0 @shop data                           a pod with the claim `data` as a volume
@@ -23,10 +25,11 @@
 //! refused challenges                                 patches of a resource fail: its admission webhook is gone
 //! invalid pods MESSAGE                               the server rejects all patches of a resource as invalid
 //! forbidden secrets                                  the user may not list a resource
+//! failing 500 */pods/a                               requests for a path fail with this code
 //! ```
 //!
 //! Unless the list above gives another time, everything happened three days ago. A line that begins with `$` runs
-//! `kubectl gc` with the rest of the line as its arguments, and `---` begins a new cluster.
+//! `kubectl gc` with the rest of the line as its arguments (`''` is an empty one), and `---` begins a new cluster.
 
 use std::io::BufRead;
 use std::path::PathBuf;
@@ -47,7 +50,8 @@ pub fn check(script: &Expect) {
         let output = run_reading(world, args);
         match output.rsplit_once("exit status") {
             Some((json, status)) if args.ends_with("-o json") => {
-                format!("{}\nexit status{status}", folded(&serde_json::from_str(json).unwrap(), ""))
+                let (json, errors) = json.split_at(json.rfind("\n}\n").unwrap() + 3);
+                format!("{}\n{errors}exit status{status}", folded(&serde_json::from_str(json).unwrap(), ""))
             }
             _ => output,
         }
@@ -145,10 +149,15 @@ pub fn run_on(front: &Front, args: &str, terminal: Terminal<'_>) -> (String, Str
     let file = kubeconfig(front);
     let args = format!("kubectl-gc --kubeconfig {} {args}", file.display());
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let status = gc_cli::run(args.split_whitespace().map(Into::into), terminal, &mut out, &mut err);
+    let status = gc_cli::run(
+        args.split_whitespace().map(|it| it.replace("''", "").into()),
+        terminal,
+        &mut out,
+        &mut err,
+    );
     fs::remove_file(&file).unwrap();
-    let text = |bytes| String::from_utf8(bytes).unwrap();
-    let out = text(out);
+    let text = |bytes| String::from_utf8(bytes).unwrap().replace(&front.url().to_string(), "URL");
+    let out = text(out).replace("context test, server URL", "CLUSTER").replace("server URL", "CLUSTER");
     (format!("{out}{}exit status {status}\n", text(err)), out)
 }
 
@@ -157,14 +166,13 @@ pub fn apply(server: &mut ApiServer, then: Timestamp, line: &str) {
     let (verb, rest) = line.split_once(' ').unwrap_or((line, ""));
     let words: Vec<&str> = rest.split(' ').collect();
     match (verb, words.as_slice()) {
-        ("define", [kind, name, scope @ ..]) => {
-            let scope = if scope.is_empty() { "Namespaced" } else { "Cluster" };
+        ("define", [kind, name, options @ ..]) => {
             send(
                 server,
                 then,
                 Method::Post,
                 "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
-                &definition(kind, name, scope),
+                &definition(kind, name, options),
             );
             server.settle(then);
         }
@@ -237,6 +245,19 @@ fn apply_other(server: &mut ApiServer, then: Timestamp, line: &str) {
         ["answer", path, body] => {
             let effect = Effect::Json(serde_json::from_str(body).unwrap());
             server.faults.push(FaultRule::new(path, effect).for_method(Method::Get));
+        }
+        ["failing", code, path] => {
+            let (code, reason, message) = (code.parse().unwrap(), "Failure".into(), format!("error {code}"));
+            server
+                .faults
+                .push(FaultRule::new(path, Effect::Status { code, reason, message, retry_after_s: None }));
+        }
+        ["label", object, rest] => {
+            let (namespace, (key, value)) =
+                rest.split_once(' ').and_then(|(a, b)| Some((a, b.split_once('=')?))).unwrap();
+            let patch = json!({"metadata": {"labels": {key: value}}});
+            let request = Request::merge_patch(&path(&[object, namespace]), &patch).from_agent("world");
+            assert_eq!(server.handle(then, &request).code, 200, "{line}");
         }
         ["vanishes", path] => server.faults.push(FaultRule::new(path, Effect::NotFound)),
         _ => server.load(then, line).unwrap(),
@@ -344,9 +365,12 @@ fn send(server: &mut ApiServer, then: Timestamp, method: Method, path: &str, bod
     assert!(response.code < 300, "{method:?} {path}: {}", response.value());
 }
 
-fn definition(kind: &str, name: &str, scope: &str) -> Value {
+fn definition(kind: &str, name: &str, options: &[&str]) -> Value {
+    let scope = if options.contains(&"cluster") { "Cluster" } else { "Namespaced" };
+    let values = |key| options.iter().filter_map(|it| it.strip_prefix(key)).collect::<Vec<_>>();
     let (plural, group) = name.split_once('.').unwrap();
-    let names = json!({"kind": kind, "plural": plural, "singular": kind.to_lowercase()});
+    let names = json!({"kind": kind, "plural": plural, "singular": kind.to_lowercase(),
+        "shortNames": values("short="), "categories": values("category=")});
     let schema = json!({"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
     let version = json!({"name": "v1", "served": true, "storage": true, "schema": schema, "subresources": {"status": {}}});
     json!({"metadata": {"name": name}, "spec": {"group": group, "names": names, "scope": scope, "versions": [version]}})

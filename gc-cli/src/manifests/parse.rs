@@ -1,0 +1,180 @@
+//! Parses the bytes of a manifest file into Kubernetes objects.
+
+use std::thread;
+
+use serde_json::Value;
+use serde_saphyr::{DuplicateKeyPolicy, Error, NonFiniteFloatPolicy, Options};
+
+/// The deepest nesting in YAML. It equals the limit of the JSON parser.
+const DEPTH_MAX: usize = 128;
+/// The YAML parser is recursive. At `DEPTH_MAX` levels, it can need more than the default stack of a thread.
+const STACK_BYTES: usize = 16 << 20;
+
+/// Parses YAML documents or a sequence of JSON values, in UTF-8 or, with a byte order mark, in UTF-16. The error is one
+/// line for the user.
+pub(super) fn objects(bytes: &[u8]) -> Result<Vec<Value>, String> {
+    thread::scope(|scope| {
+        let builder = thread::Builder::new().name("parser".into()).stack_size(STACK_BYTES);
+        let parser = builder.spawn_scoped(scope, || parse(bytes));
+        let parser = parser.map_err(|error| format!("cannot start a thread: {error}"))?;
+        parser.join().unwrap_or_else(|_| Err("the parser has failed".into()))
+    })
+}
+
+fn parse(bytes: &[u8]) -> Result<Vec<Value>, String> {
+    let (text, _, _) = encoding_rs::UTF_8.decode(bytes);
+    if text.contains('\0') {
+        return Err("it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8".into());
+    }
+    // YAML can begin with a brace too.
+    let documents = if text.trim_start().starts_with('{') {
+        json_documents(&text).or_else(|error| yaml_documents(&text).map_err(|_| error))?
+    } else {
+        yaml_documents(&text)?
+    };
+    let mut objects = Vec::new();
+    for (line, document) in documents.into_iter().filter(|(_, document)| !document.is_null()) {
+        add_objects(document, &mut objects)
+            .map_err(|cause| format!("the document at line {line} {cause}"))?;
+    }
+    Ok(objects)
+}
+
+/// Returns each value with the number of its first line.
+fn json_documents(text: &str) -> Result<Vec<(usize, Value)>, String> {
+    let mut stream = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+    let (mut documents, mut line, mut counted) = (Vec::new(), 1, 0);
+    loop {
+        let start = text.len() - text[stream.byte_offset()..].trim_start().len();
+        line += text[counted..start].matches('\n').count();
+        counted = start;
+        let Some(document) = stream.next() else { return Ok(documents) };
+        documents.push((line, document.map_err(|error| format!("it is not valid JSON: {error}"))?));
+    }
+}
+
+/// Returns each document with the number of its first line. Like kubectl, this parses each document on its own.
+fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, String> {
+    let mut documents = Vec::new();
+    for (line, part) in split_documents(text) {
+        // Files that were joined with `cat` keep their byte order marks.
+        let parsed =
+            serde_saphyr::from_multiple_with_options::<Value>(part.trim_start_matches('\u{feff}'), options());
+        let parsed = parsed.map_err(|error| describe(&error, line, part))?;
+        documents.extend(parsed.into_iter().map(|document| (line, document)));
+    }
+    Ok(documents)
+}
+
+/// Splits at lines that have only `---` and maybe a comment. Returns each part with the number of its first line.
+fn split_documents(text: &str) -> Vec<(usize, &str)> {
+    let (mut parts, mut first_line, mut start, mut end) = (Vec::new(), 1, 0, 0);
+    // A directive such as `%YAML 1.1` belongs to the document after the separator.
+    let mut has_directive = false;
+    for (index, line) in text.split_inclusive('\n').enumerate() {
+        let rest = line.trim_start_matches('\u{feff}').strip_prefix("---").map(str::trim);
+        if rest.is_some_and(|it| it.is_empty() || it.starts_with('#')) && !std::mem::take(&mut has_directive)
+        {
+            parts.push((first_line, &text[start..end]));
+            (first_line, start) = (index + 2, end + line.len());
+        }
+        has_directive |= line.starts_with("%YAML ") || line.starts_with("%TAG ");
+        end += line.len();
+    }
+    parts.push((first_line, &text[start..]));
+    parts
+}
+
+/// The size of the input is already limited, so only the limits on nesting and on the expansion of aliases remain.
+fn options() -> Options {
+    serde_saphyr::options! {
+        budget: serde_saphyr::budget! {
+            max_depth: DEPTH_MAX,
+            max_documents: usize::MAX,
+            max_events: usize::MAX,
+            max_nodes: usize::MAX,
+            max_aliases: usize::MAX,
+            max_anchors: usize::MAX,
+            max_merge_keys: usize::MAX,
+            max_total_scalar_bytes: 2 * super::BYTES_MAX as usize,
+            enforce_alias_anchor_ratio: false,
+        },
+        duplicate_keys: DuplicateKeyPolicy::LastWins,
+        non_finite_float_policy: NonFiniteFloatPolicy::AsString,
+        ignore_binary_tag_for_string: true,
+        with_snippet: false,
+    }
+}
+
+/// Describes an error in the document `text`, which begins at `first_line` of its file.
+fn describe(error: &Error, first_line: usize, text: &str) -> String {
+    let index = error.location().map_or(0, |it| usize::try_from(it.line()).unwrap_or(0).saturating_sub(1));
+    let line = first_line + index;
+    let message = error.render_with_formatter(&serde_saphyr::UserMessageFormatter);
+    let cause = message.lines().next().unwrap_or_default();
+    // The position in the message counts from the beginning of the document.
+    let cause = cause.rsplit_once(" at line ").map_or(cause, |(cause, _)| cause);
+    match error.without_snippet() {
+        Error::Budget { .. } | Error::AliasError { .. } | Error::AliasReplayLimitExceeded { .. } => {
+            format!(
+                "line {line}: the YAML has more than {DEPTH_MAX} levels, or its aliases expand to too much data"
+            )
+        }
+        _ if text.lines().nth(index).is_some_and(|it| it.contains("{{")) => {
+            format!(
+                "line {line} is not valid YAML; if it is a template, render it first, as with helm template"
+            )
+        }
+        _ => format!("line {line} is not valid YAML: {cause}"),
+    }
+}
+
+/// Adds `document` to `objects`, or its items if it is a list. The error completes the sentence "the document ...".
+fn add_objects(mut document: Value, objects: &mut Vec<Value>) -> Result<(), String> {
+    if !document.is_object() {
+        return Err("is not a Kubernetes object: it has no apiVersion and no kind".into());
+    }
+    let item_kind = document["kind"].as_str().and_then(|kind| kind.strip_suffix("List")).map(str::to_owned);
+    let items = match document.get_mut("items") {
+        Some(Value::Array(items)) => std::mem::take(items),
+        Some(Value::Null) if item_kind.is_some() => Vec::new(),
+        _ => {
+            check(&document)?;
+            objects.push(document);
+            return Ok(());
+        }
+    };
+    for (index, mut item) in items.into_iter().enumerate() {
+        // The items of a list from the API server, such as a PodList, have no type of their own.
+        if item.is_object() && item["kind"].is_null() && item["apiVersion"].is_null() {
+            item["kind"] = item_kind.clone().into();
+            item["apiVersion"] = document["apiVersion"].clone();
+        }
+        add_objects(item, objects)
+            .map_err(|cause| format!("has an item, number {}, that {cause}", index + 1))?;
+    }
+    Ok(())
+}
+
+/// Checks the fields that identify an object and its owners. A field of another type would be taken for a missing one.
+fn check(object: &Value) -> Result<(), String> {
+    let missing =
+        ["apiVersion", "kind"].into_iter().filter(|key| object[key].as_str().is_none_or(str::is_empty));
+    let missing: Vec<&str> = missing.collect();
+    if !missing.is_empty() {
+        return Err(format!("is not a Kubernetes object: it has no {}", missing.join(" and no ")));
+    }
+    let metadata = &object["metadata"];
+    if !metadata.is_null() && !metadata.is_object() {
+        return Err("has metadata that is not a mapping".into());
+    }
+    if let Some(key) =
+        ["name", "namespace"].iter().find(|key| !metadata[key].is_null() && !metadata[key].is_string())
+    {
+        return Err(format!("has a metadata.{key} that is not a string; put it in quotes"));
+    }
+    match &metadata["ownerReferences"] {
+        Value::Null | Value::Array(_) => Ok(()),
+        _ => Err("has metadata.ownerReferences that are not a list; begin each reference with -".into()),
+    }
+}

@@ -1,0 +1,258 @@
+//! Plans the change that `release` or `adopt` makes to one object, and describes its consequences.
+
+use gc_client::{ObjectMeta, OwnerReference};
+use gc_core::explain::{ControllerEvidence, KnownFinalizer, ObjectHistory};
+use gc_core::owner::{Owner, set_controller_reference, set_owner_reference};
+use gc_core::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Target, Verdict};
+use gc_graph::group_of;
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::evidence::read_evidence;
+use crate::failure::Failure;
+use crate::jobs::stays_until;
+use crate::owners::{all_are_orphaning, has_solid_owner, is_known_gone, judge};
+use crate::section::Label;
+use crate::selector::Named;
+use crate::text::{digest, name};
+use crate::why::finalizer_rows;
+
+/// A change to the metadata of an object.
+pub(crate) enum Edit<'a> {
+    AddOwner { owner: &'a Named, is_controller: bool },
+    RemoveOwner(&'a str),
+    RemoveFinalizer(&'a str),
+}
+
+/// A planned change, and a description of its consequences.
+pub(crate) struct Plan {
+    pub(crate) title: String,
+    pub(crate) rows: Vec<(Label, String)>,
+    /// The `metadata` of the patch: the changed field, plus the object's UID and resourceVersion as preconditions.
+    pub(crate) metadata: Value,
+}
+
+impl Plan {
+    /// The digest for `--expect`. It excludes the resourceVersion, which changes with every status update.
+    pub(crate) fn digest(&self) -> String {
+        let fields = ["uid", "finalizers", "ownerReferences"].map(|field| &self.metadata[field]);
+        digest(&json!([self.title, fields]).to_string())
+    }
+}
+
+/// Plans one edit for any number of objects.
+pub(crate) struct Planner<'a> {
+    edit: &'a Edit<'a>,
+    /// The evidence about the finalizer's controller. It is the same for all objects, and takes lists to collect.
+    evidence: Option<ControllerEvidence>,
+}
+
+impl<'a> Planner<'a> {
+    pub(crate) fn new(edit: &'a Edit<'a>) -> Planner<'a> {
+        Planner { edit, evidence: None }
+    }
+
+    /// Whether the edit concerns an object: it has the finalizer or the owner to remove, or is not the new owner.
+    pub(crate) fn applies_to(&self, cluster: &Cluster, target: &Target, meta: &ObjectMeta) -> bool {
+        // The metadata of a malformed object may lack entries, so let `plan` refuse it.
+        meta.malformed.is_some()
+            || match self.edit {
+                Edit::AddOwner { owner, .. } => {
+                    let owner = owner.beside(target);
+                    let place =
+                        |it: &Target| (it.resource.to_string(), it.namespace.clone(), it.name.clone());
+                    place(&owner) != place(target)
+                }
+                Edit::RemoveOwner(owner) => !references_to(cluster, meta, owner).is_empty(),
+                Edit::RemoveFinalizer(finalizer) => meta.has_finalizer(finalizer),
+            }
+    }
+
+    /// Describes the objects that the edit does not concern.
+    pub(crate) fn unconcerned(&self) -> String {
+        match self.edit {
+            Edit::AddOwner { .. } => "identical to the new owner".into(),
+            Edit::RemoveOwner(owner) => format!("without the owner {owner}"),
+            Edit::RemoveFinalizer(finalizer) => format!("without the finalizer {finalizer}"),
+        }
+    }
+
+    /// Reads the object and plans the edit. Fails if the edit is invalid or unsafe, for example if it would make the
+    /// garbage collector delete the object.
+    pub(crate) fn plan(&mut self, cluster: &mut Cluster, target: &Target) -> Result<Plan, Failure> {
+        let edit = self.edit;
+        let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
+        let shown = cluster.target_name(target);
+        // Refuse to edit a malformed object. The patch replaces all finalizers or all owner references, so it would drop
+        // the entries that could not be decoded (S9).
+        if let Some(malformed) = &meta.malformed {
+            return Err(Failure::Refused(format!(
+                "{shown} is malformed: {malformed}; change it with kubectl edit"
+            )));
+        }
+        if !matches!(edit, Edit::RemoveFinalizer(_)) {
+            let own = meta.being_deleted.then(|| "it".to_owned());
+            if let Some(terminating) = own.or_else(|| cluster.terminating_namespace(&meta.namespace)) {
+                return Err(Failure::Refused(format!(
+                    "no owner can keep {shown}, because {terminating} is being deleted"
+                )));
+            }
+        }
+        let mut plan = match edit {
+            Edit::AddOwner { owner, is_controller } => {
+                add_owner(cluster, target, &meta, owner, *is_controller)
+            }
+            Edit::RemoveOwner(owner) => remove_owner(cluster, target, (&meta, &object), owner),
+            Edit::RemoveFinalizer(finalizer) => {
+                remove_finalizer(cluster, target, (&meta, &object), finalizer, &mut self.evidence)
+            }
+        }?;
+        plan.metadata["uid"] = meta.uid.into();
+        plan.metadata["resourceVersion"] = meta.resource_version.into();
+        Ok(plan)
+    }
+}
+
+fn remove_finalizer(
+    cluster: &mut Cluster,
+    target: &Target,
+    (meta, object): (&ObjectMeta, &Value),
+    finalizer: &str,
+    evidence: &mut Option<ControllerEvidence>,
+) -> Result<Plan, Failure> {
+    if let (FOREGROUND_FINALIZER | ORPHAN_FINALIZER, Some(known)) =
+        (finalizer, KnownFinalizer::find(finalizer))
+    {
+        let KnownFinalizer { loss, fix, .. } = known;
+        return Err(Failure::Refused(format!(
+            "only the garbage collector may remove the finalizer {finalizer}; otherwise, {loss}. Instead, {fix}"
+        )));
+    }
+    let target = cluster.target_name(target);
+    if !meta.has_finalizer(finalizer) {
+        let present = match meta.finalizers.join(", ") {
+            present if present.is_empty() => "it has none".to_owned(),
+            present => format!("it has {present}"),
+        };
+        return Err(Failure::Other(format!("{target} has no finalizer {finalizer:?}; {present}")));
+    }
+    let evidence = evidence.get_or_insert_with(|| read_evidence(cluster, [finalizer]));
+    let health = evidence.health(finalizer, &ObjectHistory::new(object));
+    let others: Value = meta.finalizers.iter().filter(|it| *it != finalizer).map(String::as_str).collect();
+    Ok(Plan {
+        title: format!("Remove the finalizer {finalizer} from {target}"),
+        rows: finalizer_rows(finalizer, &health).into(),
+        metadata: json!({ "finalizers": others }),
+    })
+}
+
+fn shown(owner: &OwnerReference) -> String {
+    name(&owner.kind, &owner.api_version, "", &owner.name, "")
+}
+
+/// The owner references of an object that `owner`, a UID or `TYPE/NAME`, refers to.
+fn references_to<'a>(cluster: &Cluster, meta: &'a ObjectMeta, owner: &str) -> Vec<&'a OwnerReference> {
+    let (kind, short) = owner.split_once('/').unwrap_or_default();
+    let resource = cluster.resource(kind);
+    let is_meant = |it: &&OwnerReference| {
+        let is_kind = resource.is_some_and(|of| of.kind == it.kind && of.group == group_of(&it.api_version));
+        it.uid == owner || shown(it) == owner || (is_kind && it.name == short)
+    };
+    meta.owner_references.iter().filter(is_meant).collect()
+}
+
+fn remove_owner(
+    cluster: &Cluster,
+    target: &Target,
+    (meta, object): (&ObjectMeta, &Value),
+    owner: &str,
+) -> Result<Plan, Failure> {
+    let [removed] = references_to(cluster, meta, owner)[..] else {
+        let owners = meta.owner_references.iter().map(|it| format!("{} ({})", shown(it), it.uid));
+        let owners = owners.collect::<Vec<_>>().join(", ");
+        return Err(Failure::Other(format!(
+            "{owner:?} is not exactly one owner of {}; name one of these, or its UID: [{owners}]",
+            cluster.target_name(target)
+        )));
+    };
+    let mut after = meta.clone();
+    after.owner_references.retain(|it| it.uid != removed.uid);
+    let (others, verdict) = judge(cluster, &after);
+    let states = others.iter().map(|(it, (_, state))| format!("{} ({state})", shown(it)));
+    let states = states.collect::<Vec<_>>().join(", ");
+    // An owner that cannot be read counts as existing, which only makes the checks stricter. An object can therefore be
+    // released from an owner whose API is gone for good.
+    let is_gone = is_known_gone(cluster, removed, meta);
+    let mut effect = match verdict {
+        _ if others.is_empty() => {
+            format!("it has no other owner, so it stays until {}", stays_until(&target.resource, object))
+        }
+        _ if has_solid_owner(&others) => format!("it is deleted when its other owners are gone: {states}"),
+        _ if all_are_orphaning(&others) => {
+            let until = stays_until(&target.resource, object);
+            format!("it stays until {until}, because another owner is orphaning it: {states}")
+        }
+        _ if !is_gone => {
+            return Err(Failure::Refused(format!(
+                "without this owner, the garbage collector may delete {}, whose other owners are [{states}]; \
+                 first release it from the owners that are gone, unknown or waiting for their dependents",
+                cluster.target_name(target)
+            )));
+        }
+        Some(Verdict::Delete { .. }) => {
+            "the garbage collector still deletes it, because its other owners are gone, too".into()
+        }
+        _ => format!("the garbage collector may still delete it, because of its other owners: {states}"),
+    };
+    if removed.controller == Some(true) && !is_gone {
+        effect += "; its controller may adopt it again, so change its labels first";
+    }
+    Ok(Plan {
+        title: format!("Remove the owner {} from {}", shown(removed), cluster.target_name(target)),
+        rows: vec![(Label::EFFECT, effect)],
+        metadata: owner_references(&after.owner_references),
+    })
+}
+
+fn add_owner(
+    cluster: &mut Cluster,
+    target: &Target,
+    meta: &ObjectMeta,
+    owner: &Named,
+    is_controller: bool,
+) -> Result<Plan, Failure> {
+    let found = owner.beside(target);
+    let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
+    let (shown_owner, target) = (
+        name(&found.resource.kind, &found.resource.api_version(), "", &found.name, ""),
+        cluster.target_name(target),
+    );
+    if read.being_deleted {
+        return Err(Failure::Refused(format!(
+            "{shown_owner} is being deleted, and {target} would be deleted with it"
+        )));
+    }
+    let api_version = found.resource.api_version();
+    let owner = Owner {
+        api_version: &api_version,
+        kind: &found.resource.kind,
+        namespace: &read.namespace,
+        name: &read.name,
+        uid: &read.uid,
+    };
+    let mut references = meta.owner_references.clone();
+    let set = if is_controller { set_controller_reference } else { set_owner_reference };
+    let about = if cluster.selects_many { format!("{target}: ") } else { String::new() };
+    set(&mut references, &owner, &meta.namespace)
+        .map_err(|error| Failure::Refused(format!("{about}{error}")))?;
+    let role = if is_controller { "the controller" } else { "an owner" };
+    Ok(Plan {
+        title: format!("Make {shown_owner} {role} of {target}"),
+        rows: vec![(Label::EFFECT, "it is deleted when all of its owners are gone".into())],
+        metadata: owner_references(&references),
+    })
+}
+
+fn owner_references(references: &[OwnerReference]) -> Value {
+    json!({"ownerReferences": references})
+}

@@ -1,0 +1,80 @@
+//! Selects the objects that the manifests of `-f` and `-k` describe.
+
+use std::sync::Arc;
+
+use gc_client::ApiResource;
+use gc_core::Target;
+
+use super::{namespaces_for_projects, target_in};
+use crate::args::SelectorFlags;
+use crate::cluster::Cluster;
+use crate::failure::Failure;
+use crate::labels::LabelSelector;
+use crate::manifests::{self, Manifest};
+use crate::report::Report;
+
+pub(super) fn targets_in_manifests(
+    cluster: &Cluster,
+    flags: &SelectorFlags,
+    out: &mut Report<'_>,
+) -> Result<Vec<Target>, Failure> {
+    let labels = manifest_filter(flags, out)?;
+    let mut targets = Vec::new();
+    for manifest in manifests::read(flags)?.iter().filter(|it| labels.matches(&it.object)) {
+        match target_of(cluster, manifest) {
+            Ok(target) => targets.push(target),
+            Err(failure) => out.fail(failure),
+        }
+    }
+    Ok(targets)
+}
+
+/// The selector that the labels in a manifest must match.
+pub(crate) fn manifest_filter(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<LabelSelector, Failure> {
+    if !flags.field_selector.trim().is_empty() {
+        out.warn("--field-selector has no effect on the objects of -f and -k, as in kubectl".into());
+    }
+    LabelSelector::parse(&flags.selector).map_err(|part| {
+        Failure::Other(format!(
+            "-l: {part:?} is not valid; write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY"
+        ))
+    })
+}
+
+fn target_of(cluster: &Cluster, manifest: &Manifest) -> Result<Target, Failure> {
+    let (api_version, kind, name) = (manifest.api_version(), manifest.kind(), manifest.name());
+    let Some(resource) = cluster.kinds.resolve(api_version, kind) else {
+        return Err(manifest.error(&if cluster.note_unavailable(|version| version == api_version) {
+            format!("{kind} {name:?}: the API {api_version} is not available")
+        } else {
+            format!("{kind} {name:?}: the server has no kind {kind} in {api_version}; check that its CRD is installed")
+        }));
+    };
+    if name.is_empty() {
+        return Err(manifest.error(&format!("a {kind} has no metadata.name")));
+    }
+    if resource.namespaced && cluster.is_all_namespaces && manifest.namespace().is_empty() {
+        return Err(manifest.error(&format!("{kind} {name:?} has no namespace; use -n instead of -A")));
+    }
+    let resource = Arc::new(namespaces_for_projects(cluster, resource).clone());
+    Ok(target_in(&resource, &namespace_of(cluster, manifest, &resource)?, name))
+}
+
+/// The namespace of a manifest's object. `--namespace` is the default for it, and must not contradict it.
+pub(crate) fn namespace_of(
+    cluster: &Cluster,
+    manifest: &Manifest,
+    resource: &ApiResource,
+) -> Result<String, Failure> {
+    match manifest.namespace() {
+        _ if !resource.namespaced => Ok(String::new()),
+        "" => Ok(cluster.namespace.clone()),
+        own if cluster.is_namespace_given && own != cluster.namespace => Err(manifest.error(&format!(
+            "the namespace {own:?} of {} {:?} does not match -n {}; leave out -n, or use -n {own}",
+            manifest.kind(),
+            manifest.name(),
+            cluster.namespace
+        ))),
+        own => Ok(own.to_owned()),
+    }
+}
