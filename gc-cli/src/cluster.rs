@@ -443,7 +443,9 @@ impl Cluster {
     /// Records that a request failed whose result would only have added details to the answer. Missing permission is
     /// normal for such a request.
     pub(crate) fn note_read_failure(&self, what: &dyn Display, error: &Error) {
-        lock(&self.failed_reads).extend(failure_reason(error).map(|reason| (what.to_string(), reason)));
+        // No request has failed if none was sent, because no object can have the name in an owner reference.
+        let reason = failure_reason(error).filter(|_| !matches!(error, Error::Invalid { .. }));
+        lock(&self.failed_reads).extend(reason.map(|reason| (what.to_string(), reason)));
     }
 
     /// Like `Result::ok`, but calls [`Cluster::note_read_failure`] for an error.

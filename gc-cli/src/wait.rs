@@ -10,12 +10,12 @@ use gc_core::explain::age;
 use gc_graph::Uid;
 use serde_json::json;
 
-use crate::args::{Format, Objects};
+use crate::args::{Format, Objects, SelectorFlags};
 use crate::cluster::Cluster;
 use crate::failure::Failure;
 use crate::json::{self, Document};
 use crate::report::{Report, describe_failures};
-use crate::selector::select;
+use crate::selector::{Selection, manifest_filter, select};
 use crate::text::{contents_namespace, printable, with_others};
 use crate::why::title;
 
@@ -44,7 +44,7 @@ pub(crate) fn wait(
     timeout: Option<Duration>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    let selection = select(cluster, objects, out)?;
+    let selection = select_awaited(cluster, objects, out)?;
     if out.has_failed() {
         return Ok(());
     }
@@ -86,6 +86,22 @@ pub(crate) fn wait(
         thread::sleep(pause.min(left));
         pause = (2 * pause).min(PAUSE_MAX);
     }
+}
+
+/// Unlike `kubectl delete`, `kubectl wait -f` applies `-l` to the labels in the cluster, not to those in the manifests.
+fn select_awaited(
+    cluster: &mut Cluster,
+    objects: &Objects,
+    out: &mut Report<'_>,
+) -> Result<Selection, Failure> {
+    if !objects.flags.has_manifests() {
+        return select(cluster, objects, out);
+    }
+    let labels = manifest_filter(&objects.flags, out)?;
+    let flags = SelectorFlags { selector: String::new(), ..objects.flags.clone() };
+    let mut selection = select(cluster, &Objects { words: objects.words.clone(), flags }, out)?;
+    selection.found.retain(|it| it.object.as_ref().is_some_and(|object| labels.matches(object)));
+    Ok(selection)
 }
 
 /// Reads the objects and writes what has changed. Returns the objects that still exist.

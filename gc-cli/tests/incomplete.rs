@@ -158,6 +158,13 @@ fn x3_missing_permission_is_no_failure() {
 }
 
 #[test]
+fn x3_impossible_owner_name_is_no_failure() {
+    let (front, _) = start("cm/owner @shop\ncm/a @shop owners=[cm/owner, cm/100%]");
+    let output = run(&front, "why cm/a").0;
+    assert!(output.starts_with("configmap/a is not") && output.ends_with("exit status 0\n"), "{output}");
+}
+
+#[test]
 fn x3_wait_says_when_blockers_are_unknown() {
     let (front, _) = start("cm/a @shop finalizers=[foreground] deleting\nfailing 500 */secrets");
     let output = run(&front, "wait cm/a --timeout 0").0;

@@ -126,6 +126,19 @@ fn x2_manifests_without_an_object_in_the_cluster() {
 }
 
 #[test]
+fn x2_wait_selects_manifests_by_live_labels() {
+    Directory::new("live").write("a.yaml", config_map("a", "labels: {app: old}")).check(&expect![[r#"
+        cm/a @shop
+        label cm/a @shop app=new
+        $ wait -f DIR -l app=old --timeout=0 -o name
+        > exit status 0
+        $ wait -f DIR -l app=new --timeout=0 -o name
+        > error: timed out; configmap/a still exists
+        > exit status 1
+    "#]]);
+}
+
+#[test]
 fn x2_label_selectors_filter_manifests() {
     let labels = [("a", "labels: {app: web, rank: '1'}"), ("b", "labels: {app: db, rank: '5'}"), ("c", "")];
     let directory = Directory::new("labels");
@@ -216,6 +229,7 @@ fn r7_invalid_manifests_get_one_line() {
         .write("item.yaml", "kind: List\nitems:\n- {apiVersion: v1}\n")
         .write("syntax.yaml", format!("{}---\nkind: [a\nb: c\n", config_map("a", "")))
         .write("tab.yaml", "metadata:\n\tname: a\n")
+        .write("pasted.yaml", config_map("a", "").replacen(": ", ":\u{a0}", 1))
         .write("template.yaml", config_map("a", "{{- include \"labels\" . }}"))
         .write("number.yaml", config_map("a", "namespace: 2024"))
         .write("owners.yaml", config_map("a", "ownerReferences: {name: b}"))
@@ -241,6 +255,9 @@ fn r7_invalid_manifests_get_one_line() {
         > exit status 1
         $ lint DIR/tab.yaml
         > error: DIR/tab.yaml: line 2 is not valid YAML: tabs disallowed within this context (block indentation)
+        > exit status 1
+        $ lint DIR/pasted.yaml
+        > error: DIR/pasted.yaml: line 2 is not valid YAML; replace the no-break spaces (U+00A0) with plain spaces
         > exit status 1
         $ lint DIR/template.yaml
         > error: DIR/template.yaml: line 5 is not valid YAML; if it is a template, render it first, as with helm template

@@ -125,6 +125,9 @@ fn describe(error: &Error, first_line: usize, text: &str) -> String {
                 "line {line} is not valid YAML; if it is a template, render it first, as with helm template"
             )
         }
+        _ if text.contains(":\u{a0}") || text.contains("\n\u{a0}") => {
+            format!("line {line} is not valid YAML; replace the no-break spaces (U+00A0) with plain spaces")
+        }
         _ => format!("line {line} is not valid YAML: {cause}"),
     }
 }
