@@ -38,7 +38,7 @@ mod writer;
 
 pub use api::MERGE_PATCH;
 pub use config::{Config, ConfigError, file_error, read_file};
-pub use discovery::{Get, discover, discover_with};
+pub use discovery::{Get, ResourceNames, discover, discover_with};
 pub use error::parse_status;
 pub use fields::Fields;
 pub use gc_core::api::{
