@@ -7,6 +7,7 @@
 //! Objects restored from a backup (R5e) refer to owners that were gone before the objects appeared. Each of these
 //! owners may have only a few dependents, so all restored objects of a namespace count as one cascade.
 
+mod definitions;
 mod owner_groups;
 
 use std::cmp::Reverse;
@@ -19,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::journal::shorten;
 use crate::{Kinds, Outcome, OwnerReference, State, WatchProgress};
+pub(crate) use definitions::DefinitionRead;
 pub use owner_groups::GroupKind;
 use owner_groups::OwnerGroups;
 
@@ -265,8 +267,7 @@ impl State {
         if self.options.cascade_limits.is_empty() && self.cascades.held.is_empty() {
             return None;
         }
-        let owners = owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX);
-        let owners = owners.map(|it| (it, self.owner_coordinate(it, namespace))).collect();
+        let owners = limited_owners(owners).map(|it| (it, self.owner_coordinate(it, namespace))).collect();
         let (cascades, context) = self.split_cascades();
         cascades.check(item, namespace, owners, &context)
     }
@@ -705,6 +706,11 @@ impl Cascades {
             .min_by_key(|(_, held)| (held.counted_at, &held.cascade.key, &held.cascade.namespace))
             .map(|(root, _)| root.clone())
     }
+}
+
+/// The owners of an object to which cascade limits apply.
+fn limited_owners(owners: &[OwnerReference]) -> impl Iterator<Item = &OwnerReference> {
+    owners.iter().take(OWNERS_MAX).filter(|it| it.uid.len() <= UID_BYTES_MAX)
 }
 
 /// The [`HeldCascade::key`] of an owner's cascade. It includes the namespace, because otherwise releasing one tenant's

@@ -5,6 +5,7 @@ use std::time::Duration;
 use gc_graph::{Coordinate, Node, Uid, quoted};
 
 use crate::blocking_cycle::owners_in_a_cycle;
+use crate::cascades::DefinitionRead;
 use crate::classify::Known;
 use crate::evidence::{EVIDENCE_EXPIRED, EVIDENCE_VOID, Evidence};
 use crate::journal::{FactSource, OwnerFact, Reason};
@@ -90,6 +91,8 @@ enum Stage {
     ReadOwner(Decision),
     /// Confirms that the owner that keeps the item alive still exists (D8). The number is the index of its reference.
     ConfirmOwner(Decision, usize),
+    /// Checks whether the owners were deleted with their CustomResourceDefinition (R5f).
+    ReadDefinition(Decision, DefinitionRead),
     /// Removes owner references (D8), or makes them non-blocking before the deletion (D9).
     PatchReferences(Decision),
     Delete(Decision, Propagation),
@@ -186,7 +189,7 @@ impl DeleteAttempt {
     /// memory (F3).
     pub fn needs_owner_references(&self) -> bool {
         match &self.stage {
-            Stage::ReadOwner(..) | Stage::ConfirmOwner(..) => false,
+            Stage::ReadOwner(..) | Stage::ConfirmOwner(..) | Stage::ReadDefinition(..) => false,
             Stage::ReadItem(item) => !item.is_virtual,
             _ => true,
         }
@@ -242,6 +245,9 @@ impl DeleteAttempt {
             (Stage::ReadOwner(decision), Some(reply)) => self.owner_read(state, decision, reply),
             (Stage::ConfirmOwner(decision, index), Some(reply)) => {
                 self.owner_confirmed(state, decision, index, reply)
+            }
+            (Stage::ReadDefinition(decision, read), Some(reply)) => {
+                self.definition_read(state, decision, read, reply)
             }
             (Stage::PatchReferences(decision), Some(reply)) => {
                 self.references_patched(state, decision, reply)
@@ -541,6 +547,14 @@ impl DeleteAttempt {
         });
         if let Verdict::Delete { .. } = decision.verdict
             && !self.is_before_release
+            && let Some(read) = state.definition_to_read(&decision.live.owner_references)
+        {
+            let request = Request::Read(read.target.clone());
+            self.stage = Stage::ReadDefinition(decision, read);
+            return Step::Call(request);
+        }
+        if let Verdict::Delete { .. } = decision.verdict
+            && !self.is_before_release
             && let Some(indexes) = decision.dangling_after_slow_reads(state.now())
         {
             // Check for a held cascade before removing the references to absent owners (R5). Only these references link
@@ -566,6 +580,22 @@ impl DeleteAttempt {
             _ if decision.source == Source::Graph => self.read_item(decision.item),
             _ => self.confirm_then_patch(state, decision),
         }
+    }
+
+    /// Records the state of an owner's definition. Then classifies the owners again, because the facts about them have
+    /// aged during the read.
+    fn definition_read(
+        &mut self,
+        state: &mut State,
+        Decision { item, live, source, .. }: Decision,
+        read: DefinitionRead,
+        reply: Reply,
+    ) -> Step {
+        if let Err(reason) = state.definition_read(read, reply) {
+            return retry(reason);
+        }
+        self.evidence = self.request_evidence;
+        self.classify(state, Decision::new(state, item, live, source))
     }
 
     /// Confirms that the owner that keeps the item alive still exists (D8). The read is sent after the verdict and

@@ -197,7 +197,7 @@ impl State {
     /// Applies an object from a list or a watch event (G3 to G7).
     pub fn observe(&mut self, seen: &Observation<'_>, effects: &mut Vec<Effect>) {
         self.owners.observe(seen, &self.graph);
-        self.cascades.groups.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
+        self.cascades.groups.definitions.observe(seen, seen.being_deleted, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.observe(seen, effects));
         self.release_late_dependent(seen, effects);
     }
@@ -237,7 +237,7 @@ impl State {
         self.owners.forget_unconfirmed(&uid);
         self.watches.forget(&uid);
         self.terminating.forget(&uid);
-        self.cascades.groups.observe(seen, true, &self.graph, self.clock.now());
+        self.cascades.groups.definitions.observe(seen, true, &self.graph, self.clock.now());
         self.change(self.clock.received_at(), effects, |graph, effects| graph.delete(seen, effects));
     }
 
@@ -245,13 +245,16 @@ impl State {
     pub fn begin_list(&mut self, source: SourceId) {
         self.watches.begin_list(source, self.clock.received_at(), self.clock.now());
         self.graph.begin_list(source);
+        let began_at = self.clock.received_at();
+        let (cascades, context) = self.split_cascades();
+        cascades.begin_list(source, began_at, &context);
     }
 
     /// Completes a list. Objects of this source that were not in the list are removed from the graph.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
         self.watches.end_list(source);
         let since = self.clock.received_at();
-        self.delete_unlisted(since, effects, |graph, effects| graph.end_list(source, effects));
+        self.delete_unlisted(source, since, effects, |graph, effects| graph.end_list(source, effects));
     }
 
     /// Completes a list that covers only the namespaces in `listed` (S11).
@@ -266,7 +269,7 @@ impl State {
         let Some(began_at) = self.watches.end_list_by_namespace(source, listed, self.clock.now()) else {
             return;
         };
-        self.delete_unlisted(began_at, effects, |graph, effects| {
+        self.delete_unlisted(source, began_at, effects, |graph, effects| {
             graph.delete_unlisted(source, |it| listed.contains(it), effects);
         });
     }
@@ -274,6 +277,7 @@ impl State {
     /// Like [`State::change`], for the removal of objects that a list did not contain.
     fn delete_unlisted(
         &mut self,
+        source: SourceId,
         since: Duration,
         effects: &mut Vec<Effect>,
         delete: impl FnOnce(&mut Graph, &mut Vec<Effect>),
@@ -283,6 +287,7 @@ impl State {
         delete(&mut self.graph, effects);
         let (cascades, context) = self.split_cascades();
         cascades.group_missing_owners(effects.get(first..).unwrap_or_default(), &context);
+        cascades.end_list(source, &context);
         self.update_owner_cache(since, effects, first);
         self.terminating.forget_absent(&self.graph);
     }
@@ -395,6 +400,7 @@ impl State {
     pub fn begin_epoch(&mut self, group: Option<&str>, effects: &mut Vec<Effect>) {
         self.clock.begin_epoch();
         self.owners.begin_epoch(group.is_some());
+        self.cascades.groups.definitions.begin_epoch();
         if group.is_none() {
             self.watches.begin_epoch();
         }

@@ -5,18 +5,17 @@
 use std::fmt;
 use std::time::Duration;
 
-use gc_graph::{Coordinate, Effect, Graph, Node, Observation, SourceId, Uid, group_of};
+use gc_graph::{Coordinate, Effect, Graph, Node, SourceId, Uid, group_of};
 use hashbrown::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
+use super::definitions::Definitions;
 use super::{CascadeContext, Cascades, Root};
-use crate::Kinds;
+use crate::watches::expected::Defines;
+use crate::{ApiResource, Kinds};
 
 /// The minimum time between two searches for the owners of a kind, because each reads all nodes of the graph.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
-/// The minimum time for which a deleted CRD is remembered. This is long enough for discovery to stop returning its
-/// kind.
-const DEFINITION_LASTS: Duration = Duration::from_secs(600);
 
 /// A kind, in all versions of its API group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -30,6 +29,10 @@ pub struct GroupKind {
 impl GroupKind {
     fn of(object: &Coordinate) -> GroupKind {
         GroupKind { group: group_of(&object.api_version).into(), kind: object.kind.clone() }
+    }
+
+    fn of_resource(resource: &ApiResource) -> GroupKind {
+        GroupKind { group: resource.group.clone(), kind: resource.kind.clone() }
     }
 }
 
@@ -46,14 +49,17 @@ impl fmt::Display for GroupKind {
 pub(crate) struct OwnerGroups {
     #[serde(with = "crate::recording::pairs")]
     groups: HashMap<GroupKind, Group>,
-    /// Maps the name of each deleted CustomResourceDefinition to its UID and the time of its last watch event.
-    deleted_definitions: HashMap<String, (Uid, Duration)>,
+    #[serde(flatten)]
+    pub(crate) definitions: Definitions,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Group {
     owners: HashSet<Uid>,
     next_search_at: Duration,
+    /// Whether a search has added the owners that are still in the graph, because their definition is deleted.
+    #[serde(default)]
+    has_observed_owners: bool,
 }
 
 impl OwnerGroups {
@@ -65,28 +71,14 @@ impl OwnerGroups {
         self.groups.is_empty()
     }
 
-    /// Records whether a CustomResourceDefinition is being deleted or gone. Ignores objects of other kinds.
-    pub(crate) fn observe(&mut self, seen: &Observation<'_>, is_deleted: bool, graph: &Graph, now: Duration) {
-        if seen.kind != "CustomResourceDefinition" || group_of(seen.api_version) != "apiextensions.k8s.io" {
-            return;
-        }
-        let deleted = &mut self.deleted_definitions;
-        if is_deleted {
-            deleted.retain(|_, (uid, at)| now < *at + DEFINITION_LASTS || graph.get(uid).is_some());
-            deleted.insert(seen.name.into(), (Uid::new(seen.uid), now));
-        } else {
-            deleted.remove(seen.name);
-        }
-    }
-
     /// Groups all owners of a resource's kind when the resource stops being served. They may be gone by the time it is
     /// served again.
     pub(crate) fn add_unserved(&mut self, source: SourceId, context: &CascadeContext<'_>) {
         if let Some(resource) = context.watches.resource(source)
-            && 1 < context.graph.source_len(source)
+            && (1 < context.graph.source_len(source) || self.definitions.is_deleted(resource))
             && !context.limits.is_empty()
         {
-            let kind = GroupKind { group: resource.group.clone(), kind: resource.kind.clone() };
+            let kind = GroupKind::of_resource(resource);
             let owners = context.graph.owners_of_kind(&resource.group, &resource.kind);
             self.groups.entry(kind).or_default().owners.extend(owners);
         }
@@ -100,6 +92,7 @@ impl OwnerGroups {
             let is_deleted =
                 |uid: &Uid| has_deleted_definition || graph.get(uid).is_none_or(Node::is_virtual);
             group.owners.retain(|uid| graph.is_owner(uid) && is_deleted(uid));
+            group.has_observed_owners &= has_deleted_definition;
             !group.owners.is_empty()
         });
         self.groups = groups;
@@ -110,12 +103,55 @@ impl OwnerGroups {
     }
 
     fn has_deleted_definition(&self, GroupKind { group, kind }: &GroupKind, kinds: &Kinds) -> bool {
-        let deleted = &self.deleted_definitions;
-        kinds.resolve_in_group(group, kind).is_none_or(|it| deleted.contains_key(&it.to_string()))
+        kinds.resolve_in_group(group, kind).is_none_or(|it| self.definitions.is_deleted(it))
     }
 }
 
 impl Cascades {
+    /// Records that a list of `source` began at `began_at`.
+    pub(crate) fn begin_list(&mut self, source: SourceId, began_at: Duration, context: &CascadeContext<'_>) {
+        if let Some(resource) = context.watches.resource(source) {
+            self.groups.definitions.begin_list(resource, began_at);
+        }
+    }
+
+    /// Records that a list of `source` has ended, and that the graph has removed the objects that are missing from it.
+    pub(crate) fn end_list(&mut self, source: SourceId, context: &CascadeContext<'_>) {
+        let Some(resource) = context.watches.resource(source) else { return };
+        if Defines::of(resource) == Some(Defines::Resources) {
+            self.groups.definitions.delete_unlisted(context.graph, context.now);
+        }
+        self.group_replaced_owners(resource, context);
+    }
+
+    /// The resources among `served` that must be listed again, because their definition was replaced. A resource that
+    /// is not watched is never listed, so its owners are grouped at once.
+    pub(crate) fn resources_to_relist<'r>(
+        &mut self,
+        served: &'r [ApiResource],
+        is_ignored: impl Fn(&ApiResource) -> bool,
+        context: &CascadeContext<'_>,
+    ) -> Vec<&'r ApiResource> {
+        if context.limits.is_empty() {
+            return Vec::new();
+        }
+        let replaced = served.iter().filter(|it| self.groups.definitions.needs_list(it));
+        let (ignored, watched): (Vec<_>, Vec<_>) = replaced.partition(|it| is_ignored(it));
+        for resource in ignored {
+            self.groups.definitions.begin_list(resource, context.now);
+            self.group_replaced_owners(resource, context);
+        }
+        watched
+    }
+
+    /// After the first list of a replaced definition's objects, groups the owners that are gone. Those that exist
+    /// belong to the new definition, and leave the group. A standby does this too, although it runs no attempts.
+    fn group_replaced_owners(&mut self, resource: &ApiResource, context: &CascadeContext<'_>) {
+        if self.groups.definitions.end_list(resource) && !context.limits.is_empty() {
+            self.search_group(&GroupKind::of_resource(resource), context);
+        }
+    }
+
     /// Groups the owners that are missing from a relist, if there are at least two. `effects` are the effects that the
     /// graph returned when the relist completed.
     pub(crate) fn group_missing_owners(&mut self, effects: &[Effect], context: &CascadeContext<'_>) {
@@ -139,21 +175,32 @@ impl Cascades {
     ) -> Option<GroupKind> {
         let kind = GroupKind::of(owner);
         let group = self.groups.groups.get(&kind);
-        if group.is_some_and(|group| group.owners.contains(&owner.uid)) {
-            return Some(kind);
-        }
-        // After a restart, the graph may learn of a dependent only after this instance has inherited the held cascade.
-        // The dependent's owner was never observed and is not in the group yet, so add it here.
+        let is_member = group.is_some_and(|group| group.owners.contains(&owner.uid));
+        // The graph may learn of a dependent only after its owner's definition was replaced, or after this instance has
+        // inherited the held cascade. The dependent's owner was never observed and is not in the group yet.
         let is_late = context.graph.was_never_observed(&owner.uid);
         let is_inherited = self.held.get(&Root::Kind(kind.clone())).is_some_and(|it| it.cascade.is_inherited);
+        let resource = context.kinds.resolve_in_group(&kind.group, &kind.kind);
+        let is_replaced =
+            resource.is_some_and(|it| self.groups.definitions.was_just_replaced(it, context.now));
         let has_deleted_definition = self.groups.has_deleted_definition(&kind, context.kinds);
-        if !(has_deleted_definition || (is_late && is_inherited)) {
+        if !(is_member || has_deleted_definition || (is_late && (is_inherited || is_replaced))) {
             return None;
         }
-        if has_deleted_definition && group.is_none_or(|group| group.next_search_at <= context.now) {
+        // Search even for a member: a group that a list has formed lacks the owners that are still in the graph.
+        let is_due = group.is_none_or(|it| {
+            it.next_search_at <= context.now || (has_deleted_definition && !it.has_observed_owners)
+        });
+        let must_search = is_due && (has_deleted_definition || (is_late && is_replaced));
+        if must_search {
             self.search_group(&kind, context);
         }
-        self.groups.groups.entry(kind.clone()).or_default().owners.insert(owner.uid.clone());
+        let group = self.groups.groups.entry(kind.clone()).or_default();
+        group.owners.insert(owner.uid.clone());
+        if must_search {
+            group.next_search_at = context.now + SEARCH_INTERVAL;
+            group.has_observed_owners = has_deleted_definition;
+        }
         Some(kind)
     }
 
@@ -169,9 +216,7 @@ impl Cascades {
         owners: impl Iterator<Item = Uid>,
         context: &CascadeContext<'_>,
     ) {
-        let group = self.groups.groups.entry(kind.clone()).or_default();
-        group.owners.extend(owners);
-        group.next_search_at = context.now + SEARCH_INTERVAL;
+        self.groups.groups.entry(kind.clone()).or_default().owners.extend(owners);
         // Force a recount of the cascade, because the last count does not include the dependents of the new owners.
         self.admitted.remove(&Root::Kind(kind.clone()));
         self.groups.prune(context.graph, context.kinds);

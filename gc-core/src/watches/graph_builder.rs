@@ -333,6 +333,11 @@ impl GraphBuilder {
         if answer.resources.is_empty() {
             return out.notices.push(Notice::NothingServed);
         }
+        let (cascades, context) = state.split_cascades();
+        let is_ignored = |resource: &ApiResource| self.monitors.is_ignored(resource);
+        for resource in cascades.resources_to_relist(&answer.resources, is_ignored, &context) {
+            self.monitors.relist(resource);
+        }
         let kinds = self.monitors.update(answer, now, &mut out.notices);
         update_watches(state, first, out);
         match kinds {

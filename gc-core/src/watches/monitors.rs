@@ -255,6 +255,19 @@ impl Monitors {
         }
     }
 
+    /// Makes the next [`Monitors::update`] replace the reader of `resource`, which lists the resource again.
+    pub(crate) fn relist(&mut self, resource: &ApiResource) {
+        let source = self.watched.get(&group_resource(resource));
+        if let Some(monitor) = source.and_then(|source| self.by_source.get_mut(source)) {
+            monitor.needs_new_reader = true;
+        }
+    }
+
+    /// Whether the configuration excludes `resource` from being watched.
+    pub(crate) fn is_ignored(&self, resource: &ApiResource) -> bool {
+        self.ignored.contains(&group_resource(resource))
+    }
+
     /// The expected kinds that discovery does not return (S8), as `resource.group` or as `all kinds of …`. While any is
     /// missing, the view of the cluster is incomplete.
     pub fn missing(&self) -> &[String] {
@@ -427,7 +440,7 @@ impl Monitors {
             && resource.can_delete
             && resource.can_list
             && resource.can_watch
-            && !self.ignored.contains(&group_resource(resource))
+            && !self.is_ignored(resource)
     }
 
     /// Stores the discovered kinds. The group versions in `failed` keep their last known kinds (S3).

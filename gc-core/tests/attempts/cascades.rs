@@ -430,8 +430,7 @@ fn r5f_owners_deleted_by_users_are_not_grouped() {
         both cm/2 @ns uid=2 owners=[w/a#a]
         both cm/3 @other uid=3 owners=[w/b#b]
         both cm/4 @other uid=4 owners=[w/b#b]
-        graph crd/widgets.example.com uid=d deleting
-        graph crd/widgets.example.com uid=new
+        graph crd/widgets.example.com uid=d
         gone w/a @ns uid=a
         gone w/b @other uid=b
         attempt 1

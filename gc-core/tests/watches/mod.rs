@@ -2,6 +2,7 @@
 //! start.
 
 mod allocations;
+mod definitions;
 mod discovery;
 mod lost;
 mod view;

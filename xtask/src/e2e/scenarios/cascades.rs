@@ -1,6 +1,8 @@
 //! Tests `--cascade-limit`, which holds large cascading deletions until they are confirmed (R5).
 
-use gc_client::Propagation;
+use std::time::Duration;
+
+use gc_client::{ApiResource, Propagation};
 use serde_json::json;
 
 use crate::collector::Collector;
@@ -8,6 +10,7 @@ use crate::dirs::RunDir;
 use crate::e2e::object::Object;
 use crate::e2e::world::{DEADLINE, World};
 use crate::failure::{Failure, Result};
+use crate::interrupt::sleep;
 use crate::kinds;
 use crate::poll::Poll;
 
@@ -120,6 +123,79 @@ pub fn deleted_definition_waits(world: &mut World<'_>) -> Result<()> {
     annotate_lease(world, &release)?;
     world.all_gone(&dependents)?;
     instance.terminate(DEADLINE)
+}
+
+/// R5f: a CRD is deleted and created again, as by `kubectl replace --force`, while gc-daemon is suspended. Afterwards,
+/// the events of the CRD and of its objects arrive in any order.
+pub fn replaced_definition_waits(world: &mut World<'_>) -> Result<()> {
+    let widgets = kinds::namespaced("gc-e2e-paused.example", "v1", "widgets", "Widget");
+    world.define(&widgets, &kinds::simple_definition(&widgets))?;
+    let (_, secrets) = owners_of_secrets(world, &widgets, "old")?;
+    let instance = world.start_instance(&FLAGS)?;
+    world.settle()?;
+    instance.process.signal("STOP")?;
+    replace_definition(world, &widgets)?;
+    sleep(Duration::from_secs(2))?;
+    instance.process.signal("CONT")?;
+    only_old_secrets_are_held(world, &instance, &widgets, &secrets)?;
+    instance.terminate(DEADLINE)
+}
+
+/// R5f: the leader fails before a CRD is replaced, so the Lease names no held cascade. The standby must hold it.
+pub fn replaced_definition_waits_after_takeover(world: &mut World<'_>) -> Result<()> {
+    let widgets = kinds::namespaced("gc-e2e-takeover.example", "v1", "widgets", "Widget");
+    world.define(&widgets, &kinds::simple_definition(&widgets))?;
+    let (_, secrets) = owners_of_secrets(world, &widgets, "old")?;
+    let leader = world.start_instance(&FLAGS)?;
+    world.settle()?;
+    let standby = world.start_instance(&FLAGS)?;
+    leader.kill();
+    replace_definition(world, &widgets)?;
+    only_old_secrets_are_held(world, &standby, &widgets, &secrets)?;
+    standby.terminate(DEADLINE)
+}
+
+/// Creates ten objects of `resource` that own one Secret each. Returns the owners and the Secrets.
+fn owners_of_secrets(
+    world: &mut World<'_>,
+    resource: &ApiResource,
+    prefix: &str,
+) -> Result<(Vec<Object>, Vec<Object>)> {
+    let create = |i| {
+        let owner = world.object(resource, &format!("{prefix}-{i}")).create()?;
+        let secret = world.object(&kinds::secret(), &owner.name).owner(&owner).create()?;
+        Ok((owner, secret))
+    };
+    (0..10).map(create).collect()
+}
+
+fn replace_definition(world: &World<'_>, resource: &ApiResource) -> Result<()> {
+    world.api().undefine(resource)?;
+    world.api().define(resource, &kinds::simple_definition(resource))
+}
+
+/// Checks that `secrets` stay until one release, and that objects of the new definition have their own cascades.
+fn only_old_secrets_are_held(
+    world: &mut World<'_>,
+    instance: &Collector,
+    resource: &ApiResource,
+    secrets: &[Object],
+) -> Result<()> {
+    world.all_stay(secrets)?;
+    one_is_held(world, instance)?;
+    world.all_stay(secrets)?;
+    let release = release_in_log(world, instance)?;
+    annotate_lease(world, &release)?;
+    world.all_gone(secrets)?;
+    world.catch_up(resource, json!({}))?;
+    let (owners, secrets) = owners_of_secrets(world, resource, "new")?;
+    world.catch_up(&kinds::secret(), json!({}))?;
+    // Delete all owners, so that the scenario leaves nothing that a later scenario would find held.
+    for (owner, secret) in owners.iter().zip(&secrets) {
+        world.delete(owner, Propagation::Background)?;
+        world.all_gone(&[secret])?;
+    }
+    Ok(())
 }
 
 /// R1b: a new limit in the configuration file takes effect without a restart.

@@ -93,6 +93,9 @@ pub const ALL: &[Scenario] = &[
     own("restored_objects_wait", cascades::restored_objects_wait).not_for_reference(),
     own("held_cascade_survives_a_crash", cascades::survives_a_crash).not_for_reference(),
     own("deleted_definition_waits", cascades::deleted_definition_waits).not_for_reference(),
+    own("replaced_definition_waits", cascades::replaced_definition_waits).not_for_reference(),
+    own("replaced_definition_takeover", cascades::replaced_definition_waits_after_takeover)
+        .not_for_reference(),
     own("limit_is_reloaded", cascades::limit_is_reloaded).not_for_reference(),
     // kube-controller-manager has no dry run.
     own("dry_run", dry_run::changes_nothing).not_for_reference(),
