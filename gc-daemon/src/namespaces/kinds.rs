@@ -9,10 +9,9 @@ use gc_core::namespaces::NamespacedKinds;
 use crate::discovery::{Definition, list_api_services};
 use crate::threads::lock;
 
-/// The maximum number of CRDs that are read individually to find out why they are missing from discovery. Just after an
-/// API server starts, hundreds can be missing. If more than this number are missing, namespaces are not finalized until
-/// discovery has caught up.
-const DEFINITIONS_READ_MAX: usize = 20;
+/// CRDs that are missing from discovery are read individually, until this many turn out to block the namespace. Just
+/// after an API server starts, hundreds can be missing, and further reads would not change the outcome.
+const BLOCKING_DEFINITIONS_MAX: usize = 20;
 
 /// Caches the most recently discovered kinds, so that namespaces that are deleted at the same time share the discovery
 /// requests.
@@ -49,11 +48,15 @@ fn read(client: &Client) -> Result<NamespacedKinds, Error> {
     let listed = list_api_services(client, &api_services);
     let api_services = unless_unserved(&discovery, &api_services, listed)?;
     let mut kinds = NamespacedKinds::new(&discovery, &definitions, &api_services);
-    let missing: Vec<String> =
-        kinds.missing_definitions().iter().take(DEFINITIONS_READ_MAX).cloned().collect();
+    let (missing, mut blocking) = (kinds.missing_definitions().to_vec(), 0);
     for definition in missing {
-        if !can_have_objects(client, &crds, &definition)? {
+        if can_have_objects(client, &crds, &definition)? {
+            blocking += 1;
+        } else {
             kinds.exclude(&definition);
+        }
+        if blocking == BLOCKING_DEFINITIONS_MAX {
+            break;
         }
     }
     Ok(kinds)

@@ -1,9 +1,10 @@
 //! Deleted namespaces, with and without the garbage collector in the same process.
 
 use gc_tests::sim::{Effect, FaultRule, Method, Request};
+use serde_json::json;
 
 use crate::process::Daemon;
-use crate::world::{World, define_things, get, status, write};
+use crate::world::{World, define, define_things, get, status, write};
 
 const BOTH: &[&str] = &[
     "--controllers=garbage-collector-controller,namespace-controller",
@@ -98,6 +99,20 @@ fn n5_s8_404_does_not_prove_that_definitions_are_unserved() {
 }
 
 #[test]
+fn n5_s8_many_unserved_definitions_keep_no_namespace() {
+    let world = world("cm/a @old", ALONE);
+    for i in 0..21 {
+        world.server(|server| define(server, "Namespaced", "example.com/v1", &format!("Retired{i}")));
+        let name = format!("crd/retired{i}s.example.com");
+        let mut versions = world.get(&crate::world::path(&name)).value()["spec"]["versions"].take();
+        versions[0]["served"] = false.into();
+        world.patch(&name, &json!({ "spec": { "versions": versions } }));
+    }
+    delete_namespace(&world, "old");
+    wait_until_gone(&world, "old");
+}
+
+#[test]
 fn f3_standby_forgets_namespaces_missing_from_a_relist() {
     // The leader does not run the namespace controller.
     let world = world("ns/old\nns/stuck", &["--leader-elect"]);
@@ -111,7 +126,7 @@ fn f3_standby_forgets_namespaces_missing_from_a_relist() {
     world.server(|server| {
         server.close_all_watches();
         let mut old = get(server, "/api/v1/namespaces/old").value();
-        old["spec"]["finalizers"] = serde_json::json!([]);
+        old["spec"]["finalizers"] = json!([]);
         write(server, &Request::put("/api/v1/namespaces/old/finalize", &old));
         server.compact(server.resource_version());
     });
