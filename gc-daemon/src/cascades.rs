@@ -65,6 +65,9 @@ pub(crate) fn describe(cascade: &HeldCascade, lease: Option<&Coordinate>) -> Str
     let names = list_names(names, resources.len(), NAMED_RESOURCES_MAX);
     let release = match release_command(cascade, lease) {
         Some(command) => format!("to delete them, run: {command}"),
+        None if CASCADE_LIMIT_MAX < size.objects => format!(
+            "to delete them, restart gc-daemon without --cascade-limit, which cannot be above {CASCADE_LIMIT_MAX}"
+        ),
         None => "to delete them, restart gc-daemon with a higher --cascade-limit".to_owned(),
     };
     let verb = if cascade.is_inherited { "of a previous leader has held them" } else { "allows fewer" };
@@ -115,6 +118,11 @@ mod tests {
         expect!["5001 restored objects in shop are not deleted, because --cascade-limit allows fewer: 5000 pods, 1 replicasets.apps; they name owners that were gone before them; to keep them, remove their owner references; to delete them, run: kubectl -n kube-system annotate lease gc-daemon --overwrite gc-daemon/release-cascade=0d5f-1:5001"].assert_eq(&describe(&restored, lease));
         assert!(!describe(&held("x; rm -rf /", size.clone()), lease).contains("kubectl"));
         let size = CascadeSize { objects: CASCADE_LIMIT_MAX + 1, ..size };
-        assert!(describe(&held("0d5f-1", size), lease).contains("more than 20000 dependents"));
+        assert!(describe(&held("0d5f-1", size.clone()), lease).contains("more than 20000 dependents"));
+        let advice = describe(&held("0d5f-1", size), None);
+        assert!(
+            advice.ends_with("restart gc-daemon without --cascade-limit, which cannot be above 20000"),
+            "{advice}"
+        );
     }
 }
