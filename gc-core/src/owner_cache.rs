@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use gc_graph::{Coordinate, Graph, Node, Observation, Uid};
+use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::Options;
 use crate::coordinate_cache::CoordinateCache;
+use crate::virtual_delete::AbsentPrefix;
 
 /// Size of the cache of owners in foreground deletion. The dependents of one owner are processed together, so few
 /// entries are in use at a time.
@@ -30,6 +32,10 @@ pub(crate) struct OwnerCache {
     orphaned: CoordinateCache<Orphaned>,
     /// Objects whose absence a second read must still confirm (D16), with the time of the first read.
     unconfirmed: CoordinateCache<Duration>,
+    /// The progress of the checks of each virtual node that has too many coordinates for `absent` (G9). The size is
+    /// bounded by that of the graph.
+    #[serde(default)]
+    pub(crate) absent_prefixes: HashMap<Uid, AbsentPrefix>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -48,6 +54,7 @@ impl OwnerCache {
             waiting: CoordinateCache::new(WAITING_OWNERS_MAX),
             orphaned: CoordinateCache::new(ORPHANED_OWNERS_MAX),
             unconfirmed: CoordinateCache::new(UNCONFIRMED_MAX),
+            absent_prefixes: HashMap::new(),
         }
     }
 
@@ -86,6 +93,7 @@ impl OwnerCache {
     /// Clears a proof of absence, because a read has found the object. The proof may have come from a stale watch.
     pub(crate) fn forget_absent(&mut self, uid: &Uid) {
         self.absent.remove_uid(uid);
+        self.absent_prefixes.remove(uid);
     }
 }
 
@@ -147,6 +155,7 @@ impl OwnerCache {
         }
         let uid = Uid::new(seen.uid);
         self.unconfirmed.remove_uid(&uid);
+        self.absent_prefixes.remove(&uid);
         if seen.being_deleted && seen.has_foreground_finalizer && !seen.has_orphan_finalizer {
             // The object is in foreground deletion. This replaces the Orphan policy, unless the event is older than the
             // version that had the Orphan policy. A version that is not a number counts as newer.
@@ -175,6 +184,7 @@ impl OwnerCache {
     /// because the restore may have rolled them back.
     pub(crate) fn begin_epoch(&mut self, is_aggregated: bool) {
         self.absent.clear();
+        self.absent_prefixes.clear();
         self.waiting.clear();
         self.unconfirmed.clear();
         if !is_aggregated {

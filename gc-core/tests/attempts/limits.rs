@@ -940,16 +940,39 @@ fn f3_waiting_orphan_attempt_estimates_its_memory() {
     assert_eq!(attempt.found(), Some(&found), "a recording needs the result");
 }
 
-/// Coordinates that are known to be absent are skipped under the state lock. After 64, the owner is requeued instead.
+/// The dependent stays, as in a dry run, so its references never go away. The cache of absent owners holds 100
+/// coordinates of one UID.
 #[test]
-fn f2_g9_at_most_64_absent_coordinates_are_skipped() {
-    for (names, virtual_nodes) in [(64, 0), (65, 1)] {
-        let references: String = (0..names).map(|i| format!(" cm/{i}#o")).collect();
-        let mut world = World::new(&format!("graph cm/d @ns uid=d owners=[{references}]"));
-        for _ in 0..names {
-            world.attempt("o");
-            world.apply();
+fn d17_g9_checks_end_at_any_number_of_coordinates() {
+    for names in [64, 65, 101, 250] {
+        for (more, last) in [("", "has left the graph"), (" late/x#o", "waits until the kind Late")] {
+            let references: String = (0..names).map(|i| format!(" cm/{i}#o")).collect();
+            let mut world = World::new(&format!("graph cm/d @ns uid=d owners=[{references}{more}]"));
+            let outcome = check_coordinates(&mut world, 2 * names).to_string();
+            assert!(outcome.starts_with(last), "{names}: {outcome}");
         }
-        assert_eq!(world.state.graph().virtual_len(), virtual_nodes);
     }
+}
+
+#[test]
+fn g9_coordinate_added_during_the_checks_is_read() {
+    let references: String = (100..250).map(|i| format!(" cm/{i}#o")).collect();
+    let mut world = World::new(&format!("graph cm/d @ns uid=d owners=[{references}]"));
+    check_coordinates(&mut world, 140);
+    world.line("live cm/0 @ns uid=o");
+    world.line("graph cm/e @ns uid=e owners=[cm/0#o]");
+    let outcome = check_coordinates(&mut world, 300).to_string();
+    assert!(outcome.contains("it exists"), "{outcome}");
+}
+
+/// Checks the virtual node `o` until an attempt has no finding, at most `max` times. Returns the last outcome.
+fn check_coordinates(world: &mut World, max: usize) -> Outcome {
+    for _ in 1..max {
+        world.forget_requests();
+        match world.attempt("o") {
+            Outcome::Found(_) => world.apply(),
+            outcome => return outcome,
+        }
+    }
+    world.attempt("o")
 }

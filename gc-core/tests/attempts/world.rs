@@ -579,6 +579,11 @@ impl World {
         found
     }
 
+    /// Numbers the following requests from 1 again.
+    pub fn forget_requests(&mut self) {
+        self.requests = 0;
+    }
+
     /// Returns the transcript and clears it.
     pub fn transcript(&mut self) -> String {
         std::mem::take(&mut self.transcript)
