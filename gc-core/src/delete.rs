@@ -68,6 +68,8 @@ pub struct DeleteAttempt {
     is_before_release: bool,
     /// The UID of an existing owner whose reference the last patch kept. Only set if `is_before_release` is true.
     solid_owner: Option<String>,
+    /// See [`DeleteAttempt::polls_owner`].
+    polls_owner: bool,
     /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
     /// The time and epoch at which the request in flight was created. The age of its reply is measured from then.
@@ -183,6 +185,12 @@ impl DeleteAttempt {
     /// Whether the request in flight reads the item itself, and the item is only known from owner references.
     pub fn reads_virtual_item(&self) -> bool {
         matches!(self.stage, Stage::ReadItem(Item { is_virtual: true, .. }))
+    }
+
+    /// Whether the attempt has ended with [`Outcome::Retry`] although nothing failed: an owner exists, but its kind is
+    /// not watched, so only further reads can detect its deletion (S1).
+    pub fn polls_owner(&self) -> bool {
+        self.polls_owner
     }
 
     /// Whether the attempt needs the owner references in the next reply. If not, the caller may skip them to save
@@ -384,6 +392,8 @@ impl DeleteAttempt {
                 if item.is_virtual {
                     // Retry until a watch reports the object. If the object is created and deleted while its watch is
                     // down, only another read can detect the deletion (kubernetes/kubernetes#56121).
+                    self.polls_owner =
+                        !state.watches.is_watched(&item.coordinate.api_version, &item.coordinate.kind);
                     return retry("it exists, but no watch has shown it yet");
                 }
                 self.decide(state, item, live)
@@ -567,6 +577,8 @@ impl DeleteAttempt {
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);
         match decision.verdict {
             Verdict::Keep if decision.has_untracked_owner => {
+                let is_unwatched = |it: &OwnerReference| !state.watches.is_watched(&it.api_version, &it.kind);
+                self.polls_owner = decision.live.owner_references.iter().any(is_unwatched);
                 retry("its owner exists, but no watch has shown it yet")
             }
             Verdict::Keep => forget(Why::OwnerAlive),

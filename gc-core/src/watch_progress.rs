@@ -166,6 +166,11 @@ impl WatchProgress {
         Some(*source)
     }
 
+    /// Whether a kind has a watch, in any version of its API group.
+    pub(crate) fn is_watched(&self, api_version: &str, kind: &str) -> bool {
+        self.watches.values().any(|it| it.resource.kind == kind && it.resource.group == group_of(api_version))
+    }
+
     /// Whether each expected kind has been listed.
     pub(crate) fn has_listed_all(&self) -> bool {
         self.missing_kinds.is_empty() && self.watches.values().all(|watch| watch.caught_up_to.is_some())

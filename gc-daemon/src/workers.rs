@@ -38,8 +38,8 @@ const ORPHAN_TURN: Duration = Duration::from_secs(1);
 /// The check of an owner scans all references to it. An owner with many references is therefore requeued with this
 /// delay per reference, so that the scans take about 1% of the time at most.
 const DELAY_PER_REFERENCE: Duration = Duration::from_micros(30);
-/// The minimum retry delay for an owner with many references. If these references use more different coordinates than
-/// the cache of absent owners can hold, the checks of the owner never end, so they must be infrequent.
+/// The minimum retry delay for an owner with many references. Each different coordinate in these references needs its
+/// own check, so the checks must be infrequent.
 const RECHECK_DELAY_MIN: Duration = Duration::from_secs(10);
 /// An owner with fewer incoming references than this gets the queue's normal back-off instead of `DELAY_PER_REFERENCE`.
 const DELAYED_REFERENCES_MIN: usize = 1_000;
@@ -90,6 +90,9 @@ pub(crate) struct Shared {
     /// The reads in flight that check whether a virtual node (an owner known only from references) exists. Many virtual
     /// nodes can share a name, so only one read per name runs at a time (F2).
     item_reads: Reads,
+    /// For each object that is retried only to poll an owner, the number of its attempts up to the last successful
+    /// poll. These attempts increase the back-off, but do not count as failures.
+    polls: Mutex<HashMap<Uid, u32>>,
     pub searches: Searches,
     /// While this is true, no worker begins an attempt.
     paused: Mutex<bool>,
@@ -123,6 +126,7 @@ impl Shared {
             findings,
             owner_reads: Reads::default(),
             item_reads: Reads::default(),
+            polls: Mutex::default(),
             paused: Mutex::new(false),
             resumed: Condvar::new(),
             hasher: RandomState::new(),
@@ -266,6 +270,7 @@ impl Shared {
             let state = lock(&self.sources.state);
             if STALE_ITEMS_KEPT + 2 * state.graph().len() < queue.items_len() {
                 queue.retain(|uid| state.graph().get(uid).is_some());
+                lock(&self.polls).retain(|uid, _| state.graph().get(uid).is_some());
             }
         }
         self.searches.drop_old_results(lock(&self.sources.state).graph());
@@ -364,15 +369,18 @@ pub(crate) fn start_missing(
     for i in workers.len()..wanted {
         let (queue, body): (_, fn(&Shared)) = match i % 2 {
             0 => ("delete", |shared| work(shared, &shared.sources.to_delete, attempt_to_delete)),
-            _ => ("orphan", |shared| work(shared, &shared.sources.to_orphan, attempt_to_orphan)),
+            _ => ("orphan", |shared| {
+                work(shared, &shared.sources.to_orphan, |shared, uid, _| attempt_to_orphan(shared, uid))
+            }),
         };
         workers.push(spawn(&format!("{queue}-{}", i / 2), body)?);
     }
     Ok(())
 }
 
-/// The worker loop. `attempt` returns `None` if the program stops before there is an outcome.
-fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Option<Outcome>) {
+/// The worker loop. `attempt` returns `None` if the program stops before there is an outcome. It sets its last
+/// parameter to [`DeleteAttempt::polls_owner`].
+fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid, &mut bool) -> Option<Outcome>) {
     // The event loop starts the workers while collection is still paused.
     shared.wait_while_paused();
     shared.context.run_worker(queue, |item| {
@@ -381,8 +389,18 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Optio
             item.requeue_after(Duration::ZERO);
             return shared.wait_while_paused();
         }
-        let Some(outcome) = attempt(shared, &item) else { return };
-        let attempts = item.num_requeues() + 1;
+        let mut polls_owner = false;
+        let Some(outcome) = attempt(shared, &item, &mut polls_owner) else { return };
+        if polls_owner {
+            trace!("{}: {outcome}", *item);
+            let attempts = item.num_requeues() + 1;
+            shared.sources.failures.record(&item, attempts, None);
+            lock(&shared.polls).insert(Uid::clone(&item), attempts);
+            item.retry();
+            return;
+        }
+        let polls = lock(&shared.polls).get(&*item).copied().unwrap_or_default();
+        let attempts = (item.num_requeues() + 1).saturating_sub(polls);
         log_outcome(&item, &outcome, attempts);
         match outcome {
             Outcome::Retry(reason) => {
@@ -393,6 +411,7 @@ fn work(shared: &Shared, queue: &Queue<Uid>, attempt: fn(&Shared, &Uid) -> Optio
             Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
             outcome => {
                 shared.sources.failures.record(&item, attempts, None);
+                lock(&shared.polls).remove(&*item);
                 item.finish_ok();
                 match outcome {
                     // Sending fails only when the program is stopping, so ignore the error.
@@ -415,7 +434,7 @@ fn log_outcome(uid: &Uid, outcome: &Outcome, attempts: u32) {
     }
 }
 
-fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
+fn attempt_to_delete(shared: &Shared, uid: &Uid, polls_owner: &mut bool) -> Option<Outcome> {
     // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
     // event loop has loaded the cascades that the previous leader held (R5g).
     if !shared.context.leadership.inherited_cascades().is_empty() {
@@ -432,6 +451,7 @@ fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Outcome> {
         // If this worker has just read an owner, the step above has stored the result in the state. Wake the workers
         // that wait for that read.
         drop(reading.take());
+        *polls_owner = attempt.polls_owner();
         let request = match step {
             Step::Done(outcome) => return Some(outcome),
             Step::Call(_) if shared.context.is_stopping() => return None,

@@ -28,6 +28,23 @@ fn d16_kubernetes_104342_unserved_path_proves_nothing() {
     assert!(owner_reads < 60, "{owner_reads} reads");
 }
 
+/// Only repeated reads can detect the deletion of an owner whose kind is not watched. They are no failures.
+#[test]
+fn s1_r2b_ignored_owner_does_not_count_as_failing() {
+    let objects = "secret/owner @ns\ncm/child @ns owners=[secret/owner]";
+    let world = World::with(objects, &["--gc-ignored-resources=secrets"], |_| {});
+    let owner = path("secret/owner @ns");
+    world.until("it was read ten times", |world| 10 <= world.count(Method::Get, &owner));
+    assert_eq!(world.daemon.metric("gc_failing_objects"), Some(0.0));
+    // The successful reads do not count towards the failures in a row either.
+    world.fault(FaultRule::new(&owner, Effect::PlainNotFound).times(1));
+    world
+        .until("a read has failed", |world| 0 < world.count_where(|it| it.target == owner && it.code == 404));
+    world.settle();
+    assert_eq!(world.daemon.metric("gc_failing_objects"), Some(0.0));
+    assert_eq!(world.daemon.log_count("has failed"), 0);
+}
+
 #[test]
 fn d11_frequently_updated_object_is_deleted() {
     let world = World::new("cm/owner @ns\nsecret/busy @ns owners=[cm/owner]");
