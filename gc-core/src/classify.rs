@@ -15,6 +15,8 @@ pub(crate) enum Known {
     Class(Class),
     /// The owner was proved absent at this time.
     Absent(Duration),
+    /// A read for another dependent found the owner in foreground deletion at this time.
+    Waiting(Duration),
     /// The owner must be read.
     NeedsRead(Target),
     /// No resource serves the owner's kind (D7).
@@ -57,8 +59,8 @@ impl State {
             Some(node) if !node.is_in_foreground_deletion() => return Known::Class(Class::Solid),
             Some(_) => {
                 let read_at = self.owners.waiting_since(&owner).filter(|_| may_reuse_read);
-                if read_at.is_some_and(|read_at| self.clock.is_waiting_recent(read_at)) {
-                    return Known::Class(Class::Waiting);
+                if let Some(read_at) = read_at.filter(|read_at| self.clock.is_waiting_recent(*read_at)) {
+                    return Known::Waiting(read_at);
                 }
             }
             // Look for a proof of absence in the graph too. The cache evicts entries, but the graph keeps its proof for

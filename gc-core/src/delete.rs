@@ -458,12 +458,13 @@ impl DeleteAttempt {
                     self.evidence.include(proved_at);
                     decision.add(Class::Dangling, FactSource::Earlier, proved_at);
                 }
+                Known::Waiting(read_at) => decision.add(Class::Waiting, FactSource::Earlier, read_at),
                 Known::NeedsRead(target) => {
                     self.stage = Stage::ReadOwner(decision);
                     return Step::Call(Request::Read(target));
                 }
                 Known::KindNotServed | Known::Unresolvable if decision.is_orphaned => {
-                    decision.add_unreadable(state.now());
+                    decision.add_unreadable();
                 }
                 Known::KindNotServed => {
                     return state.wait_for_kind(&self.uid, &reference.api_version, &reference.kind);
@@ -489,7 +490,7 @@ impl DeleteAttempt {
             return retry("the owner's kind has just stopped being served");
         };
         if decision.is_orphaned && is_unreadable(state, &owner, &reply) {
-            decision.add_unreadable(state.now());
+            decision.add_unreadable();
             return self.classify(state, decision);
         }
         let class = match reply {
@@ -810,8 +811,8 @@ impl Decision {
 
     /// Counts the next owner as existing, although it cannot be read. Its reference stays and keeps the object alive.
     /// This lets another owner finish orphaning the object, instead of being blocked by the unreadable one (O1).
-    fn add_unreadable(&mut self, now: Duration) {
-        self.add(Class::Solid, FactSource::Watch, now);
+    fn add_unreadable(&mut self) {
+        self.add(Class::Solid, OwnerFact::UNREADABLE.source, OwnerFact::UNREADABLE.since);
         self.has_unreadable_owner = true;
     }
 

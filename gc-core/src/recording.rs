@@ -30,7 +30,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::api::{Discovery, Malformed, MetaBatch, MetaRef, WatchEvent};
-use crate::journal::{FactSource, Reason};
+use crate::journal::{FactSource, OwnerFact, Reason};
 use crate::watches::{GraphBuilder, MonitorId, Notice, Output};
 use crate::{
     Class, DeleteAttempt, FOREGROUND_FINALIZER, Finding, FoundDependents, HeldCascade, ORPHAN_FINALIZER,
@@ -515,6 +515,10 @@ impl Replay {
         let known = owners.iter().zip(classes).zip(facts).take(NAMED_OWNERS_MAX);
         let lines: Vec<String> = known
             .map(|((owner, class), fact)| {
+                let (kind, name) = (quoted(&owner.kind), quoted(&owner.name));
+                if *fact == OwnerFact::UNREADABLE {
+                    return format!("    owner {kind} {name} cannot be read, so it counts as existing");
+                }
                 let what = match class {
                     Class::Solid => "exists",
                     Class::Waiting => "is being deleted and waits for its dependents",
@@ -527,7 +531,6 @@ impl Replay {
                     FactSource::Earlier => "an earlier event or read",
                 };
                 let age = state.now().saturating_sub(fact.since).as_millis();
-                let (kind, name) = (quoted(&owner.kind), quoted(&owner.name));
                 format!("    owner {kind} {name} {what}, according to {source} {age} ms ago")
             })
             .collect();

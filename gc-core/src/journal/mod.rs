@@ -53,15 +53,21 @@ pub struct OwnerFact {
     pub since: Duration,
 }
 
+impl OwnerFact {
+    /// The owner cannot be read, so its state was never known. The attempt assumes that the owner exists.
+    pub const UNREADABLE: OwnerFact = OwnerFact { source: FactSource::Read, since: Duration::MAX };
+}
+
 /// Where a fact about an owner comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum FactSource {
     /// The ownership graph, which the watches keep up to date.
     Watch,
-    /// The attempt has read the owner.
+    /// The attempt has read the owner, or has found that it cannot be read.
     Read,
-    /// The owner was already known to be absent, for example from a watch event or from a read for another dependent.
+    /// The owner was already known to be absent or in foreground deletion, from a read for another dependent or from a
+    /// watch event that showed its deletion.
     Earlier,
 }
 
@@ -231,8 +237,9 @@ impl Journal {
         let (reason, owners) = match reason {
             Reason::Owners(references, classes, facts) => {
                 let known = references.iter().zip(classes).zip(facts).take(OWNERS_MAX);
-                let owners =
-                    known.map(|((owner, class), fact)| self.add_owner(now, owner, Some(*class), *fact));
+                let owners = known.map(|((owner, class), fact)| {
+                    self.add_owner(now, owner, (*fact != OwnerFact::UNREADABLE).then_some(*class), *fact)
+                });
                 (ReasonName::Owners, owners.collect())
             }
             Reason::Orphaned(owner) => {

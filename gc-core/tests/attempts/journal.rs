@@ -78,6 +78,38 @@ fn r5b_evidence_says_where_it_comes_from() {
     "#]]);
 }
 
+#[test]
+fn r5b_reused_read_is_recorded_with_its_age() {
+    let mut world = World::deciding_from_graph(
+        "both cm/owner @ns uid=o finalizers=[foregroundDeletion] deleting
+         both cm/1 @ns uid=1 owners=[cm/owner#o]
+         both cm/2 @ns uid=2 owners=[cm/owner#o]",
+    );
+    run(&mut world, "attempt 1\nlater 0.03125\nattempt 2");
+    let owner = newest(&world).owners.remove(0);
+    assert_eq!(
+        (owner.state, owner.source, owner.age_seconds),
+        (Some(Class::Waiting), FactSource::Earlier, 0.031)
+    );
+}
+
+/// The second owner is not served, or the server refuses to read it. It keeps the object, but nobody has seen it.
+#[test]
+fn r5b_unreadable_owner_is_recorded_as_unknown() {
+    for other in ["late/other#x", "cm/other#x"] {
+        let mut world = World::new(&format!(
+            "both cm/owner @ns uid=o finalizers=[orphan] deleting
+             both cm/child @ns uid=c owners=[cm/owner#o {other}]"
+        ));
+        if other.starts_with("cm") {
+            world.line("#2 403");
+        }
+        world.attempt("c");
+        let owners: Vec<_> = newest(&world).owners.iter().map(|it| (it.state, it.source)).collect();
+        assert_eq!(owners, [(Some(Class::Orphaned), FactSource::Watch), (None, FactSource::Read)], "{other}");
+    }
+}
+
 /// An update of a terminating object must not be recorded as a new deletion, even if the journal has evicted the
 /// original entry.
 #[test]
