@@ -370,7 +370,7 @@ pub(crate) fn start_missing(
         let (queue, body): (_, fn(&Shared)) = match i % 2 {
             0 => ("delete", |shared| work(shared, &shared.sources.to_delete, attempt_to_delete)),
             _ => ("orphan", |shared| {
-                work(shared, &shared.sources.to_orphan, |shared, uid, _| attempt_to_orphan(shared, uid))
+                work(shared, &shared.sources.to_orphan, |shared, uid, _| attempt_to_orphan(shared, uid));
             }),
         };
         workers.push(spawn(&format!("{queue}-{}", i / 2), body)?);

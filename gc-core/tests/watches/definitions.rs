@@ -137,7 +137,7 @@ impl World {
             }
             match input {
                 Shows(step @ 2..GONE) => {
-                    self.event("widgets", WatchEvent::Deleted(widget(WIDGETS[step - 2])))
+                    self.event("widgets", WatchEvent::Deleted(widget(WIDGETS[step - 2])));
                 }
                 Shows(GONE) => self.event(DEFINITIONS, WatchEvent::Deleted(definition(0).unwrap())),
                 Shows(step) => self.event(DEFINITIONS, WatchEvent::Applied(definition(step).unwrap())),
