@@ -5,6 +5,7 @@ use std::time::Duration;
 use gc_graph::{Coordinate, Node, Uid, quoted};
 
 use crate::blocking_cycle::owners_in_a_cycle;
+use crate::cascades::DefinitionRead;
 use crate::classify::Known;
 use crate::evidence::{EVIDENCE_EXPIRED, EVIDENCE_VOID, Evidence};
 use crate::journal::{FactSource, OwnerFact, Reason};
@@ -67,6 +68,8 @@ pub struct DeleteAttempt {
     is_before_release: bool,
     /// The UID of an existing owner whose reference the last patch kept. Only set if `is_before_release` is true.
     solid_owner: Option<String>,
+    /// See [`DeleteAttempt::polls_owner`].
+    polls_owner: bool,
     /// The age and epoch of the facts from which the owners were classified.
     evidence: Evidence,
     /// The time and epoch at which the request in flight was created. The age of its reply is measured from then.
@@ -90,6 +93,8 @@ enum Stage {
     ReadOwner(Decision),
     /// Confirms that the owner that keeps the item alive still exists (D8). The number is the index of its reference.
     ConfirmOwner(Decision, usize),
+    /// Checks whether the owners were deleted with their CustomResourceDefinition (R5f).
+    ReadDefinition(Decision, DefinitionRead),
     /// Removes owner references (D8), or makes them non-blocking before the deletion (D9).
     PatchReferences(Decision),
     Delete(Decision, Propagation),
@@ -182,11 +187,17 @@ impl DeleteAttempt {
         matches!(self.stage, Stage::ReadItem(Item { is_virtual: true, .. }))
     }
 
+    /// Whether the attempt has ended with [`Outcome::Retry`] although nothing failed: an owner exists, but its kind is
+    /// not watched, so only further reads can detect its deletion (S1).
+    pub fn polls_owner(&self) -> bool {
+        self.polls_owner
+    }
+
     /// Whether the attempt needs the owner references in the next reply. If not, the caller may skip them to save
     /// memory (F3).
     pub fn needs_owner_references(&self) -> bool {
         match &self.stage {
-            Stage::ReadOwner(..) | Stage::ConfirmOwner(..) => false,
+            Stage::ReadOwner(..) | Stage::ConfirmOwner(..) | Stage::ReadDefinition(..) => false,
             Stage::ReadItem(item) => !item.is_virtual,
             _ => true,
         }
@@ -242,6 +253,9 @@ impl DeleteAttempt {
             (Stage::ReadOwner(decision), Some(reply)) => self.owner_read(state, decision, reply),
             (Stage::ConfirmOwner(decision, index), Some(reply)) => {
                 self.owner_confirmed(state, decision, index, reply)
+            }
+            (Stage::ReadDefinition(decision, read), Some(reply)) => {
+                self.definition_read(state, decision, read, reply)
             }
             (Stage::PatchReferences(decision), Some(reply)) => {
                 self.references_patched(state, decision, reply)
@@ -378,6 +392,8 @@ impl DeleteAttempt {
                 if item.is_virtual {
                     // Retry until a watch reports the object. If the object is created and deleted while its watch is
                     // down, only another read can detect the deletion (kubernetes/kubernetes#56121).
+                    self.polls_owner =
+                        !state.watches.is_watched(&item.coordinate.api_version, &item.coordinate.kind);
                     return retry("it exists, but no watch has shown it yet");
                 }
                 self.decide(state, item, live)
@@ -442,12 +458,13 @@ impl DeleteAttempt {
                     self.evidence.include(proved_at);
                     decision.add(Class::Dangling, FactSource::Earlier, proved_at);
                 }
+                Known::Waiting(read_at) => decision.add(Class::Waiting, FactSource::Earlier, read_at),
                 Known::NeedsRead(target) => {
                     self.stage = Stage::ReadOwner(decision);
                     return Step::Call(Request::Read(target));
                 }
                 Known::KindNotServed | Known::Unresolvable if decision.is_orphaned => {
-                    decision.add_unreadable(state.now());
+                    decision.add_unreadable();
                 }
                 Known::KindNotServed => {
                     return state.wait_for_kind(&self.uid, &reference.api_version, &reference.kind);
@@ -473,7 +490,7 @@ impl DeleteAttempt {
             return retry("the owner's kind has just stopped being served");
         };
         if decision.is_orphaned && is_unreadable(state, &owner, &reply) {
-            decision.add_unreadable(state.now());
+            decision.add_unreadable();
             return self.classify(state, decision);
         }
         let class = match reply {
@@ -541,6 +558,14 @@ impl DeleteAttempt {
         });
         if let Verdict::Delete { .. } = decision.verdict
             && !self.is_before_release
+            && let Some(read) = state.definition_to_read(&decision.live.owner_references)
+        {
+            let request = Request::Read(read.target.clone());
+            self.stage = Stage::ReadDefinition(decision, read);
+            return Step::Call(request);
+        }
+        if let Verdict::Delete { .. } = decision.verdict
+            && !self.is_before_release
             && let Some(indexes) = decision.dangling_after_slow_reads(state.now())
         {
             // Check for a held cascade before removing the references to absent owners (R5). Only these references link
@@ -553,6 +578,8 @@ impl DeleteAttempt {
         let blocks = decision.live.owner_references.iter().any(OwnerReference::blocks);
         match decision.verdict {
             Verdict::Keep if decision.has_untracked_owner => {
+                let is_unwatched = |it: &OwnerReference| !state.watches.is_watched(&it.api_version, &it.kind);
+                self.polls_owner = decision.live.owner_references.iter().any(is_unwatched);
                 retry("its owner exists, but no watch has shown it yet")
             }
             Verdict::Keep => forget(Why::OwnerAlive),
@@ -566,6 +593,22 @@ impl DeleteAttempt {
             _ if decision.source == Source::Graph => self.read_item(decision.item),
             _ => self.confirm_then_patch(state, decision),
         }
+    }
+
+    /// Records the state of an owner's definition. Then classifies the owners again, because the facts about them have
+    /// aged during the read.
+    fn definition_read(
+        &mut self,
+        state: &mut State,
+        Decision { item, live, source, .. }: Decision,
+        read: DefinitionRead,
+        reply: Reply,
+    ) -> Step {
+        if let Err(reason) = state.definition_read(read, reply) {
+            return retry(reason);
+        }
+        self.evidence = self.request_evidence;
+        self.classify(state, Decision::new(state, item, live, source))
     }
 
     /// Confirms that the owner that keeps the item alive still exists (D8). The read is sent after the verdict and
@@ -768,8 +811,8 @@ impl Decision {
 
     /// Counts the next owner as existing, although it cannot be read. Its reference stays and keeps the object alive.
     /// This lets another owner finish orphaning the object, instead of being blocked by the unreadable one (O1).
-    fn add_unreadable(&mut self, now: Duration) {
-        self.add(Class::Solid, FactSource::Watch, now);
+    fn add_unreadable(&mut self) {
+        self.add(Class::Solid, OwnerFact::UNREADABLE.source, OwnerFact::UNREADABLE.since);
         self.has_unreadable_owner = true;
     }
 
