@@ -30,6 +30,10 @@ const RELEASED_DURATION: Duration = Duration::from_secs(1);
 /// the request rate if the Lease changes constantly.
 const REQUEST_INTERVAL_MIN: Duration = Duration::from_millis(100);
 
+/// client-go ignores the fraction of a second in `renewTime`. It can therefore count the duration of a Lease from a
+/// renewal that is this much older than the last one.
+const RENEW_TIME_PRECISION: Duration = Duration::from_secs(1);
+
 /// The three durations of kube-controller-manager's `--leader-elect-…` flags.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
@@ -48,6 +52,15 @@ impl Default for Timing {
             renew_deadline: Duration::from_secs(10),
             retry_period: Duration::from_secs(2),
         }
+    }
+}
+
+impl Timing {
+    /// The `leaseDurationSeconds` that the leader writes. It is rounded up, because other candidates may have other
+    /// settings, and then only this field keeps them from taking over while the leader still writes.
+    fn written_duration(&self) -> Duration {
+        let needed = self.lease_duration.max(self.renew_deadline.saturating_add(RENEW_TIME_PRECISION));
+        Duration::from_secs(needed.as_secs().saturating_add(u64::from(0 < needed.subsec_nanos())))
     }
 }
 
@@ -250,7 +263,7 @@ impl LeaderElector {
             uid: lease.uid.clone(),
             resource_version: lease.resource_version.clone(),
             holder: self.identity.clone(),
-            duration: self.timing.lease_duration,
+            duration: self.timing.written_duration(),
             transitions: lease.transitions.saturating_add(u32::from(!is_renewal && !lease.uid.is_empty())),
             acquire_time: lease.acquire_time.clone().filter(|_| is_renewal),
         }

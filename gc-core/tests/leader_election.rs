@@ -278,3 +278,28 @@ impl Candidate {
         }
     }
 }
+
+/// client-go ignores the fraction of `renewTime`, so it can count the duration from a renewal that is up to a second
+/// older than the last one.
+#[test]
+fn r3_written_duration_outlasts_the_leader() {
+    let millis = Duration::from_millis;
+    for (lease_duration, renew_deadline, written) in [
+        (900, 600, 2),
+        (1_000, 500, 2),
+        (1_900, 1_800, 3),
+        (10_001, 5_000, 11),
+        (3_000, 2_000, 3),
+        (15_000, 10_000, 15),
+    ] {
+        let (lease_duration, renew_deadline) = (millis(lease_duration), millis(renew_deadline));
+        let mut elector =
+            LeaderElector::new("a", Timing { lease_duration, renew_deadline, retry_period: millis(100) });
+        elector.next(SECOND);
+        elector.handle(SECOND, LeaseReply::NotFound);
+        let Next::Send(LeaseRequest::Create(lease)) = elector.next(SECOND) else {
+            panic!("no Lease is created")
+        };
+        assert_eq!(lease.duration, written * SECOND, "{lease_duration:?}");
+    }
+}

@@ -295,6 +295,9 @@ pub struct Flags {
     pub dry_run: bool,
 
     /// How long the Lease must go without renewal before another instance takes over.
+    ///
+    /// A Lease stores whole seconds. The duration is rounded up, and is at least a second longer than
+    /// --leader-elect-renew-deadline.
     #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "15s", allow_negative_numbers = true, value_parser = duration)]
     pub(crate) leader_elect_lease_duration: Duration,
 

@@ -111,3 +111,19 @@ fn r3_paused_leader_renews_its_lease_before_it_writes() {
     let first = writes.map(|request| (request.method, request.target.as_str())).next();
     assert_eq!(first, Some((Method::Put, format!("{LEASE}/gc-daemon").as_str())));
 }
+
+/// The API server refuses a `leaseDurationSeconds` of 0, and a shortened one lets other candidates take over early.
+#[test]
+fn r3_lease_duration_is_never_rounded_down() {
+    for (lease_duration, renew_deadline, written) in
+        [("900ms", "800ms", 2), ("4.5s", "2s", 5), ("4s", "2s", 4)]
+    {
+        let lease_duration = format!("--leader-elect-lease-duration={lease_duration}");
+        let renew_deadline = format!("--leader-elect-renew-deadline={renew_deadline}");
+        let flags = ["--leader-elect", "--leader-elect-retry-period=100ms", &lease_duration, &renew_deadline];
+        let world = World::starting("", &flags, |_| {});
+        world.until("it has the Lease", |world| !holder(world).is_empty());
+        let lease = world.get(&format!("{LEASE}/gc-daemon")).value();
+        assert_eq!(lease["spec"]["leaseDurationSeconds"], written, "{lease_duration}");
+    }
+}
