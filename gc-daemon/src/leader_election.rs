@@ -8,8 +8,8 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use crossbeam_channel::{Receiver, Sender, after, bounded, select};
-use gc_client::{Client, Config, Error, Method, Options, Request, WatchEvent, Writer};
+use crossbeam_channel::{Receiver, Sender, TryRecvError, after, bounded, select};
+use gc_client::{Client, Config, Error, Method, Options, Request, RequestCounts, WatchEvent, Writer};
 use gc_core::HeldCascade;
 use gc_core::api::MetaBatch;
 use gc_core::leader_election::{LeaderElector, Lease, LeaseReply, LeaseRequest, Next, Timing};
@@ -235,7 +235,8 @@ struct Candidate {
 impl Candidate {
     fn run(mut self, notifications: &Receiver<()>, stop: &Receiver<()>) {
         let mut was_leader = false;
-        loop {
+        // The `select!` below is not enough: it is never reached while requests take longer than the retry period.
+        while stop.try_recv() == Err(TryRecvError::Empty) {
             let now = current_time();
             let next = self.elector.next(now);
             if let Next::Send(request) = &next {
@@ -379,4 +380,35 @@ fn parse(object: &Value) -> Option<Lease> {
         transitions: u32::try_from(number(&spec["leaseTransitions"])).unwrap_or(u32::MAX),
         acquire_time: text(&spec["acquireTime"]),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Instant;
+
+    use gc_tests::http::Front;
+    use gc_tests::sim::{ApiServer, Effect, FaultRule};
+
+    use super::*;
+    use crate::flags::Flags;
+
+    /// If each response takes longer than the retry period, the next request is always due, so the thread never waits.
+    #[test]
+    fn r6_election_stops_although_requests_are_always_due() {
+        let mut server = ApiServer::new(7);
+        server.faults.push(FaultRule::new("", Effect::Delay(Duration::from_millis(50))));
+        let front = Front::start(server).unwrap();
+        let flags = Flags::from_args(["gc-daemon", "--leader-elect-retry-period=10ms"]).unwrap();
+        let (config, lease) = (Config::plain(&front.url()), flags.lease().unwrap());
+        let election = Election::start(&config, &Options::default(), lease, flags.timing()).unwrap();
+        let deadline = Instant::now() + Duration::from_secs(30);
+        election.leadership.wait(|| deadline < Instant::now());
+        assert!(election.leadership.is_leader());
+        let thread = [election.stop()];
+        threads::wait_for(&thread, deadline);
+        assert!(thread[0].is_finished());
+        let holder = front
+            .with(|server| server.objects("leases.coordination.k8s.io")[0]["spec"]["holderIdentity"].clone());
+        assert_eq!(holder, "", "the Lease is released");
+    }
 }
