@@ -15,7 +15,7 @@ use serde_json::Value;
 /// The version of the configuration file format. A file without the key `apiVersion` is assumed to have this version.
 const API_VERSION: &str = "gc-daemon/v1";
 
-/// The keys of the file, with their values.
+/// The keys of the file, with their values. The value is empty for `null`, `""` and `[]`.
 pub(crate) type Contents = BTreeMap<String, String>;
 
 pub(crate) fn read(file: &Path) -> Result<Contents, String> {
@@ -32,7 +32,10 @@ fn parse(text: &str) -> Result<Contents, String> {
     let mut contents = Contents::new();
     for (name, value) in flags {
         let one = |value: &Value| match value {
-            Value::Null | Value::Array(_) | Value::Object(_) => Err(format!("{name}: needs a value")),
+            Value::Null => Ok(String::new()),
+            Value::Array(_) | Value::Object(_) => {
+                Err(format!("{name}: must be a value as on the command line, or a list of such values"))
+            }
             Value::String(text) => Ok(text.clone()),
             Value::Bool(_) | Value::Number(_) => Ok(value.to_string()),
         };

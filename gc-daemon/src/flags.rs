@@ -38,6 +38,10 @@ const NEVER_IGNORED: [&str; 2] =
 /// a wrapper script and its caller set one of them, the last value must not win silently.
 const ONLY_ONCE: [&str; 6] = ["config", "kubeconfig", "context", "ttl_config", "journal_file", "record"];
 
+/// Flags without a default whose empty value in the `--config` file is refused. It may come from an unset variable, and
+/// ignoring it could select the wrong cluster.
+const NEVER_EMPTY: [&str; 2] = ["kubeconfig", "context"];
+
 /// Flags of other programs, such as kubectl and kube-controller-manager, each with the closest gc-daemon flag. The
 /// error for an unknown flag uses this table to suggest a replacement.
 const OTHER_NAMES: [(&str, &str); 9] = [
@@ -386,7 +390,7 @@ pub struct Flags {
     /// The format of the log: text or json.
     ///
     /// The log is written to standard error. In the format json, each line is an object with ts, level, target and msg.
-    #[arg(long, value_name = "FORMAT", help_heading = "Logging", default_value = "text", value_parser = log_format)]
+    #[arg(long, visible_alias = "logging-format", value_name = "FORMAT", help_heading = "Logging", default_value = "text", value_parser = log_format)]
     pub log_format: LogFormat,
 
     /// A YAML file that sets flags, as in `concurrent-gc-syncs: 50`.
@@ -468,9 +472,19 @@ impl Flags {
             if name == "config" {
                 return Err("config: a file cannot name another one; remove it".into());
             }
-            let flag = command.get_arguments().find(|arg| arg.get_long() == Some(name));
+            let flag = command.get_arguments().find(|arg| long_names(arg).any(|it| it == name));
+            if let Some(other) =
+                flag.and_then(Arg::get_long).filter(|it| it != name && contents.contains_key(*it))
+            {
+                return Err(format!("{name}: is another name of {other}; remove one"));
+            }
             let is_switch = flag.and_then(Arg::get_num_args).is_some_and(|values| values.max_values() == 0);
+            let may_be_empty = |it: &Arg| {
+                !is_switch && it.get_default_values().is_empty() && !NEVER_EMPTY.contains(&name.as_str())
+            };
             let arg = match value.as_str() {
+                "" if flag.is_some_and(may_be_empty) => continue,
+                "" if flag.is_some() => return Err(format!("{name}: needs a value")),
                 "false" if is_switch => continue,
                 "true" if is_switch => format!("--{name}"),
                 _ => format!("--{name}={value}"),
@@ -627,6 +641,11 @@ impl Flags {
     }
 }
 
+/// The names of a flag without the hyphens, including its aliases.
+fn long_names(flag: &Arg) -> impl Iterator<Item = &str> {
+    flag.get_long_and_visible_aliases().into_iter().flatten()
+}
+
 fn values(matches: &ArgMatches) -> BTreeMap<String, String> {
     let command = Flags::command();
     let flags = command.get_arguments().filter_map(|flag| {
@@ -673,7 +692,7 @@ impl Exit {
             return None;
         }
         let command = Flags::command();
-        let flags: Vec<&str> = command.get_arguments().filter_map(Arg::get_long).collect();
+        let flags: Vec<&str> = command.get_arguments().flat_map(long_names).collect();
         args.iter().skip(1).find_map(|arg| {
             let arg = arg.to_str()?;
             let rest = arg.trim_start_matches(['-', '–', '—']);
@@ -716,7 +735,7 @@ impl Exit {
             }
             ErrorKind::UnknownArgument => {
                 let value = shown(&argument);
-                let is_flag = Flags::command().get_opts().any(|flag| flag.get_long() == Some(&value));
+                let is_flag = Flags::command().get_opts().flat_map(long_names).any(|name| name == value);
                 let advice = match value.as_str() {
                     "help" | "version" => format!("write --{value}"),
                     "why" | "tree" | "stuck" | "orphans" => {

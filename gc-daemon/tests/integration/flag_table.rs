@@ -42,6 +42,7 @@ fn spelling(arg: &Arg) -> String {
     let names = arg.get_value_names().unwrap_or_default().iter().filter(|name| **name != own);
     let value: String = names.map(|name| format!(" {name}")).collect();
     let short = arg.get_short().map(|short| format!("-{short}{value}, ")).unwrap_or_default();
-    let long = arg.get_long().map(|long| format!("--{long}{value}")).unwrap_or_default();
-    format!("{short}{long}")
+    let long = arg.get_long_and_visible_aliases().unwrap_or_default();
+    let long: Vec<String> = long.iter().map(|long| format!("--{long}{value}")).collect();
+    short + &long.join(", ")
 }

@@ -30,6 +30,17 @@ fn r1b_invalid_file_keeps_the_previous_settings() {
 }
 
 #[test]
+fn r1b_empty_list_removes_the_limit() {
+    let file = TempFile::new("cascade-limit: [1]");
+    let world = World::with(OBJECTS, &["--config", &file.path], |_| {});
+    fs::write(&file.path, "cascade-limit: []").unwrap();
+    world.daemon.wait_for_log("read the configuration file again; cascade-limit=");
+    world.fence("cm");
+    world.delete("cm/owner @ns", "Background");
+    world.becomes(&[]);
+}
+
+#[test]
 fn r1b_sighup_reads_the_file_again() {
     let file = TempFile::new("cascade-limit: 1");
     let world = World::with(OBJECTS, &["--config", &file.path], |_| {});

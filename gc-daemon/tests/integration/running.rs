@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use expect_test::expect;
-use gc_daemon::flags::Flags;
+use gc_daemon::flags::{Flags, LogFormat};
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method};
 
@@ -206,6 +206,62 @@ fn r1_command_line_takes_precedence_over_the_configuration_file() {
         let (name, value) = value.split_once('=').unwrap();
         assert_eq!(flags.values[name], value, "{name}");
     }
+}
+
+#[test]
+fn r1_logging_format_is_a_name_of_log_format() {
+    for (file, args, format) in [
+        ("v: 0", &["--logging-format=json"][..], LogFormat::Json),
+        ("v: 0", &["--log-format=json", "--logging-format", "text"], LogFormat::Text),
+        ("logging-format: json", &[], LogFormat::Json),
+        ("log-format: json", &[], LogFormat::Json),
+        ("logging-format: json", &["--log-format=text"], LogFormat::Text),
+        ("log-format: text", &["--logging-format=json"], LogFormat::Json),
+    ] {
+        assert_eq!(with_config(file, args).map(|flags| flags.log_format), Ok(format), "{file} {args:?}");
+    }
+    let both = with_config("log-format: text\nlogging-format: json", &[]).unwrap_err();
+    expect!["gc-daemon: --config FILE: logging-format: is another name of log-format; remove one"]
+        .assert_eq(&both);
+    let one_hyphen = with_config("v: 0", &["-logging-format=json"]).unwrap_err();
+    expect!["gc-daemon: -logging-format: flags begin with two hyphens; write --logging-format"]
+        .assert_eq(&one_hyphen);
+}
+
+#[test]
+fn r1_empty_values_in_the_file_mean_none() {
+    let lists = ["cascade-limit", "gc-ignored-resources", "ttl-allowed-resources"];
+    let paths = ["ttl-config", "journal-file", "record", "tls-cert-file", "tls-private-key-file"];
+    for key in lists.into_iter().chain(paths) {
+        for empty in ["[]", "\"\"", "", "null", "\n# - pods"] {
+            let flags = with_config(&format!("{key}: {empty}"), &[]);
+            assert_eq!(flags.map(|flags| flags.values[key].clone()), Ok(String::new()), "{key}: {empty}");
+        }
+    }
+    let flags = with_config("cascade-limit: []", &["--cascade-limit=5"]).unwrap();
+    assert_eq!(flags.values["cascade-limit"], "5");
+}
+
+/// A default instead of these values could select another cluster, or delete objects although the user wants no writes.
+#[test]
+fn r7_empty_values_that_could_mislead_are_refused() {
+    let files = [
+        "dry-run:",
+        "controllers: []",
+        "context: ''",
+        "v: []",
+        "cascade-limt: []",
+        "cascade-limit: {pods: 1}",
+    ];
+    let errors: Vec<String> = files.iter().map(|file| with_config(file, &[]).unwrap_err()).collect();
+    expect![[r#"
+        gc-daemon: --config FILE: dry-run: needs a value
+        gc-daemon: --config FILE: controllers: needs a value
+        gc-daemon: --config FILE: context: needs a value
+        gc-daemon: --config FILE: v: needs a value
+        gc-daemon: --config FILE: --cascade-limt: no such flag; did you mean --cascade-limit?
+        gc-daemon: --config FILE: cascade-limit: must be a value as on the command line, or a list of such values"#]]
+    .assert_eq(&errors.join("\n"));
 }
 
 #[test]
