@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError, after, bounded, never, select};
 
 use crate::Error;
+use crate::rate_limit::RateLimit;
 
 /// The limit for concurrent lists. An API server that receives thousands of list requests at once queues only a few
 /// hundred. It rejects the rest with 429 and a growing `Retry-After`.
@@ -24,7 +25,8 @@ pub(crate) struct Gate {
     /// Held by the list that is next in line for a permit. Without this lock, all waiting lists would reach
     /// `LIST_WAIT_MAX` together and start at once.
     next_list: Mutex<()>,
-    bucket: Option<Mutex<TokenBucket>>,
+    /// `None` if the rate is not limited.
+    pub(crate) rate: Option<RateLimit>,
     /// Dropped to close the gate.
     open: Mutex<Option<Sender<()>>>,
     /// The receiver for `open`. Dropping `open` disconnects the channel, which wakes all threads that wait on it.
@@ -32,10 +34,17 @@ pub(crate) struct Gate {
 }
 
 /// A semaphore: a bounded channel with one message for each request or list in flight.
-type Limiter = (Sender<()>, Receiver<()>);
+pub(crate) type Limiter = (Sender<()>, Receiver<()>);
 
 /// A permit for one request or list, released on drop.
 pub(crate) struct Permit<'g>(&'g Limiter);
+
+impl Permit<'_> {
+    /// Keeps the slot occupied. The caller frees it later, by receiving a message from the limiter.
+    pub(crate) fn detach(self) {
+        std::mem::forget(self);
+    }
+}
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
@@ -53,7 +62,7 @@ impl Gate {
             requests: bounded(max_in_flight.max(1)),
             lists: bounded(LISTS_MAX),
             next_list: Mutex::default(),
-            bucket: has_rate.then(|| Mutex::new(TokenBucket::new(qps, burst, Instant::now()))),
+            rate: has_rate.then(|| RateLimit::new(qps, burst)),
             open: Mutex::new(Some(open)),
             closed,
         }
@@ -62,9 +71,8 @@ impl Gate {
     /// Waits until a request may be sent.
     pub(crate) fn acquire(&self) -> Result<Permit<'_>, Error> {
         let permit = self.wait(&self.requests, &never())?;
-        if let Some(bucket) = &self.bucket {
-            let wait = bucket.lock().unwrap_or_else(PoisonError::into_inner).reserve(Instant::now());
-            self.pause(wait)?;
+        if let Some(rate) = &self.rate {
+            self.pause(rate.spend())?;
         }
         Ok(permit)
     }
@@ -76,7 +84,11 @@ impl Gate {
     }
 
     /// Blocks until `limiter` has a free slot. If `timeout` fires first, the permit is granted anyway.
-    fn wait<'g>(&self, limiter: &'g Limiter, timeout: &Receiver<Instant>) -> Result<Permit<'g>, Error> {
+    pub(crate) fn wait<'g>(
+        &self,
+        limiter: &'g Limiter,
+        timeout: &Receiver<Instant>,
+    ) -> Result<Permit<'g>, Error> {
         self.pause(Duration::ZERO)?;
         select! {
             send(limiter.0, ()) -> _ => Ok(Permit(limiter)),
@@ -102,57 +114,9 @@ impl Gate {
     }
 }
 
-/// A token bucket as in client-go: `burst` requests at once, then `qps` per second. Requests reserve their token in
-/// order, so none of them starves.
-struct TokenBucket {
-    qps: f64,
-    burst: f64,
-    /// The available tokens. The number is negative while requests wait for tokens that they have reserved.
-    tokens: f64,
-    updated: Instant,
-}
-
-impl TokenBucket {
-    fn new(qps: f32, burst: u32, now: Instant) -> TokenBucket {
-        let burst = f64::from(burst.max(1));
-        TokenBucket { qps: f64::from(qps), burst, tokens: burst, updated: now }
-    }
-
-    /// Reserves one token, and returns how long the caller must wait until that token is available.
-    fn reserve(&mut self, now: Instant) -> Duration {
-        let elapsed_s = now.saturating_duration_since(self.updated).as_secs_f64();
-        self.updated = self.updated.max(now);
-        self.tokens = (self.tokens + elapsed_s * self.qps).min(self.burst) - 1.0;
-        if self.tokens >= 0.0 {
-            return Duration::ZERO;
-        }
-        Duration::try_from_secs_f64(-self.tokens / self.qps).unwrap_or(Duration::MAX)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn r1_token_bucket_allows_burst_then_rate() {
-        let start = Instant::now();
-        let mut bucket = TokenBucket::new(10.0, 3, start);
-        let waits_ms: Vec<u128> = (0..5).map(|_| bucket.reserve(start).as_millis()).collect();
-        assert_eq!(waits_ms, [0, 0, 0, 100, 200]);
-        // After a long pause, the bucket must refill only up to `burst` tokens.
-        let later = start + Duration::from_secs(60);
-        let waits_ms: Vec<u128> = (0..4).map(|_| bucket.reserve(later).as_millis()).collect();
-        assert_eq!(waits_ms, [0, 0, 0, 100]);
-    }
-
-    #[test]
-    fn r1_token_bucket_survives_frozen_clock_and_tiny_rate() {
-        let start = Instant::now() + Duration::from_secs(1);
-        let mut bucket = TokenBucket::new(f32::MIN_POSITIVE, 0, start);
-        assert_eq!(bucket.reserve(start), Duration::ZERO);
-        assert_eq!(bucket.reserve(start - Duration::from_secs(1)), Duration::MAX);
-    }
 
     #[test]
     fn s3_slow_lists_lose_their_places() {

@@ -14,7 +14,7 @@ use crate::gate::{Gate, Permit};
 use crate::outages::Outages;
 use crate::session::{self, Agents, Session, Snapshot};
 use crate::wire::Format;
-use crate::{Error, Status, parse_status};
+use crate::{Error, RequestCounts, Status, parse_status};
 
 /// The size limit for a body that is not streamed. An object has a few megabytes at most, and the discovery document
 /// for a thousand custom resources has about 10 MB.
@@ -147,6 +147,7 @@ struct Inner {
     gate: Gate,
     session: Session,
     outages: Outages,
+    counts: RequestCounts,
     /// The limit for [`Client::with_response_timeout`].
     response_timeout_max: Duration,
 }
@@ -162,7 +163,8 @@ impl Client {
         let session = Session::new(config, options)?;
         session::warn_of_risks(config);
         let (base, outages) = (config.server().to_owned(), Outages::default());
-        let inner = Inner { base, gate, session, outages, response_timeout_max: options.response_timeout };
+        let (counts, response_timeout_max) = (RequestCounts::default(), options.response_timeout);
+        let inner = Inner { base, gate, session, outages, counts, response_timeout_max };
         Ok(Client { inner: Arc::new(inner), response_timeout: options.response_timeout })
     }
 
@@ -347,6 +349,15 @@ impl Client {
         self.inner.session.shut_down();
     }
 
+    /// The counters of this client's HTTP requests.
+    pub fn request_counts(&self) -> RequestCounts {
+        self.inner.counts.clone()
+    }
+
+    pub(crate) fn gate(&self) -> &Gate {
+        &self.inner.gate
+    }
+
     pub(crate) fn list_permit(&self) -> Result<Permit<'_>, Error> {
         self.inner.gate.acquire_list()
     }
@@ -456,6 +467,7 @@ impl Inner {
         } else {
             run(agent, builder.body(request.body).map_err(invalid_header)?, within)
         };
+        self.counts.add(&request.method, sent.as_ref().ok().map(Head::status));
         let head = sent.map_err(|error| self.failure(request, &error));
         if log::log_enabled!(log::Level::Trace) {
             let ms = started.elapsed().as_millis();

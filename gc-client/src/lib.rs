@@ -22,6 +22,8 @@ mod kubeconfig;
 mod list;
 mod outages;
 mod proxy;
+mod rate_limit;
+mod request_counts;
 mod review;
 mod secret;
 mod session;
@@ -41,6 +43,8 @@ pub use gc_core::api::{
     OwnerReferenceRef, PatchType, Propagation, Status, WatchEvent,
 };
 pub use http::{Client, Method, Options, Request, Response, StatusCode, Stream};
+pub use rate_limit::RateToken;
+pub use request_counts::RequestCounts;
 pub use review::Review;
 pub use similar::similar_resource;
 pub use watch::{Reflector, ReflectorOptions, list_watch};
