@@ -65,12 +65,14 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
         sources.journal.write_to(path.clone())?;
     }
     let metrics = Arc::new(Metrics::new(sources.clone()));
+    metrics.add_client(config.server(), client.request_counts());
     let pages = Pages::new(sources.clone(), metrics.clone(), flags);
     let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, pages)?;
     let election =
         flags.lease().map(|lease| Election::start(&config, &options, lease, flags.timing())).transpose()?;
+    election.iter().for_each(|it| metrics.add_client(config.server(), it.request_counts.clone()));
     let leadership = election
         .as_ref()
         .map_or_else(|| Arc::new(Leadership::without_election()), |it| it.leadership.clone());
@@ -140,6 +142,7 @@ fn serve_securely(
     let files = flags.tls_cert_file.clone().zip(flags.tls_private_key_file.clone());
     let files = files.map(|(certificate, key)| Files { certificate, key });
     let security = Security { certificate: Certificate::new(files)?, access: Access::new(config, options)? };
+    pages.metrics.add_client(config.server(), security.access.request_counts());
     let address = SocketAddr::new(flags.bind_address, flags.secure_port);
     let server = Server::start(address, pages.clone(), Some(security))
         .map_err(|error| cannot_serve(&format!("--secure-port {}", flags.secure_port), &error))?;

@@ -81,7 +81,7 @@ const IGNORED_RESOURCES_MAX: usize = 1_000;
 /// The upper bound for duration flags: ten years. For an unlimited wait, `--orphan-wait-limit` accepts 0.
 const DURATION_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 /// The upper bound for `-v`: the highest log level that Kubernetes components use.
-const VERBOSITY_MAX: u8 = 10;
+pub(crate) const VERBOSITY_MAX: u8 = 10;
 /// An error message quotes at most this many characters of a flag's value.
 const SHOWN_VALUE_MAX: usize = 80;
 /// Error messages from clap are cut to this many characters, because they may quote a long value.

@@ -161,6 +161,8 @@ pub(crate) struct Election {
     pub changes: Receiver<()>,
     /// The Lease that the instances compete for.
     pub lease: Coordinate,
+    /// Counts the requests for the Lease.
+    pub request_counts: RequestCounts,
     /// Wakes the election thread when a watch reports a change to the Lease.
     lease_changed: Sender<()>,
     /// Dropping this sender makes the election thread release the Lease and exit.
@@ -186,7 +188,7 @@ impl Election {
         let options = Options { max_in_flight: 1, qps: 0.0, response_timeout, ..options.clone() };
         let client = Client::new(config, &options).map_err(|error| error.to_string())?;
         let elector = LeaderElector::new(&identity(), timing);
-        let writer = Writer::new(client.clone());
+        let (writer, request_counts) = (Writer::new(client.clone()), client.request_counts());
         let client = LeaseClient { client, writer, lease: lease.clone(), last: Value::Null };
         let leadership = Arc::new(Leadership::default());
         let (changes_in, changes) = bounded(1);
@@ -194,7 +196,7 @@ impl Election {
         let (stop, stopped) = bounded(0);
         let candidate = Candidate { elector, client, leadership: leadership.clone(), changes: changes_in };
         let thread = threads::spawn("election", move || candidate.run(&notifications, &stopped))?;
-        Ok(Election { leadership, changes, lease, lease_changed, stop, thread })
+        Ok(Election { leadership, changes, lease, request_counts, lease_changed, stop, thread })
     }
 
     /// Wakes the election thread if this watch event concerns its Lease, so that a standby takes over a released Lease

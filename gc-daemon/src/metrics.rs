@@ -6,11 +6,12 @@
 //! Every label has a fixed set of values, or one value per served kind. The name of the leader election Lease is the
 //! only object name in a label.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use gc_client::Error;
+use gc_client::{Error, RequestCounts};
 use gc_core::{Request, State};
 use gc_graph::Uid;
 use gc_queue::{Config, Limit, Queue, RateLimiter, Snapshot, TokenBucket};
@@ -130,6 +131,7 @@ pub(crate) struct Metrics {
     /// also increases by the number of kinds that have not been listed or are not being watched.
     pub sync_errors: Counter,
     requests: Family<Labels<2>, Counter>,
+    clients: Clients,
     request_duration: Family<Labels<1>, Histogram>,
     deletes: Family<Labels<1>, Counter>,
     patches: Family<Labels<1>, Counter>,
@@ -181,6 +183,8 @@ impl Metrics {
         let durations = Family::new_with_constructor(request_duration as fn() -> Histogram);
         let request_duration =
             register(&mut registry, "rest_client_request_duration_seconds", help, durations);
+        let clients = Clients::default();
+        registry.register_collector(Box::new(clients.clone()));
         let watch_lag = WatchLag::default();
         let help = "Seconds from the server's answer to a delete of this program until a watch had shown it to the graph";
         register(&mut registry, "gc_watch_lag_seconds", help, watch_lag.histogram());
@@ -199,6 +203,7 @@ impl Metrics {
             registry,
             sync_errors,
             requests,
+            clients,
             request_duration,
             deletes,
             patches,
@@ -227,13 +232,30 @@ impl Metrics {
         self.request_duration.get_or_create(&[("verb", verb.into())]).observe(duration.as_secs_f64());
     }
 
+    /// Includes a client's requests in `rest_client_requests_total`. `server` is the URL of its API server.
+    pub(crate) fn add_client(&self, server: &str, counts: RequestCounts) {
+        let behind_scheme = server.split_once("://").map_or(server, |(_, rest)| rest);
+        let host = behind_scheme.split('/').next().unwrap_or_default();
+        lock(&self.clients.0).push((host.to_owned(), counts));
+    }
+
     /// Calls `send`, and records the status code and the duration of its request.
     pub(crate) fn measure<T>(
         &self,
         verb: &'static str,
         send: impl FnOnce() -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let (began, answer) = (Instant::now(), send());
+        self.measure_since(Instant::now(), verb, send)
+    }
+
+    /// Like [`Metrics::measure`], for a request that has waited for the rate limit since `began`.
+    pub(crate) fn measure_since<T>(
+        &self,
+        began: Instant,
+        verb: &'static str,
+        send: impl FnOnce() -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let answer = send();
         self.request(verb, status_code(&answer), began.elapsed());
         answer
     }
@@ -281,6 +303,28 @@ fn request_duration() -> Histogram {
 pub(crate) fn register<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &str, metric: M) -> M {
     registry.register(name, help, metric.clone());
     metric
+}
+
+/// The request counters of the daemon's API clients, each with the host and port of its server.
+#[derive(Clone, Debug, Default)]
+struct Clients(Arc<Mutex<Vec<(String, RequestCounts)>>>);
+
+impl Collector for Clients {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let mut sums: BTreeMap<Labels<3>, u64> = BTreeMap::new();
+        for (host, counts) in lock(&self.0).iter() {
+            for ((method, status), count) in counts.snapshot() {
+                let code = status.map_or("<error>".to_owned(), |status| status.as_str().to_owned());
+                let labels = [("code", code), ("host", host.clone()), ("method", method.to_string())];
+                *sums.entry(labels).or_default() += count;
+            }
+        }
+        let help = "HTTP requests to the API server, including lists, watches and retries; <error> when no answer came";
+        let mut metric =
+            encoder.encode_descriptor("rest_client_requests", help, None, MetricType::Counter)?;
+        sums.iter()
+            .try_for_each(|(labels, sum)| ConstCounter::new(*sum).encode(metric.encode_family(labels)?))
+    }
 }
 
 /// Reads the current values from [`Sources`] and from the operating system at each scrape.

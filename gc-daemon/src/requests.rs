@@ -1,6 +1,6 @@
 //! Sends the requests of attempts, and converts the server's answers to replies.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gc_client::wire::Parts;
 use gc_client::{DeleteOptions, Error};
@@ -25,8 +25,9 @@ pub(crate) fn send(
         let writer = writer.map(|writer| writer.with_response_timeout(timeout).with_audit_id(audit_id));
         let target @ Target { resource, namespace, name } = request.target();
         let metrics = &context.metrics;
+        let began = client.token_asked_at().unwrap_or_else(Instant::now);
         let answer = match (request, &writer) {
-            (Request::Read(_), _) => metrics.measure("GET", || match parts {
+            (Request::Read(_), _) => metrics.measure_since(began, "GET", || match parts {
                 Parts::Metadata | Parts::WithoutOwners => {
                     client.read_metadata(resource, namespace, name, parts).map(Reply::from)
                 }
@@ -42,11 +43,13 @@ pub(crate) fn send(
                 let uid = uid.to_string();
                 let options = DeleteOptions { uid: &uid, resource_version, propagation_policy: *policy };
                 let send = || writer.delete(resource, namespace, name, &options).map(|()| Reply::Deleted);
-                metrics.measure("DELETE", send)
+                metrics.measure_since(began, "DELETE", send)
             }
-            (Request::Patch { kind, body, .. }, Some(writer)) => metrics.measure("PATCH", || {
-                writer.patch(resource, namespace, name, *kind, body.as_bytes(), parts).map(Reply::from)
-            }),
+            (Request::Patch { kind, body, .. }, Some(writer)) => {
+                metrics.measure_since(began, "PATCH", || {
+                    writer.patch(resource, namespace, name, *kind, body.as_bytes(), parts).map(Reply::from)
+                })
+            }
         };
         metrics.count_write(request, status_code(&answer));
         let error = answer.as_ref().err().cloned();

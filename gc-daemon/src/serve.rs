@@ -1,13 +1,14 @@
 //! A small HTTP server for health checks, metrics and the debug graph.
 //!
-//! It uses only the standard library, httparse and rustls, because its task is simple: it needs no request bodies, each
-//! page is a string, and each connection is closed after one response. There are two such servers. The *secure port*
-//! has TLS and authentication (R13). The *plain port* has neither, and listens only on a loopback address (see
-//! [`flags`](crate::flags::Flags::metrics_bind_address)).
+//! It uses only the standard library, httparse and rustls, because its task is simple: the only request body is a
+//! number, each page is a string, and each connection is closed after one response. There are two such servers. The
+//! *secure port* has TLS and authentication (R13). The *plain port* has neither, and listens only on a loopback address
+//! (see [`flags`](crate::flags::Flags::metrics_bind_address)).
 
 pub(crate) mod access;
 pub(crate) mod certificate;
 mod live_page;
+mod verbosity;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -26,14 +27,13 @@ use rustls::ServerConnection;
 use serde::Serialize;
 
 use crate::config_file;
-use crate::flags::{self, Flags};
+use crate::flags::Flags;
 use crate::health::Report;
-use crate::logging;
 use crate::metrics::{self, Metrics, Sources};
 use crate::reload::FlagValues;
 use crate::status::Status;
 use crate::threads::{STACK_BYTES, lock};
-use access::{Access, Viewer};
+use access::{Access, Action, Viewer};
 use certificate::Certificate;
 
 /// The connection limit of the plain port. Each connection has a thread. At the limit, a new connection evicts one that
@@ -52,7 +52,7 @@ const HEAD_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
 const HEADERS_MAX: usize = 64;
 /// The time limit for reading from a client, counted from when its connection was accepted. It covers the TLS
-/// handshake, the request's head, and `discard_unread_input`.
+/// handshake, the request, and `discard_unread_input`.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// If a client reads nothing for this long, its connection is closed.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -97,11 +97,8 @@ gc-daemon, the Kubernetes garbage collector
 /configz    the same in JSON, which --config can read
 /statusz    the version, and when gc-daemon was started
 /debug/flags/v
-            PUT changes how much is logged: ?to=4 has the effect of -v 4
+            PUT changes how much is logged: the body 4, or ?to=4, has the effect of -v 4
 ";
-
-/// A PUT to this path changes how much is logged. Kubernetes' own components have the same path.
-const VERBOSITY: &str = "/debug/flags/v";
 
 /// These endpoints need no authentication, so that the kubelet can probe them.
 const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
@@ -119,8 +116,8 @@ pub(crate) struct Pages {
     pub lease: Option<Coordinate>,
     /// The current flag values, which `/flagz` and `/configz` show.
     pub flags: FlagValues,
-    /// True on the secure port. There the log verbosity cannot be changed and the `Host` header is not checked. Health
-    /// checks omit the reasons for failures, because unauthenticated clients can read them.
+    /// True on the secure port. There the `Host` header is not checked. Health checks omit the reasons for failures,
+    /// because unauthenticated clients can read them.
     is_secure: bool,
 }
 
@@ -327,16 +324,17 @@ impl Shared {
     /// Reads a request, and sends a page or a stream of server-sent events. Before each event, the connection waits for
     /// one of the [`PAGES_MAX`] slots and is authorized again. Between events, the connection can be evicted.
     fn serve_request(&self, id: u64, stream: &mut (impl Read + Write)) -> io::Result<()> {
-        let head = match read_head(stream) {
+        let request = match read_request(stream) {
             // Port scanners and connection pools connect without sending a request.
-            Ok(head) if head.is_empty() => return Ok(()),
+            Ok(request) if request.is_empty() => return Ok(()),
             Err(e) if e.kind() == io::ErrorKind::TimedOut => {
                 let timeout = Answer::error(408, "no complete request came within 5 seconds");
                 return send(stream, &timeout.to_bytes());
             }
-            head => head?,
+            request => request?,
         };
-        let next = || answer(&head, &self.pages, &|path, authorization| self.admit(id, path, authorization));
+        let next =
+            || answer(&request, &self.pages, &|action, authorization| self.admit(id, action, authorization));
         let (start, first) = (Instant::now(), next());
         send(stream, &first.to_bytes())?;
         while first.content_type == live_page::EVENTS && !first.head_only && start.elapsed() < STREAM_TIME_MAX
@@ -351,7 +349,7 @@ impl Shared {
     }
 
     /// Waits for one of the [`PAGES_MAX`] slots for serving a page, takes it, and authorizes the request.
-    fn admit(&self, id: u64, path: &str, authorization: &[u8]) -> Result<Viewer<'_>, Answer> {
+    fn admit(&self, id: u64, action: Action<'_>, authorization: &[u8]) -> Result<Viewer<'_>, Answer> {
         let must_wait = |open: &mut Connections| {
             open.contains_key(&id) && PAGES_MAX <= open.values().filter(|it| it.has_slot).count()
         };
@@ -362,7 +360,7 @@ impl Shared {
             None => return Err(Answer::error(503, "there are too many connections")),
         }
         let Some(security) = &self.security else { return Ok(Viewer::Unrestricted) };
-        security.access.check(authorization, path, Instant::now()).inspect_err(|_| self.free_slot(id))
+        security.access.check(authorization, action, Instant::now()).inspect_err(|_| self.free_slot(id))
     }
 
     fn free_slot(&self, id: u64) {
@@ -413,22 +411,26 @@ impl Write for Socket<'_> {
     }
 }
 
-/// Reads the request up to the blank line that ends its head. Returns an incomplete head at EOF, or after more than
-/// [`HEAD_BYTES_MAX`] bytes.
-fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
-    let (mut head, mut buffer) = (Vec::new(), [0; 1024]);
+/// Reads the head of a request, and its body if the request sets the verbosity. Returns an incomplete request at EOF,
+/// or after more than [`HEAD_BYTES_MAX`] bytes.
+fn read_request(stream: &mut impl Read) -> io::Result<Vec<u8>> {
+    let (mut request, mut buffer) = (Vec::new(), [0; 1024]);
     loop {
         let count = match stream.read(&mut buffer) {
             Err(e) if e.kind() == io::ErrorKind::Interrupted => continue,
             count => count?,
         };
-        head.extend_from_slice(buffer.get(..count).unwrap_or_default());
-        let end = head.windows(4).position(|window| window == b"\r\n\r\n");
-        head.truncate(end.map_or(head.len(), |end| end + 4));
-        if count == 0 || end.is_some() || HEAD_BYTES_MAX < head.len() {
-            return Ok(head);
+        request.extend_from_slice(buffer.get(..count).unwrap_or_default());
+        let is_complete = head_len(&request).is_some() && !verbosity::awaits_body(&request);
+        if count == 0 || is_complete || HEAD_BYTES_MAX < request.len() {
+            return Ok(request);
         }
     }
+}
+
+/// The length of a request's head, including the blank line that ends it. `None` if the head is incomplete.
+fn head_len(request: &[u8]) -> Option<usize> {
+    request.windows(4).position(|window| window == b"\r\n\r\n").map(|end| end + 4)
 }
 
 fn send(stream: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
@@ -452,19 +454,19 @@ fn discard_unread_input(mut stream: &TcpStream, start: Instant) -> io::Result<()
     Ok(())
 }
 
-/// Authorizes a request, given its path and its `Authorization` header. It is not called for health checks, for the
-/// static files of the live page, or for a PUT to [`VERBOSITY`].
-type Admit<'a> = &'a dyn Fn(&str, &[u8]) -> Result<Viewer<'a>, Answer>;
+/// Authorizes a request, given its action and its `Authorization` header. It is not called for health checks, or for
+/// the static files of the live page.
+type Admit<'a> = &'a dyn Fn(Action<'_>, &[u8]) -> Result<Viewer<'a>, Answer>;
 
-/// Parses a request's head (the request line and the headers), and returns the response.
-pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
-    if HEAD_BYTES_MAX < head.len() {
+/// Parses a request, and returns the response.
+pub(crate) fn answer(bytes: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
+    if HEAD_BYTES_MAX < head_len(bytes).unwrap_or(bytes.len()) {
         return Answer::error(431, "the head of the request is larger than 8 KiB");
     }
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut request = httparse::Request::new(&mut headers);
-    match request.parse(head) {
-        Ok(httparse::Status::Complete(_)) => {}
+    let after_head = match request.parse(bytes) {
+        Ok(httparse::Status::Complete(length)) => bytes.get(length..).unwrap_or_default(),
         Ok(httparse::Status::Partial) => {
             return Answer::error(400, "the request ends before its headers are complete");
         }
@@ -472,7 +474,7 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
             return Answer::error(431, "the request has more than 64 headers");
         }
         Err(e) => return Answer::error(400, &format!("not an HTTP/1.1 request: {e}")),
-    }
+    };
     let (method, target) = (request.method.unwrap_or_default(), request.path.unwrap_or_default());
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let query = match parse_query(query) {
@@ -492,8 +494,14 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
         let why = "use localhost or an IP address in the URL; other names may belong to a hostile web site";
         return Answer::error(403, why);
     }
-    if (method, path) == ("PUT", VERBOSITY) && !pages.is_secure {
-        return set_verbosity(&query, pages);
+    let authorization = values("authorization").next().unwrap_or_default();
+    if path == verbosity::PATH {
+        let verb = method.to_ascii_lowercase();
+        let answer = match admit(Action { verb: &verb, path }, authorization) {
+            Ok(_) => verbosity::answer(&request, after_head, &query, pages),
+            Err(refusal) => refusal,
+        };
+        return Answer { head_only: method == "HEAD", ..answer };
     }
     if !matches!(method, "GET" | "HEAD") {
         return Answer::error(405, "only GET and HEAD are answered");
@@ -502,8 +510,8 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
         return Answer { head_only: method == "HEAD", ..file };
     }
     let accepts = |media_type: &str| values("accept").any(|accept| lists_media_type(accept, media_type));
-    let authorization = values("authorization").next().unwrap_or_default();
-    let admitted = if is_health_check { Ok(Viewer::Unrestricted) } else { admit(path, authorization) };
+    let admitted =
+        if is_health_check { Ok(Viewer::Unrestricted) } else { admit(Action::get(path), authorization) };
     let page = || match admitted {
         Ok(viewer) => live_page::data(path, &query, pages, &viewer)
             .unwrap_or_else(|| page(path, &query, &accepts, pages)),
@@ -514,18 +522,6 @@ pub(crate) fn answer(head: &[u8], pages: &Pages, admit: Admit<'_>) -> Answer {
         Answer::error(500, "this page could not be made; the log says more")
     });
     Answer { head_only: method == "HEAD", ..page }
-}
-
-fn set_verbosity(query: &Query, pages: &Pages) -> Answer {
-    match flags::verbosity(parameter(query, "to").unwrap_or_default()) {
-        Ok(verbosity) => {
-            logging::set_verbosity(verbosity);
-            lock(&pages.flags).insert("v".into(), verbosity.to_string());
-            log::info!("changed the verbosity of the log to {verbosity}");
-            Answer::ok(PLAIN_TEXT, format!("changed the verbosity of the log to {verbosity}\n"))
-        }
-        Err(problem) => Answer::error(400, &format!("?to= {problem}")),
-    }
 }
 
 /// Whether a `Host` header is `localhost` or an IP address. This prevents DNS rebinding: a hostile web site could

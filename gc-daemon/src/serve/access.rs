@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use gc_client::{Client, Config, Options, Review};
+use gc_client::{Client, Config, Options, RequestCounts, Review};
 use hashbrown::HashMap;
 use log::warn;
 use serde_json::{Value, json};
@@ -37,12 +37,27 @@ const DECISIONS_MAX: usize = 1_000;
 /// Asks the API server who may read which page.
 pub(crate) struct Access {
     client: Client,
-    /// The cache of granted permissions. It maps a token and a path to the time of the review and the token's user.
-    /// Denials are not cached, so that a new permission works at once, and so that nobody can fill the cache with
+    /// The cache of granted permissions. It maps a token, a verb and a path to the time of the review and the token's
+    /// user. Denials are not cached, so that a new permission works at once, and so that nobody can fill the cache with
     /// invalid tokens.
-    allowed: Mutex<HashMap<(String, String), (Instant, Value)>>,
+    allowed: Mutex<HashMap<[String; 3], (Instant, Value)>>,
     /// Caches what a [`Viewer`] may see. Maps the JSON spec of a SubjectAccessReview to its time and its result.
     decisions: Mutex<HashMap<String, (Instant, bool)>>,
+}
+
+/// What a request does, in the terms of a ClusterRole's rule for `nonResourceURLs`.
+#[derive(Clone, Copy)]
+pub(crate) struct Action<'a> {
+    /// The HTTP method in lower case.
+    pub verb: &'a str,
+    pub path: &'a str,
+}
+
+impl Action<'_> {
+    /// The action of reading a page.
+    pub(crate) fn get(path: &str) -> Action<'_> {
+        Action { verb: "get", path }
+    }
 }
 
 /// The client that sent a request. Its permissions determine which objects the live page shows (R14b).
@@ -117,23 +132,28 @@ impl Access {
         Ok(Access { client, allowed: Mutex::default(), decisions: Mutex::default() })
     }
 
-    /// Checks whether the bearer token in the `Authorization` header grants access to this path.
+    /// Checks whether the bearer token in the `Authorization` header allows this action.
     ///
     /// # Errors
     ///
     /// The token is missing or invalid (401), access is denied (403), or a review has failed (503).
-    pub(crate) fn check(&self, authorization: &[u8], path: &str, now: Instant) -> Result<Viewer<'_>, Answer> {
+    pub(crate) fn check(
+        &self,
+        authorization: &[u8],
+        action: Action<'_>,
+        now: Instant,
+    ) -> Result<Viewer<'_>, Answer> {
         let Some(token) = bearer_token(authorization) else {
             return Err(Answer::error(401, "send a token in the header: Authorization: Bearer TOKEN"));
         };
-        let permission = (token.to_owned(), path.to_owned());
+        let permission = [token, action.verb, action.path].map(str::to_owned);
         let counts = |since: &Instant| now.saturating_duration_since(*since) < PERMISSION_TTL;
         let viewer =
             |user| Viewer::User { access: self, user, now, reviews_left: REVIEWS_PER_RESPONSE_MAX.into() };
         if let Some((_, user)) = lock(&self.allowed).get(&permission).filter(|it| counts(&it.0)) {
             return Ok(viewer(user.clone()));
         }
-        let user = self.ask(token, path)?;
+        let user = self.ask(token, action)?;
         let mut allowed = lock(&self.allowed);
         allowed.retain(|_, (since, _)| counts(since));
         if allowed.len() < PERMISSIONS_MAX {
@@ -142,7 +162,7 @@ impl Access {
         Ok(viewer(user))
     }
 
-    fn ask(&self, token: &str, path: &str) -> Result<Value, Answer> {
+    fn ask(&self, token: &str, Action { verb, path }: Action<'_>) -> Result<Value, Answer> {
         let review = |review, spec| {
             self.client.review(review, &spec).map_err(|error| {
                 // Unauthenticated clients can trigger this warning. They cannot flood the log, because repeats are
@@ -157,13 +177,18 @@ impl Access {
             return Err(Answer::error(401, "the API server does not accept this token"));
         }
         let user = &owner["user"];
-        let spec = access_review(user, "nonResourceAttributes", json!({ "path": path, "verb": "get" }));
+        let spec = access_review(user, "nonResourceAttributes", json!({ "path": path, "verb": verb }));
         if review(Review::SubjectAccess, spec)?["allowed"] != true {
             let name = &user["username"];
-            let why = format!("{name} may not get {path}; bind a ClusterRole with this nonResourceURL");
+            let why = format!("{name} may not {verb} {path}; bind a ClusterRole with this nonResourceURL");
             return Err(Answer::error(403, &why));
         }
         Ok(user.clone())
+    }
+
+    /// Counts the review requests.
+    pub(crate) fn request_counts(&self) -> RequestCounts {
+        self.client.request_counts()
     }
 
     /// Aborts all reviews in flight.

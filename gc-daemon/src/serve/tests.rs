@@ -113,7 +113,11 @@ fn r7_bad_requests_get_a_code_and_a_reason() {
         > HTTP/1.1 405 Method Not Allowed | only GET and HEAD are answered
         DELETE /
         > HTTP/1.1 405 Method Not Allowed | only GET and HEAD are answered
+        GET /debug/flags/v
+        > HTTP/1.1 406 Not Acceptable | unsupported http method
         PUT /debug/flags/v
+        > HTTP/1.1 400 Bad Request | the body must be a whole number, such as 4
+        PUT /debug/flags/v?to=11
         > HTTP/1.1 400 Bad Request | ?to= must be a whole number from 0 to 10
         GET /debug/controllers/garbagecollector/graph?uid=%
         > HTTP/1.1 400 Bad Request | the query has a broken %-escape in "%"
@@ -129,11 +133,47 @@ fn r7_bad_requests_get_a_code_and_a_reason() {
 }
 
 #[test]
+fn r2_verbosity_is_read_from_any_kind_of_body() {
+    let server = start(pages());
+    let mut actual = String::new();
+    for (header, body) in [
+        ("Content-Length: 1", "4"),
+        ("content-length: 2", "5\n"),
+        ("Content-Length: 3", "300"),
+        ("Transfer-Encoding: chunked", "1\r\n0\r\n2\r\n3\n\r\n0\r\n\r\n"),
+        ("Content-Length: 2", "-1"),
+        ("Content-Length: 2", "1"),
+        ("Content-Length: many", "1"),
+        ("Transfer-Encoding: chunked", "1\r\n12\r\n0\r\n\r\n"),
+    ] {
+        let mut stream =
+            connect(&server, format!("PUT /debug/flags/v HTTP/1.1\r\n{header}\r\n\r\n").as_bytes());
+        // Clients often send the body in a later packet than the head.
+        std::thread::sleep(Duration::from_millis(20));
+        // The server may already have refused the request.
+        _ = stream.write_all(body.as_bytes()).and_then(|()| stream.shutdown(Shutdown::Write));
+        let answer = outline(&io::read_to_string(stream).unwrap());
+        actual += &format!("v={} {answer}\n", lock(&server.shared.pages.flags)["v"]);
+    }
+    expect![[r#"
+        v=4 HTTP/1.1 200 OK | successfully set klog.logging.verbosity to 4
+        v=5 HTTP/1.1 200 OK | successfully set klog.logging.verbosity to 5
+        v=10 HTTP/1.1 200 OK | successfully set klog.logging.verbosity to 300
+        v=3 HTTP/1.1 200 OK | successfully set klog.logging.verbosity to 3
+        v=3 HTTP/1.1 400 Bad Request | the body must be a whole number, such as 4
+        v=3 HTTP/1.1 400 Bad Request | the body is incomplete, malformed or too long; send only the level, such as 4
+        v=3 HTTP/1.1 400 Bad Request | the body is incomplete, malformed or too long; send only the level, such as 4
+        v=3 HTTP/1.1 400 Bad Request | the body is incomplete, malformed or too long; send only the level, such as 4
+    "#]]
+    .assert_eq(&actual);
+}
+
+#[test]
 fn r2_index_page_lists_all_pages() {
     expect![[r#"
         HTTP/1.1 200 OK
         Content-Type: text/plain; charset=utf-8
-        Content-Length: 1247
+        Content-Length: 1263
         X-Content-Type-Options: nosniff
         Content-Security-Policy: default-src 'none'
         Cache-Control: no-cache, private
@@ -160,7 +200,7 @@ fn r2_index_page_lists_all_pages() {
         /configz    the same in JSON, which --config can read
         /statusz    the version, and when gc-daemon was started
         /debug/flags/v
-                    PUT changes how much is logged: ?to=4 has the effect of -v 4
+                    PUT changes how much is logged: the body 4, or ?to=4, has the effect of -v 4
     "#]]
     .assert_eq(&get(&start(pages()), "/").replace('\r', ""));
 }
@@ -502,7 +542,7 @@ fn r13_api_server_decides_who_reads_a_page() {
         };
         front.with(|server| server.faults = answers.iter().map(rule).collect());
         let now = start + Duration::from_secs(after_s);
-        match access.check(authorization.as_bytes(), "/metrics", now) {
+        match access.check(authorization.as_bytes(), Action::get("/metrics"), now) {
             Ok(_) => "allowed\n".to_owned(),
             Err(Answer { code, body, .. }) => format!("{code} {body}"),
         }

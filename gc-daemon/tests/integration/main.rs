@@ -25,6 +25,7 @@ mod malformed;
 mod namespaces;
 mod recording;
 mod reload;
+mod request_counts;
 mod running;
 mod secure_port;
 #[cfg(target_os = "linux")]

@@ -78,6 +78,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         process_resident_memory_bytes gauge
         process_start_time_seconds gauge
         rest_client_request_duration_seconds histogram
+        rest_client_requests_total counter
         workqueue_adds_total counter
         workqueue_depth gauge
         workqueue_longest_running_processor_seconds gauge
@@ -291,6 +292,16 @@ fn r7_mistakes_in_the_configuration_file_are_explained() {
 fn r2_verbosity_changes_without_a_restart() {
     let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
     assert_eq!(world.daemon.send("PUT", "/debug/flags/v?to=5").0, 200);
+    world.delete("cm/owner @ns", "Background");
+    world.daemon.wait_for_log(" TRACE ");
+}
+
+#[test]
+fn r2_verbosity_can_be_in_the_body() {
+    let world = World::new("cm/owner @ns\nsecret/child @ns owners=[cm/owner]");
+    let answer = world.daemon.put("/debug/flags/v", "5");
+    assert_eq!(answer, (200, "successfully set klog.logging.verbosity to 5\n".into()));
+    assert!(world.daemon.page("/flagz").1.contains("\nv=5\n"));
     world.delete("cm/owner @ns", "Background");
     world.daemon.wait_for_log(" TRACE ");
 }
