@@ -91,7 +91,12 @@ impl Permits {
     pub(crate) fn postpone(&self, resource: &Arc<ApiResource>) -> Reply {
         let now = self.start.elapsed();
         let (delay, should_warn) = lock(&self.breaker).postpone(resource, now);
-        postpone(resource, delay, should_warn)
+        if should_warn {
+            return postpone(resource, delay, should_warn);
+        }
+        // The server may not be the cause: the other worker may still wait for the rate limit.
+        let message = format!("another worker is still reading its owner in {resource}");
+        Reply::TooManyRequests { retry_after: delay, message }
     }
 
     /// Resets the circuit breaker when garbage collection starts or resumes. After a pause, a different API server may
